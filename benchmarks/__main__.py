@@ -1,10 +1,12 @@
-"""Times tracekit beside other tools that do the same work: ``python -m benchmarks FOLDER [WORD ...]``.
+"""Times tracekit beside other tools that do the same work:
+``python -m benchmarks FOLDER [WORD ...]``.
 
-Each line runs two whole processes in turn, three times, and shows the medians and the ratios of wall time, CPU time
-and memory. If words are given, only lines that contain one of them are run. FOLDER caches the recordings (3 GB).
+Each line runs two whole processes in turn, three times, and shows the medians and the ratios of
+wall time, CPU time and memory. If words are given, only lines that contain one of them are run.
+FOLDER caches the recordings (3 GB).
 
-An environment variable holds each peer's command. It gets the recording as its last argument, and must exit with 0 if
-the history is valid and with 1 if not:
+An environment variable holds each peer's command. It gets the recording as its last argument, and
+must exit with 0 if the history is valid and with 1 if not:
 
     PORCUPINE    a program with github.com/anishathalye/porcupine whose models have a hash function. It reads
                  Jepsen's EDN, folders of that, and the format `porcupine` of the workloads
@@ -14,8 +16,9 @@ the history is valid and with 1 if not:
     VERISTRONG   github.com/CzxingcHen/VeriStrong, for snapshot isolation
     GO_ELLE      a program with pkg/elle of github.com/pingcap/tipocket, for strict serializability
 
-Other lines are compared with the same run from Parquet, with a later run, or with the unavoidable work of reading the
-columns, parsing the JSON or importing the libraries. Two more variables replace the second process of every line:
+Other lines are compared with the same run from Parquet, with a later run, or with the unavoidable
+work of reading the columns, parsing the JSON or importing the libraries. Two more variables replace
+the second process of every line:
 
     BEFORE       the command of another tracekit, to measure a change
     SCALE        a factor, such as 0.1, to compare with the same workload at that fraction or multiple of its size
@@ -39,8 +42,14 @@ ROOT = Path(__file__).parents[1]
 PAIRS = 3
 PYTHON = [sys.executable, "-c"]
 TRACEKIT = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "tracekit"]
-READ_COLUMNS = "import sys, pyarrow.parquet as parquet\nfor batch in parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
-PARSE_JSON = "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and orjson.loads(l[l.index(b'{'):])"
+READ_COLUMNS = (
+    "import sys, pyarrow.parquet as parquet\nfor batch in "
+    "parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
+)
+PARSE_JSON = (
+    "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and "
+    "orjson.loads(l[l.index(b'{'):])"
+)
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
 otlp.TracesData.FromString(open(sys.argv[1], 'rb').read())"""
 BASELINES = {
@@ -68,8 +77,10 @@ SAMPLE = str(ROOT / "sample_traces" / "raft-figure8.parquet")
 class Line:
     """A line of the table.
 
-    recording: a name for `benchmarks.recordings`, or an absolute path. Without one, the line runs ``--help``.
-    other: what tracekit is compared with. Beside `LATER_RUN`, it starts with an empty cache of compiled kernels.
+    recording: a name for `benchmarks.recordings`, or an absolute path. Without one, the line runs
+        ``--help``.
+    other: what tracekit is compared with. Beside `LATER_RUN`, it starts with an empty cache of
+        compiled kernels.
     """
 
     work: str
@@ -157,13 +168,19 @@ def arguments(line: Line, path: str) -> list[str]:
 
 
 def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
-    """The name of the second process, its command (empty if the peer is not set), and the exit code it must have."""
+    """The name of the second process, its command (empty if the peer is not set), and the exit code
+    it must have.
+    """
     path = recording(line.recording, folder)
     workload = line.recording.partition(".")[0]
     if before := os.environ.get("BEFORE"):
         return "BEFORE", [*shlex.split(before), *arguments(line, path)], line.exit_code
     if scale := os.environ.get("SCALE"):
-        return f"x{scale}", [*TRACEKIT, *arguments(line, recording(line.recording, folder, scale))], line.exit_code
+        return (
+            f"x{scale}",
+            [*TRACEKIT, *arguments(line, recording(line.recording, folder, scale))],
+            line.exit_code,
+        )
     if line.other in BASELINES:
         return line.other, [*BASELINES[line.other], path], 0
     if line.other in PEERS:
@@ -174,7 +191,11 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
         own = path if reads_the_same else recording(f"{workload}.{PEERS[line.other]}", folder)
         return line.other, [*peer, own], line.exit_code
     if line.other == PARQUET:
-        return PARQUET, [*TRACEKIT, "analyze", recording(f"{workload}.parquet", folder), *LINEAR.split()], 0
+        return (
+            PARQUET,
+            [*TRACEKIT, "analyze", recording(f"{workload}.parquet", folder), *LINEAR.split()],
+            0,
+        )
     return line.other, [*TRACEKIT, *arguments(line, path)], line.exit_code
 
 
@@ -192,10 +213,15 @@ def compare(line: Line, folder: Path) -> str:
     for _ in range(PAIRS):
         ours.append(run(command, folder, line.exit_code, first_run=line.other == LATER_RUN))
         try:
-            theirs += [] if problem else [run(other, folder, exit_code, line.other == LATER_RUN != name)]
+            theirs += (
+                [] if problem else [run(other, folder, exit_code, line.other == LATER_RUN != name)]
+            )
         except ChildProcessError as error:
             problem = str(error)
-    return f"{line.work:<33} {medians(ours)}   {name:<10} {problem or f'{medians(theirs)}  {ratios(ours, theirs)}'}"
+    return (
+        f"{line.work:<33} {medians(ours)}   {name:<10} "
+        f"{problem or f'{medians(theirs)}  {ratios(ours, theirs)}'}"
+    )
 
 
 def describe_machine() -> str:
@@ -215,7 +241,10 @@ def main() -> None:
     words = sys.argv[2:]
     folder.mkdir(parents=True, exist_ok=True)
     cost = "    wall      CPU   memory"
-    print(f"{describe_machine()}\n{'1M operations or events':<33} {cost}   {'beside':<10} {cost}  ratios")
+    print(
+        f"{describe_machine()}\n{'1M operations or events':<33} {cost}   {'beside':<10} {cost}  "
+        "ratios"
+    )
     for line in LINES:
         if not words or any(word in line.work for word in words):
             print(compare(line, folder), flush=True)

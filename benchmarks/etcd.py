@@ -11,7 +11,10 @@ from pathlib import Path
 Record = tuple[int, bytes]
 """A record's type and payload."""
 
-TABLE = [reduce(lambda c, _: c >> 1 ^ (0x82F63B78 if c & 1 else 0), range(8), byte) for byte in range(256)]
+TABLE = [
+    reduce(lambda c, _: c >> 1 ^ (0x82F63B78 if c & 1 else 0), range(8), byte)
+    for byte in range(256)
+]
 
 
 def crc32c(data: bytes, before: int = 0) -> int:
@@ -58,7 +61,12 @@ def frames(records: Iterable[Record], checksum: int = 0) -> bytes:
         checksum = crc32c(payload, checksum)
         record = _protobuf(kind, checksum, payload)
         padding = -len(record) % 8
-        out += len(record).to_bytes(7, "little") + bytes([padding and 128 | padding]) + record + bytes(padding)
+        out += (
+            len(record).to_bytes(7, "little")
+            + bytes([padding and 128 | padding])
+            + record
+            + bytes(padding)
+        )
     return bytes(out)
 
 
@@ -86,5 +94,7 @@ def server_log(path: Path, size: int) -> None:
         for term in range(2, size // 30_000):
             ends = f"logterm: {term - 1}, index: {100 * term}"
             file.write(line(term, f"a became follower at term {term}"))
-            file.write(line(term, f"a [{ends}, vote: 0] cast MsgVote for b [{ends}] at term {term}"))
+            file.write(
+                line(term, f"a [{ends}, vote: 0] cast MsgVote for b [{ends}] at term {term}")
+            )
             file.write(line(term, "request stats", content="x" * 182) * 100)

@@ -1,8 +1,11 @@
-"""Follows a log while another process writes it: ``python -m benchmarks.following FOLDER``. Only on Linux.
+"""Follows a log while another process writes it: ``python -m benchmarks.following FOLDER``.
 
-The log is a simulated Raft run with a compare-and-set workload, in which one server applies a wrong entry after nine
-tenths. It is followed twice: written as fast as the disk allows, which shows how many events a second tracekit can
-check, and written at a fixed rate, which shows how soon the violation is printed.
+Only on Linux.
+
+The log is a simulated Raft run with a compare-and-set workload, in which one server applies a wrong
+entry after nine tenths. It is followed twice: written as fast as the disk allows, which shows how
+many events a second tracekit can check, and written at a fixed rate, which shows how soon the
+violation is printed.
 """
 
 from __future__ import annotations
@@ -37,7 +40,9 @@ def as_json_lines(source: Path) -> Path:
     piece_file = target.with_suffix(".piece")
     partial = target.with_suffix(".partial")
     with partial.open("wb") as file:
-        for piece in (piece for split in parquet_splits(source, PIECE_ROWS) for piece in split.pieces()):
+        for piece in (
+            piece for split in parquet_splits(source, PIECE_ROWS) for piece in split.pieces()
+        ):
             write(piece, piece_file)
             text = piece_file.read_bytes()
             end = text.rindex(b'{"tracekit.complete"')
@@ -48,7 +53,10 @@ def as_json_lines(source: Path) -> Path:
 
 
 def append(source: Path, log: Path, rate: float, times: Connection) -> None:
-    """Copies lines at a rate, or with 0 at once. Blocks end in the middle of a line, as a buffered writer's do."""
+    """Copies lines at a rate, or with 0 at once.
+
+    Blocks end in the middle of a line, as a buffered writer's do.
+    """
     started = time.monotonic()
     lines = 0
     before = b""
@@ -76,14 +84,27 @@ def measure(source: Path, rate: float, options: list[str]) -> str:
     with tempfile.TemporaryDirectory(dir=source.parent) as folder:
         log = Path(folder, "raft.jsonl")
         state = Path(folder, "state")
-        command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(log), "--state", str(state)]
+        command = [
+            sys.executable,
+            "-m",
+            "tracekit",
+            "analyze",
+            "--follow",
+            str(log),
+            "--state",
+            str(state),
+        ]
         pipe = subprocess.PIPE
-        with subprocess.Popen([*command, "--format", "jsonl", *options], stdout=pipe, stderr=pipe) as follower:
+        with subprocess.Popen(
+            [*command, "--format", "jsonl", *options], stdout=pipe, stderr=pipe
+        ) as follower:
             assert follower.stdout and follower.stderr
             follower.stderr.readline()  # It says that it waits for the log.
             threading.Thread(target=follower.stderr.read, daemon=True).start()
             times, sender = multiprocessing.Pipe()
-            writer = multiprocessing.get_context("spawn").Process(target=append, args=(source, log, rate, sender))
+            writer = multiprocessing.get_context("spawn").Process(
+                target=append, args=(source, log, rate, sender)
+            )
             samples: list[tuple[float, float]] = []
             done = threading.Event()
             watcher = threading.Thread(target=watch_memory, args=(follower.pid, samples, done))
@@ -100,36 +121,56 @@ def measure(source: Path, rate: float, options: list[str]) -> str:
     ended = printed[-1][0]
     result = json.loads(printed[-1][1])
     found = next((at for at, line in printed[:-1] if b"planted" in line), None)
-    figures = describe(result, ended - started, used.ru_utime + used.ru_stime, [(t - started, mb) for t, mb in samples])
+    figures = describe(
+        result,
+        ended - started,
+        used.ru_utime + used.ru_stime,
+        [(t - started, mb) for t, mb in samples],
+    )
     planted = times.recv()
     if planted is None:
         return figures
     if found is None:
         raise ChildProcessError("the planted violation was not printed")
-    return f"{figures}\n  violation printed after {found - planted:.2f} s (goal: 2)" if rate else figures
+    return (
+        f"{figures}\n  violation printed after {found - planted:.2f} s (goal: 2)"
+        if rate
+        else figures
+    )
 
 
-def describe(result: dict, wall_s: float, processor_s: float, samples: list[tuple[float, float]]) -> str:  # type: ignore[type-arg]
+def describe(
+    result: dict, wall_s: float, processor_s: float, samples: list[tuple[float, float]]
+) -> str:  # type: ignore[type-arg]
     """The speed, the peak memory in each tenth of the time, and the verdicts."""
     events = result["trace"]["events"]
     peaks = [max(mb for t, mb in samples if k <= 10 * t / wall_s <= k + 1) for k in range(10)]
-    verdicts = [(check["verdict"], check["check"]) for check in result["checks"] if check["required"]]
-    others = [f"{name} {verdict}" for verdict, name in verdicts if verdict in ("violated", "unknown")]
+    verdicts = [
+        (check["verdict"], check["check"]) for check in result["checks"] if check["required"]
+    ]
+    others = [
+        f"{name} {verdict}" for verdict, name in verdicts if verdict in ("violated", "unknown")
+    ]
     return (
         f"  {events:,} events in {wall_s:.1f} s: {events / wall_s:,.0f} a second (goal: 100,000); "
         f"{processor_s:.1f} s of processor time\n"
         f"  peak memory by tenth, in MB: {' '.join(f'{peak:.0f}' for peak in peaks)}; "
         f"last against first {peaks[-1] / peaks[0] - 1:+.1%} (goal: within 10 %)\n"
-        f"  {sum(verdict == 'holds' for verdict, _ in verdicts)} checks hold; {', '.join(others) or 'no other'}"
+        f"  {sum(verdict == 'holds' for verdict, _ in verdicts)} checks hold; "
+        f"{', '.join(others) or 'no other'}"
     )
 
 
 def main() -> None:
     """Runs the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=Path, help="where the recording is, or is made; it needs 10 GB")
+    parser.add_argument(
+        "folder", type=Path, help="where the recording is, or is made; it needs 10 GB"
+    )
     parser.add_argument("--recording", default=RECORDING)
-    parser.add_argument("--rate", type=float, action="append", help="events a second. Default: 0, then 100000")
+    parser.add_argument(
+        "--rate", type=float, action="append", help="events a second. Default: 0, then 100000"
+    )
     args, options = parser.parse_known_args()
     parquet = args.folder / args.recording
     source = as_json_lines(parquet if parquet.exists() else record(args.recording, args.folder))

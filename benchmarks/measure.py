@@ -20,7 +20,8 @@ took = time.perf_counter() - began
 print()
 print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024 / 1e6]))
 """
-"""A small intermediate process, because a child's peak memory is at least that of the process that started it."""
+"""A small intermediate process, because a child's peak memory is at least that of the process that
+started it."""
 
 
 class Cost(NamedTuple):
@@ -35,7 +36,10 @@ class Cost(NamedTuple):
 
 
 def run(command: Sequence[str], folder: Path, exit_code: int, first_run: bool = False) -> Cost:
-    """Runs a command once. Raises ChildProcessError if it ends with another code, since a wrong verdict has no time."""
+    """Runs a command once.
+
+    Raises ChildProcessError if it ends with another code, since a wrong verdict has no time.
+    """
     code, cost = launch(command, folder, first_run)
     if code != exit_code:
         raise ChildProcessError(f"ended with {code} instead of {exit_code}")
@@ -48,11 +52,15 @@ def launch(command: Sequence[str], folder: Path, first_run: bool = False) -> tup
     first_run: start with an empty cache of compiled kernels.
     """
     # Allow cached bytecode, which an installed tool has.
-    environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
+    environment = {
+        name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"
+    }
     with tempfile.TemporaryDirectory() as cache:
         environment |= {"TRACEKIT_CACHE": cache} if first_run else {}
         launcher = [sys.executable, "-S", "-c", LAUNCHER, *command]
-        done = subprocess.run(launcher, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
+        done = subprocess.run(
+            launcher, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder
+        )
     code, *cost = json.loads(done.stdout.splitlines()[-1])
     return code, Cost(*cost)
 
@@ -63,6 +71,11 @@ def medians(costs: Sequence[Cost]) -> Cost:
 
 
 def ratios(ours: Sequence[Cost], theirs: Sequence[Cost]) -> str:
-    """The median ratio of wall time, CPU time and memory over the pairs, which a machine's drift does not distort."""
-    pairs = [Cost(*(a / b for a, b in zip(*pair, strict=True))) for pair in zip(ours, theirs, strict=True)]
+    """The median ratio of wall time, CPU time and memory over the pairs, which a machine's drift
+    does not distort.
+    """
+    pairs = [
+        Cost(*(a / b for a, b in zip(*pair, strict=True)))
+        for pair in zip(ours, theirs, strict=True)
+    ]
     return " ".join(f"{ratio:5.2f}" for ratio in medians(pairs))

@@ -1,4 +1,7 @@
-"""Simulated Raft runs that are too long to hold in memory. The clients read, write and compare-and-set."""
+"""Simulated Raft runs that are too long to hold in memory.
+
+The clients read, write and compare-and-set.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,14 @@ class Spool(Recording):
         self.files: list[Path] = []
         self.written: Counter[str] = Counter()
 
-    def _row(self, process: str, kind: str, name: str | None, true_time_ns: int, fields: Mapping[str, Any]) -> None:
+    def _row(
+        self,
+        process: str,
+        kind: str,
+        name: str | None,
+        true_time_ns: int,
+        fields: Mapping[str, Any],
+    ) -> None:
         if len(self) >= self.rows:
             self.flush()
         super()._row(process, kind, name, true_time_ns, fields)
@@ -47,15 +57,21 @@ class Spool(Recording):
         processes = self.processes
         trace = self.trace(replace(self.run, coverage=coverage(processes)))
         before = np.array([self.written[name] for name in trace.processes])
-        self.written.update(dict(zip(trace.processes, np.bincount(trace.process).tolist(), strict=False)))
+        self.written.update(
+            dict(zip(trace.processes, np.bincount(trace.process).tolist(), strict=False))
+        )
         self.files.append(self.folder / f"{len(self.files)}.parquet")
-        pq.write_table(to_table(replace(trace, seq=trace.seq + before[trace.process])), self.files[-1])
+        pq.write_table(
+            to_table(replace(trace, seq=trace.seq + before[trace.process])), self.files[-1]
+        )
         super().__init__()
         self.processes = processes
 
 
 def healthy(path: Path, operations: int, rows: int = ROW_GROUP) -> None:
-    """The run that ``tracekit simulate raft --seed 7`` gives for this many operations, with about 27 events each."""
+    """The run that ``tracekit simulate raft --seed 7`` gives for this many operations, with about
+    27 events each.
+    """
     plan = plan_of(DESIGN, Simulation(DESIGN.default_nodes, seed=7, operations=operations))
     with TemporaryDirectory(dir=path.parent) as folder:
         spool = Spool(Path(folder), declared(plan), rows)
@@ -66,7 +82,10 @@ def healthy(path: Path, operations: int, rows: int = ROW_GROUP) -> None:
         schema = pa.schema(types, schemas[-1].metadata)
         with pq.ParquetWriter(path, schema, compression="zstd") as writer:
             for table in map(pq.read_table, spool.files):
-                columns = [table[n] if n in table.column_names else pa.nulls(len(table), t) for n, t in types.items()]
+                columns = [
+                    table[n] if n in table.column_names else pa.nulls(len(table), t)
+                    for n, t in types.items()
+                ]
                 writer.write_table(pa.table(columns, names=list(types)).cast(schema))
 
 
@@ -80,7 +99,10 @@ def broken(path: Path, operations: int) -> None:
 
 def plant_violation(source: Path, path: Path) -> None:
     """Copies a run, and changes the digest of one applied entry."""
-    with pq.ParquetFile(source) as file, pq.ParquetWriter(path, file.schema_arrow, compression="zstd") as writer:
+    with (
+        pq.ParquetFile(source) as file,
+        pq.ParquetWriter(path, file.schema_arrow, compression="zstd") as writer,
+    ):
         applies = np.flatnonzero(file.read([DIGEST])[DIGEST].is_valid().to_numpy())
         row = int(applies[np.searchsorted(applies[:-1], file.metadata.num_rows * 9 // 10)])
         for group in range(file.num_row_groups):

@@ -1,7 +1,7 @@
 """Writes the recordings of the benchmarks: ``python -m benchmarks.recordings NAME FOLDER [SCALE]``.
 
-They are seeded, and written as a third party would write them. A name is one of `RECORDINGS`, or a workload and a
-format, such as ``register-1000.edn``. SCALE multiplies the size.
+They are seeded, and written as a third party would write them. A name is one of `RECORDINGS`, or a
+workload and a format, such as ``register-1000.edn``. SCALE multiplies the size.
 """
 
 from __future__ import annotations
@@ -35,7 +35,11 @@ def write(path: Path, table: pa.Table, processes: list[str] | None = None) -> No
 
 
 def _complete(table: pa.Table, processes: list[str] | None) -> pa.Table:
-    metadata = {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.processes": json.dumps(processes or [])}
+    metadata = {
+        "tracekit.version": "1",
+        "tracekit.complete": "true",
+        "tracekit.processes": json.dumps(processes or []),
+    }
     return table.replace_schema_metadata(metadata)
 
 
@@ -56,11 +60,25 @@ def crowd(path: Path, n: int, processes: int) -> None:
     write(path, pa.table(columns).take(np.argsort(times, kind="stable")))
 
 
-def _exchange(draws: Any, first: int, broken: int, events: Any, vectors: Any, now: Any, size: Any, waiting: Any) -> int:
-    """A kernel. Each row of `draws` has a process, a peer and a number below 10; `events` gets the other columns.
+def _exchange(
+    draws: Any,
+    first: int,
+    broken: int,
+    events: Any,
+    vectors: Any,
+    now: Any,
+    size: Any,
+    waiting: Any,
+) -> int:
+    """A kernel.
 
-    now, waiting: the vector and the Lamport time of each process, and of each message that waits for one, with its id.
-    broken: the first receive from this event on that brings news fails to merge it. Returns it, or -1 afterwards.
+    Each row of `draws` has a process, a peer and a number below 10; `events` gets the other
+    columns.
+
+    now, waiting: the vector and the Lamport time of each process, and of each message that waits
+        for one, with its id.
+    broken: the first receive from this event on that brings news fails to merge it. Returns it, or
+        -1 afterwards.
     """
     wide = len(now)
     for i in range(len(draws)):
@@ -74,7 +92,11 @@ def _exchange(draws: Any, first: int, broken: int, events: Any, vectors: Any, no
             events[KIND, i] = 2
             events[MESSAGE, i] = waiting[sent, wide + 1]
             for other in range(wide + 1):
-                if 0 <= broken <= first + i and other < wide and waiting[sent, other] > now[process, other]:
+                if (
+                    0 <= broken <= first + i
+                    and other < wide
+                    and waiting[sent, other] > now[process, other]
+                ):
                     broken = -1
                 else:
                     now[process, other] = max(now[process, other], waiting[sent, other])
@@ -100,9 +122,12 @@ QUEUE = 64
 
 
 def clocks(path: Path, n: int, processes: int, broken: bool = False) -> None:
-    """Messages with Lamport and vector timestamps. Three in ten events are sends. It takes little memory.
+    """Messages with Lamport and vector timestamps.
 
-    broken: after nine tenths of the run, one receive fails to merge one component of its message's vector.
+    Three in ten events are sends. It takes little memory.
+
+    broken: after nine tenths of the run, one receive fails to merge one component of its message's
+        vector.
     """
     from tracekit.kernels.engine import Kernels
 
@@ -123,13 +148,17 @@ def clocks(path: Path, n: int, processes: int, broken: bool = False) -> None:
             offsets = pa.array(np.arange(rows + 1, dtype=np.int32) * processes)
             columns = {
                 "process": pa.DictionaryArray.from_arrays(pa.array(draws[:, 0]), names),
-                "kind": pa.DictionaryArray.from_arrays(events[KIND].astype(np.int8), ["internal", "send", "receive"]),
+                "kind": pa.DictionaryArray.from_arrays(
+                    events[KIND].astype(np.int8), ["internal", "send", "receive"]
+                ),
                 "message": pa.array(events[MESSAGE], mask=events[MESSAGE] < 0),
                 "lamport": pa.array(events[LAMPORT]),
                 "vclock": pa.ListArray.from_arrays(offsets, pa.array(vectors.ravel())),
             }
             table = _complete(pa.table(columns), names)
-            writer = writer or stack.enter_context(pq.ParquetWriter(path, table.schema, compression="zstd"))
+            writer = writer or stack.enter_context(
+                pq.ParquetWriter(path, table.schema, compression="zstd")
+            )
             writer.write_table(table, ROW_GROUP)
 
 
@@ -146,7 +175,10 @@ def lines(path: Path, n: int, make: Callable[[int], Iterator[str]]) -> None:
 
 
 def shiviz(n: int) -> Iterator[str]:
-    """Ten hosts, where three in ten events are receives. As in real logs, every event has its own text."""
+    """Ten hosts, where three in ten events are receives.
+
+    As in real logs, every event has its own text.
+    """
     rng = random.Random(1)
     now = [[0] * 10 for _ in range(10)]
     for i in range(n):
@@ -164,22 +196,32 @@ def zookeeper(folder: Path, n: int) -> None:
     with (folder / "version-2/log.100000001").open("wb") as file:
         file.write(struct.pack(">4siq", b"ZKLG", 2, 0))
         for i in range(1, n + 1):
-            body = struct.pack(">qiqqii4siqi", 1, i, 2**32 + i, i, 5, 4, b"/%03d" % (i % 1000), 8, i, i // 1000)
+            body = struct.pack(
+                ">qiqqii4siqi", 1, i, 2**32 + i, i, 5, 4, b"/%03d" % (i % 1000), 8, i, i // 1000
+            )
             file.write(struct.pack(">qi", zlib.adler32(body), len(body)) + body + b"B")
 
 
 def otlp(n: int) -> Iterator[str]:
-    """Export requests of 500 spans with three attributes each. Each trace has 5 spans across three services."""
+    """Export requests of 500 spans with three attributes each.
+
+    Each trace has 5 spans across three services.
+    """
     hops = (("shop", 2), ("shop", 3), ("cart", 2), ("cart", 3), ("bank", 2))
 
     def attributes(named: dict[str, str | int]) -> list[object]:
         types = {str: "stringValue", int: "intValue"}
-        return [{"key": key, "value": {types[type(value)]: str(value)}} for key, value in named.items()]
+        return [
+            {"key": key, "value": {types[type(value)]: str(value)}} for key, value in named.items()
+        ]
 
     for first in range(0, n // 5, 100):
         spans: dict[str, list[object]] = {service: [] for service, _ in hops}
         for request in range(first, min(first + 100, n // 5)):
-            ids = ["", *(f"{(5 * request + k) * 0x9E3779B97F4A7C15 % 2**64:016x}" for k in range(1, 6))]
+            ids = [
+                "",
+                *(f"{(5 * request + k) * 0x9E3779B97F4A7C15 % 2**64:016x}" for k in range(1, 6)),
+            ]
             start = 17 * 10**17 + request * 10**6
             took = (10 + request * 7 % 31) * 10**6
             for depth, (service, kind) in enumerate(hops):
@@ -203,7 +245,10 @@ def otlp(n: int) -> Iterator[str]:
                     }
                 )
         resources = [
-            {"resource": {"attributes": attributes({"service.name": service})}, "scopeSpans": [{"spans": some}]}
+            {
+                "resource": {"attributes": attributes({"service.name": service})},
+                "scopeSpans": [{"spans": some}],
+            }
             for service, some in spans.items()
         ]
         yield json.dumps({"resourceSpans": resources}, separators=(",", ":")) + "\n"
@@ -218,7 +263,10 @@ def otlp_protobuf(path: Path, n: int) -> None:
 
 
 def register_test(path: Path, n: int, **settings: Any) -> None:
-    """Jepsen's compare-and-set test of n calls. Unless the settings say otherwise, 5% of them time out."""
+    """Jepsen's compare-and-set test of n calls.
+
+    Unless the settings say otherwise, 5% of them time out.
+    """
     RegisterTest(calls=n, **settings).edn(path)
 
 
@@ -226,7 +274,9 @@ def small_histories(folder: Path, n: int) -> None:
     """A folder of histories with n calls in all and 50 in each, as a nightly test leaves them."""
     folder.mkdir(parents=True, exist_ok=True)
     for number in range(n // 50):
-        RegisterTest(calls=50, clients=5, timeouts=0.02, seed=number).edn(folder / f"run-{number:04}.edn")
+        RegisterTest(calls=50, clients=5, timeouts=0.02, seed=number).edn(
+            folder / f"run-{number:04}.edn"
+        )
 
 
 MILLION = 1_000_000

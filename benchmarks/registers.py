@@ -1,4 +1,7 @@
-"""A history of registers that is too long to simulate at once. The clients rest for a moment between its stretches."""
+"""A history of registers that is too long to simulate at once.
+
+The clients rest for a moment between its stretches.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +21,13 @@ STRETCH = 500_000
 """How many calls are simulated at once."""
 
 
-def long_history(path: Path, calls: int, keys: int = 1000, clients: int = 10, stale: bool = False) -> None:
-    """Writes linearizable registers with distinct values. If `stale`, one read near the end returns an old value."""
+def long_history(
+    path: Path, calls: int, keys: int = 1000, clients: int = 10, stale: bool = False
+) -> None:
+    """Writes linearizable registers with distinct values.
+
+    If `stale`, one read near the end returns an old value.
+    """
     random = np.random.default_rng(1)
     stored = np.full(keys, NOTHING)
     now = 0
@@ -38,7 +46,10 @@ def long_history(path: Path, calls: int, keys: int = 1000, clients: int = 10, st
             if stale and first + size == calls:
                 make_stale(schedule, key, writes, value)
             table = pa.table(
-                register_calls(schedule, key, writes, value).columns(), metadata=trace_metadata("register")
+                register_calls(schedule, key, writes, value).columns(),
+                metadata=trace_metadata("register"),
             )
-            writer = writer or stack.enter_context(pq.ParquetWriter(path, table.schema, compression="zstd"))
+            writer = writer or stack.enter_context(
+                pq.ParquetWriter(path, table.schema, compression="zstd")
+            )
             writer.write_table(table)

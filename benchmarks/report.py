@@ -1,9 +1,11 @@
-"""Measures the HTML report of a run: its size, and how long a browser takes to show it and to move it.
+"""Measures the HTML report of a run: its size, and how long a browser takes to show it and to move
+it.
 
     python -m benchmarks.report FOLDER [TRACE ...]          (needs Chromium and playwright)
 
-Without traces, it measures three recordings from `benchmarks.recordings` against their limits. FOLDER caches them.
-"First picture" is when the lanes are drawn and can be moved. "Usable" is when every field is unpacked too.
+Without traces, it measures three recordings from `benchmarks.recordings` against their limits.
+FOLDER caches them. "First picture" is when the lanes are drawn and can be moved. "Usable" is when
+every field is unpacked too.
 """
 
 from __future__ import annotations
@@ -129,7 +131,9 @@ def main() -> None:
     print(SHIVIZ)
     path = next(filter(None, map(shutil.which, NAMES)))
     with sync_playwright() as driver:
-        browser = driver.chromium.launch(executable_path=path, args=["--enable-precise-memory-info", "--disable-gpu"])
+        browser = driver.chromium.launch(
+            executable_path=path, args=["--enable-precise-memory-info", "--disable-gpu"]
+        )
         for trace in traces:
             report(browser, trace, folder / f"{trace.stem}.html")
 

@@ -1,8 +1,10 @@
-"""Compares verdicts and times with Porcupine's on random register tests: ``python -m benchmarks.timeouts FOLDER [N]``.
+"""Compares verdicts and times with Porcupine's on random register tests:
+``python -m benchmarks.timeouts FOLDER [N]``.
 
-The N histories (500 by default) vary in clients, timeouts, values, keys and bugs. The environment variable PORCUPINE
-holds the other command, as for ``python -m benchmarks``. It gets 10 s of processor time for each history. FOLDER
-remembers where that was too little, since waiting for those takes most of an hour.
+The N histories (500 by default) vary in clients, timeouts, values, keys and bugs. The environment
+variable PORCUPINE holds the other command, as for ``python -m benchmarks``. It gets 10 s of
+processor time for each history. FOLDER remembers where that was too little, since waiting for those
+takes most of an hour.
 """
 
 from __future__ import annotations
@@ -20,7 +22,8 @@ from benchmarks.workloads.timeouts import RegisterTest
 
 LIMITED = ["sh", "-c", 'ulimit -t 10; exec "$@"', "sh"]
 DECIDED = (0, 1)
-# Beyond its start-up, tracekit should take at most this long, or this many times as long as Porcupine.
+# Beyond its start-up, tracekit should take at most this long, or this many times as long as
+# Porcupine.
 ALLOWED_S = 0.2
 ALLOWED_RATIO = 2
 
@@ -38,11 +41,16 @@ class Trial:
     @property
     def is_slow(self) -> bool:
         """Whether tracekit took longer than it should."""
-        return self.theirs is not None and self.our_seconds > max(ALLOWED_S, ALLOWED_RATIO * self.their_seconds)
+        return self.theirs is not None and self.our_seconds > max(
+            ALLOWED_S, ALLOWED_RATIO * self.their_seconds
+        )
 
 
 def run_trial(seed: int, folder: Path, porcupine: list[str]) -> Trial:
-    """Runs both programs. Start-up is measured next to each run, on ten calls, because a machine's speed drifts."""
+    """Runs both programs.
+
+    Start-up is measured next to each run, on ten calls, because a machine's speed drifts.
+    """
     path = folder / f"{seed}.edn"
     too_hard = folder / f"{seed}.too-hard-for-porcupine"
     RegisterTest.draw(seed).edn(path)
@@ -58,7 +66,10 @@ def run_trial(seed: int, folder: Path, porcupine: list[str]) -> Trial:
 
 
 def run_steady_trial(seed: int, folder: Path, porcupine: list[str]) -> Trial:
-    """Runs a trial. One that is slow is run twice more and the median counts, since single timings are noisy."""
+    """Runs a trial.
+
+    One that is slow is run twice more and the median counts, since single timings are noisy.
+    """
     first = run_trial(seed, folder, porcupine)
     if first.our_seconds <= ALLOWED_S:
         return first
@@ -70,13 +81,24 @@ def summarize(trials: list[Trial]) -> str:
     """Says how many histories each program decided, and how long tracekit took."""
     ours = [trial for trial in trials if trial.ours in DECIDED]
     theirs = [trial for trial in trials if trial.theirs is not None]
-    different = [trial.seed for trial in theirs if trial.ours in DECIDED and trial.ours != trial.theirs]
+    different = [
+        trial.seed for trial in theirs if trial.ours in DECIDED and trial.ours != trial.theirs
+    ]
     seconds = [trial.our_seconds for trial in trials]
     return "\n".join(
         [
-            f"Of {len(trials)} histories, tracekit decided {len(ours)} and Porcupine {len(theirs)}.",
-            f"Violated: {sum(trial.ours == 1 for trial in trials)}. Seeds with different verdicts: {different}.",
-            f"Beyond start-up, tracekit took a median of {median(seconds):.2f} s and at most {max(seconds):.2f} s.",
+            (
+                f"Of {len(trials)} histories, tracekit decided {len(ours)} and Porcupine "
+                f"{len(theirs)}."
+            ),
+            (
+                f"Violated: {sum(trial.ours == 1 for trial in trials)}. "
+                f"Seeds with different verdicts: {different}."
+            ),
+            (
+                f"Beyond start-up, tracekit took a median of {median(seconds):.2f} s and at most "
+                f"{max(seconds):.2f} s."
+            ),
             f"Seeds on which it was too slow: {[trial.seed for trial in trials if trial.is_slow]}.",
         ]
     )

@@ -21,7 +21,8 @@ APPENDS = 32
 
 @dataclass(frozen=True)
 class Workload:
-    """A workload in which half of the steps are reads, and sessions differ in speed by up to a factor of three.
+    """A workload in which half of the steps are reads, and sessions differ in speed by up to a
+    factor of three.
 
     snapshots: use snapshot isolation instead of serializability.
     timed: record invocations and times. Otherwise there are only completions, grouped by session.
@@ -42,7 +43,9 @@ class Workload:
 
     def __call__(self, path: Path) -> None:
         """Writes the history as Parquet."""
-        events = sorted(self.events(), key=lambda event: event["index" if self.timed else "process"])
+        events = sorted(
+            self.events(), key=lambda event: event["index" if self.timed else "process"]
+        )
         table = pa.Table.from_pylist(events)
         pq.write_table(table if self.timed else table.drop_columns("index"), path)
 
@@ -59,7 +62,11 @@ class Workload:
             ended = commit + random.randint(1, pace[session])
             event = {"process": f"c{session}", "f": "txn"}
             if self.timed:
-                yield event | {"kind": "invoke", "index": began * self.sessions + session, "txn": None}
+                yield event | {
+                    "kind": "invoke",
+                    "index": began * self.sessions + session,
+                    "txn": None,
+                }
             yield event | {
                 "kind": "ok" if committed else "fail",
                 "index": ended * self.sessions + session,
@@ -83,9 +90,14 @@ class _Store:
         lists = self.workload.lists
         for _ in range(self.workload.steps):
             slot = int(random.random() ** self.workload.hot * len(self.keys))
-            self.keys[slot] += len(self.keys) * (lists and len(self.versions[self.keys[slot]]) > APPENDS)
+            self.keys[slot] += len(self.keys) * (
+                lists and len(self.versions[self.keys[slot]]) > APPENDS
+            )
             versions = self.versions[key := self.keys[slot]]
-            seen = own.get(key) or versions[bisect(versions, snapshot, key=lambda version: version[0]) - 1][1]
+            seen = (
+                own.get(key)
+                or versions[bisect(versions, snapshot, key=lambda version: version[0]) - 1][1]
+            )
             if random.random() < 0.5:
                 steps.append({"f": "r", "key": key, "value": seen})
                 continue

@@ -2,10 +2,11 @@
 
 It takes half an hour, or less if you name protocols.
 
-It prints one Markdown table per protocol, with a row for the correct protocol and for each mutant, and a column for
-each check that some run violates. A cell counts the runs that violate the check. The check that the mutant names is in
-bold. Every mutant runs with at least ten seeds, and then until its check has caught it, up to fifty. The exit code is 0
-if every mutant was caught by the check that it names, and the correct protocol by none.
+It prints one Markdown table per protocol, with a row for the correct protocol and for each mutant,
+and a column for each check that some run violates. A cell counts the runs that violate the check.
+The check that the mutant names is in bold. Every mutant runs with at least ten seeds, and then
+until its check has caught it, up to fifty. The exit code is 0 if every mutant was caught by the
+check that it names, and the correct protocol by none.
 """
 
 from __future__ import annotations
@@ -71,8 +72,18 @@ def table(protocol: Protocol, results: list[Row]) -> str:
     for row in results:
         title = "correct" if row.mutant is None else f"`{row.mutant.name}`"
         cells = [_cell(row, name) for name in columns]
-        lines.append(f"| {title}, {row.runs} runs | {' | '.join(cells)} | {'' if row.first is None else row.first} |")
-    lines += ["", *(f"- `{mutant.name}` breaks the rule that {mutant.breaks}." for mutant in protocol.mutants), ""]
+        lines.append(
+            f"| {title}, {row.runs} runs | {' | '.join(cells)} | "
+            f"{'' if row.first is None else row.first} |"
+        )
+    lines += [
+        "",
+        *(
+            f"- `{mutant.name}` breaks the rule that {mutant.breaks}."
+            for mutant in protocol.mutants
+        ),
+        "",
+    ]
     return "\n".join(lines)
 
 
@@ -96,7 +107,9 @@ catch the mutant, and "first seed" is the first run in which it does. Numbers in
 def main() -> int:
     """Prints the page."""
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
-    parser.add_argument("protocols", nargs="*", help="the protocols to run (default: all that have mutants)")
+    parser.add_argument(
+        "protocols", nargs="*", help="the protocols to run (default: all that have mutants)"
+    )
     parser.add_argument("--seeds", type=int, default=10)
     parser.add_argument("--operations", type=int, default=1000)
     arguments = parser.parse_args()
@@ -106,7 +119,9 @@ def main() -> int:
         parser.error(f"unknown protocol {', '.join(sorted(unknown))}")
     print(HEAD)
     as_expected = True
-    for name in arguments.protocols or [name for name, protocol in known.items() if protocol.mutants]:
+    for name in arguments.protocols or [
+        name for name, protocol in known.items() if protocol.mutants
+    ]:
         results = rows(known[name], arguments.seeds, arguments.operations)
         as_expected &= all(row.as_expected for row in results)
         print(table(known[name], results), flush=True)

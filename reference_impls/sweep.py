@@ -1,8 +1,9 @@
-"""Runs protocols over many seeds and judges every run: ``python -m reference_impls.sweep raft --seeds 300``.
+"""Runs protocols over many seeds and judges every run: ``python -m reference_impls.sweep raft
+--seeds 300``.
 
-Every run must hold, with all of its claims decided. Each seed draws its faults from those that the protocol tolerates.
-The seeds cycle through all supported networks and several cluster sizes, unless you name one. The exit code is 0 if all
-runs hold. ``all`` runs every protocol.
+Every run must hold, with all of its claims decided. Each seed draws its faults from those that the
+protocol tolerates. The seeds cycle through all supported networks and several cluster sizes, unless
+you name one. The exit code is 0 if all runs hold. ``all`` runs every protocol.
 """
 
 from __future__ import annotations
@@ -25,7 +26,9 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=300)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--operations", type=int, default=300)
-    parser.add_argument("--network", choices=NETWORKS, help="the network model (default: each in turn)")
+    parser.add_argument(
+        "--network", choices=NETWORKS, help="the network model (default: each in turn)"
+    )
     parser.add_argument("--nodes", type=int, help="the number of nodes (default: several sizes)")
     parser.add_argument("--jobs", type=int, default=1, help="the number of parallel processes")
     arguments = parser.parse_args()
@@ -34,12 +37,18 @@ def main() -> int:
 
 
 def judge(name: str, simulation: Simulation) -> tuple[int, str, list[str], list[str]]:
-    """Simulates one run. Returns its event count, its verdict, and its violated and unknown required checks."""
+    """Simulates one run.
+
+    Returns its event count, its verdict, and its violated and unknown required checks.
+    """
     from tracekit.analysis.whole import analyze
 
     trace = protocols()[name].simulate(simulation, None)
     result = analyze(trace)
-    by_verdict = {verdict: [c.check for c in result.required if str(c.verdict) == verdict] for verdict in VERDICTS}
+    by_verdict = {
+        verdict: [c.check for c in result.required if str(c.verdict) == verdict]
+        for verdict in VERDICTS
+    }
     return len(trace), str(result.verdict), by_verdict["violated"], by_verdict["unknown"]
 
 
@@ -67,7 +76,10 @@ def _sweep(name: str, arguments: argparse.Namespace) -> int:
                 print(f"\r{name}: seed {simulation.seed}", end="", file=sys.stderr)
     seconds = time.perf_counter() - began
     summary = ", ".join(f"{count} {verdict}" for verdict, count in sorted(verdicts.items()))
-    print(f"{name}: {len(simulations)} runs, {events:,} events, {seconds:.0f} s: {summary}", flush=True)
+    print(
+        f"{name}: {len(simulations)} runs, {events:,} events, {seconds:.0f} s: {summary}",
+        flush=True,
+    )
     return 0 if set(verdicts) <= {"holds"} else 1
 
 

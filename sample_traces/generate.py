@@ -1,7 +1,7 @@
 """Brings the sample traces and MANIFEST.toml up to date: ``python sample_traces/generate.py``.
 
-`recipes` says how each sample is made. A file that already holds the right table is left alone, because every version
-of pyarrow writes slightly different bytes.
+`recipes` says how each sample is made. A file that already holds the right table is left alone,
+because every version of pyarrow writes slightly different bytes.
 """
 
 from __future__ import annotations
@@ -24,7 +24,11 @@ def entry(sample: Sample, result: RunResult) -> str:
     lines += [f"command = {_quoted(sample.command)}"]
     lines += [f"seed = {sample.seed}"] if sample.seed is not None else []
     lines += [f'shows = "{sample.check}: {sample.anomaly}"'] if sample.check else []
-    lines += [f"events = {result.trace.events}", f'verdict = "{result.verdict}"', f"exit_code = {result.exit_code}"]
+    lines += [
+        f"events = {result.trace.events}",
+        f'verdict = "{result.verdict}"',
+        f"exit_code = {result.exit_code}",
+    ]
     lines += ["", "[sample.required]"]
     lines += [f'"{check.check}" = "{check.verdict}"' for check in result.required]
     return "\n".join(lines) + "\n"
@@ -35,7 +39,10 @@ def _quoted(text: str) -> str:
 
 
 def write_if_changed(trace: Trace, path: Path) -> bool:
-    """Writes a trace unless the file holds the same table and metadata. Returns whether it wrote."""
+    """Writes a trace unless the file holds the same table and metadata.
+
+    Returns whether it wrote.
+    """
     try:
         unchanged = to_table(read_parquet(path)).equals(to_table(trace), check_metadata=True)
     except TracekitError:
@@ -47,7 +54,12 @@ def write_if_changed(trace: Trace, path: Path) -> bool:
 
 def main() -> None:
     """Writes the traces that have changed, and the manifest."""
-    parts = ["# Sample traces: what each shows, how it is made again, and the verdict of every required check.\n"]
+    parts = [
+        (
+            "# Sample traces: what each shows, how it is made again, "
+            "and the verdict of every required check.\n"
+        )
+    ]
     for sample in SAMPLES:
         path = FOLDER / f"{sample.name}.parquet"
         if write_if_changed(sample.make(), path):

@@ -1,4 +1,6 @@
-"""Boundary cases as text. ``testdata/CHECK.txt`` holds those of one check, separated by blank lines:
+"""Boundary cases as text.
+
+``testdata/CHECK.txt`` holds those of one check, separated by blank lines:
 
     # Two leaders in different terms are fine.                  what the case shows
     --complete                                                  options, if any
@@ -7,8 +9,9 @@
     ----
     holds                                                       the expected result
 
-The result is ``holds``, ``unknown``, ``not-applicable``, or a line ``violated: ANOMALY at EVENT`` for each violation.
-``not-applicable`` stands for the UNKNOWN of a check that was asked for and found no case to examine.
+The result is ``holds``, ``unknown``, ``not-applicable``, or a line ``violated: ANOMALY at EVENT``
+for each violation. ``not-applicable`` stands for the UNKNOWN of a check that was asked for and
+found no case to examine.
 A last line ``assumption broken`` says that the check reports a broken assumption of the protocol.
 
 Options:
@@ -48,11 +51,17 @@ class Case:
     def result(self) -> str:
         """What the check finds, in the form of `expected`."""
         options = [shlex.split(line) for line in self.text.splitlines() if line.startswith("--")]
-        keywords = {name.removeprefix("--"): value[0] if value else True for name, *value in options}
+        keywords = {
+            name.removeprefix("--"): value[0] if value else True for name, *value in options
+        }
         if "monitor" in keywords:
             keywords["monitors"] = self.file.parent / keywords.pop("monitor")
         trace = recording(self.text, complete=not keywords.pop("cut", False))
-        found = [c for c in tracekit.analyze(trace, check=self.check, **keywords).checks if c.check == self.check]
+        found = [
+            c
+            for c in tracekit.analyze(trace, check=self.check, **keywords).checks
+            if c.check == self.check
+        ]
         if not found:
             return "not-applicable"
         lines = [f"violated: {v.anomaly} at {v.events[-1].event}" for v in found[0].violations]

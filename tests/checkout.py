@@ -13,7 +13,11 @@ BEFORE = pytest.StashKey[dict[str, int]]()
 
 def is_ignored(folder: Path) -> bool:
     """Python, git, editors and the linters keep their own files in these folders."""
-    return folder.name.startswith(".") or folder.name == "__pycache__" or (folder / "pyvenv.cfg").exists()
+    return (
+        folder.name.startswith(".")
+        or folder.name == "__pycache__"
+        or (folder / "pyvenv.cfg").exists()
+    )
 
 
 def modification_times(root: Path) -> dict[str, int]:
@@ -37,7 +41,11 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
-    if BEFORE in session.stash and (changed := differences(session.stash[BEFORE], modification_times(ROOT))):
+    if BEFORE in session.stash and (
+        changed := differences(session.stash[BEFORE], modification_times(ROOT))
+    ):
         reporter = session.config.pluginmanager.get_plugin("terminalreporter")
-        reporter.write_line(f"\nThe tests wrote into the checkout: {', '.join(changed)}. Use tmp_path.", red=True)
+        reporter.write_line(
+            f"\nThe tests wrote into the checkout: {', '.join(changed)}. Use tmp_path.", red=True
+        )
         session.exitstatus = pytest.ExitCode.TESTS_FAILED

@@ -1,5 +1,6 @@
-"""Ordinary tests draw the same examples every time; `tests.search` draws new ones. In CI a skipped test is a failure,
-unless it needs recordings that are not part of the project."""
+"""Ordinary tests draw the same examples every time; `tests.search` draws new ones. In CI a skipped
+test is a failure, unless it needs recordings that are not part of the project.
+"""
 
 from __future__ import annotations
 
@@ -19,19 +20,27 @@ from tests import checkout, selection
 from tests.corpora import CORPORA
 from tests.strategies import EXAMPLES
 
-os.environ["COLUMNS"] = "100"  # texts are wrapped alike in any terminal, and with or without workers
-os.environ["OPENBLAS_NUM_THREADS"] = "1"  # they would spin in each of the hundreds of processes that tests start
-os.environ["TRACEKIT_CHECK_INDICES"] = "1"  # a compiled kernel raises IndexError instead of corrupting memory
+# texts are wrapped alike in any terminal, and with or without workers
+os.environ["COLUMNS"] = "100"
+# they would spin in each of the hundreds of processes that tests start
+os.environ["OPENBLAS_NUM_THREADS"] = "1"
+# a compiled kernel raises IndexError instead of corrupting memory
+os.environ["TRACEKIT_CHECK_INDICES"] = "1"
 gc.set_threshold(50_000)  # thousands of collected tests are very many objects to search
 
 SEARCHING = EXAMPLES in os.environ
 settings.register_profile(
-    "same every time", derandomize=True, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "same every time",
+    derandomize=True,
+    database=None,
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
 )
 if not SEARCHING:
     settings.load_profile("same every time")
-    # Hypothesis also draws constants from the modules imported so far, which depend on the tests that ran before.
-    # It has no setting against that; pyproject.toml pins its version, which decides the examples too.
+    # Hypothesis also draws constants from the modules imported so far, which depend on the tests
+    # that ran before. It has no setting against that; pyproject.toml pins its version, which
+    # decides the examples too.
     providers.is_local_module_file = lambda path: False
 
 
@@ -59,8 +68,8 @@ def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def pytest_runtest_protocol() -> Generator[None, object, object]:
     """Hides what earlier tests left from the garbage collector.
 
-    Large and live runs collect garbage after each part, and would otherwise search pytest's objects every time. They
-    end by unfreezing all objects, which would undo this.
+    Large and live runs collect garbage after each part, and would otherwise search pytest's objects
+    every time. They end by unfreezing all objects, which would undo this.
     """
     gc.collect()
     gc.freeze()
@@ -86,7 +95,8 @@ def pytest_runtest_makereport(
         and os.environ.get("TRACEKIT_CI")
         and "the recorded executions are not here" not in str(report.longrepr)
         and "TRACEKIT_MYSQLD" not in str(report.longrepr)  # Debian has no MySQL.
-        and (CORPORA.is_dir() or "empty parameter set" not in str(report.longrepr))  # one for each of them
+        # one for each of them
+        and (CORPORA.is_dir() or "empty parameter set" not in str(report.longrepr))
     ):
         report.outcome = "failed"
         report.longrepr = f"skipped in CI: {report.longrepr}"

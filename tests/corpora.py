@@ -1,4 +1,6 @@
-"""Where recorded executions that nobody here wrote may lie: beside the checkout, never inside it."""
+"""Where recorded executions that nobody here wrote may lie: beside the checkout, never inside
+it.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,8 @@ NOTHING_TO_CHECK = {
     "jepsen-edn/cas-register/good/mongodb-v0-ack-rollback-10.edn",
     "jepsen-edn/workloads/counter.edn",
 }
-"""Their sources pass them, but they could not have failed: no operation succeeds, or nobody reads the counter."""
+"""Their sources pass them, but they could not have failed: no operation succeeds, or nobody reads
+the counter."""
 
 
 def verdict_of(entry: dict[str, str]) -> str:

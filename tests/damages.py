@@ -1,4 +1,7 @@
-"""Damages the text of a log as real recordings are damaged. The lines that show a planted bug are always spared."""
+"""Damages the text of a log as real recordings are damaged.
+
+The lines that show a planted bug are always spared.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +65,9 @@ def _logs(lines: Sequence[Line]) -> list[list[int]]:
 
 def _all_of_one(lines: Sequence[Line], labels: Sequence[str], random: Random) -> list[Line]:
     """Loses all lines with one label, which no spared line has."""
-    others = sorted(set(labels) - {label for label, line in zip(labels, lines, strict=True) if line.spared})
+    others = sorted(
+        set(labels) - {label for label, line in zip(labels, lines, strict=True) if line.spared}
+    )
     lost = random.choice(others) if others else None
     return _without(lines, {k for k, label in enumerate(labels) if label == lost})
 
@@ -79,12 +84,17 @@ def sort_absent(lines: Sequence[Line], random: Random) -> list[Line]:
 
 def begin_late(lines: Sequence[Line], random: Random) -> list[Line]:
     """Every process's log was rotated at another time, within its first third."""
-    return _without(lines, {k for log in _logs(lines) for k in log[: random.randint(0, len(log) // 3)]})
+    return _without(
+        lines, {k for log in _logs(lines) for k in log[: random.randint(0, len(log) // 3)]}
+    )
 
 
 def end_early(lines: Sequence[Line], random: Random) -> list[Line]:
     """Every process's log was copied at another time, within its last third."""
-    return _without(lines, {k for log in _logs(lines) for k in log[len(log) - random.randint(0, len(log) // 3) :]})
+    return _without(
+        lines,
+        {k for log in _logs(lines) for k in log[len(log) - random.randint(0, len(log) // 3) :]},
+    )
 
 
 def lines_lost(lines: Sequence[Line], random: Random) -> list[Line]:
@@ -100,8 +110,14 @@ def lines_twice(lines: Sequence[Line], random: Random) -> list[Line]:
 
 def skewed(lines: Sequence[Line], random: Random) -> list[Line]:
     """Every process has its own clock."""
-    ahead = {name: random.randint(0, MAX_SKEW_MS) for name in dict.fromkeys(line.process for line in lines)}
-    return [line._replace(text=line.shifted(ahead[line.process])) if line.shifted else line for line in lines]
+    ahead = {
+        name: random.randint(0, MAX_SKEW_MS)
+        for name in dict.fromkeys(line.process for line in lines)
+    }
+    return [
+        line._replace(text=line.shifted(ahead[line.process])) if line.shifted else line
+        for line in lines
+    ]
 
 
 def no_ids(lines: Sequence[Line], random: Random) -> list[Line]:
@@ -113,14 +129,22 @@ def garble(text: str, random: Random) -> str:
     """Cuts off the end or the start of a line, or overwrites a few of its characters."""
     at = random.randrange(1, max(2, len(text)))
     return random.choice(
-        [text[:at], text[at:], text[:at] + "@~@" + text[at + 3 :], text[:at] + "\0\0" + text[at + 2 :]]
+        [
+            text[:at],
+            text[at:],
+            text[:at] + "@~@" + text[at + 3 :],
+            text[:at] + "\0\0" + text[at + 2 :],
+        ]
     )
 
 
 def garbled(lines: Sequence[Line], random: Random) -> list[Line]:
     """Some lines were only partly written, or were overwritten."""
     hit = _some(lines, random)
-    return [line._replace(text=garble(line.text, random)) if k in hit else line for k, line in enumerate(lines)]
+    return [
+        line._replace(text=garble(line.text, random)) if k in hit else line
+        for k, line in enumerate(lines)
+    ]
 
 
 def foreign_lines(lines: Sequence[Line], random: Random) -> list[Line]:

@@ -1,7 +1,7 @@
 """A correct run of which parts are not recorded: no check may call it violated.
 
-A recorder leaves out sorts of events, process by process: some (process, name), or (process, name, kind). What is left
-is numbered anew, as if it had been recorded so.
+A recorder leaves out sorts of events, process by process: some (process, name), or (process, name,
+kind). What is left is numbered anew, as if it had been recorded so.
 """
 
 from __future__ import annotations
@@ -45,11 +45,19 @@ def parts(trace: Trace, kinds: bool) -> dict[Part, list[int]]:
 
 
 def selections(trace: Trace, draw: Random, count: int) -> Iterator[list[Part]]:
-    """What to leave out: each part, each name everywhere, each process whole; then some drawn ones."""
+    """What to leave out: each part, each name everywhere, each process whole; then some drawn
+    ones.
+    """
     every = [list(parts(trace, kinds)) for kinds in (False, True)]
     single = [[part] for found in every for part in found]
-    single += [[p for p in found if p[1:] == rest] for found in every for rest in sorted({p[1:] for p in found})]
-    single += [[p for p in every[0] if p[0] == process] for process in sorted({p[0] for p in every[0]})]
+    single += [
+        [p for p in found if p[1:] == rest]
+        for found in every
+        for rest in sorted({p[1:] for p in found})
+    ]
+    single += [
+        [p for p in every[0] if p[0] == process] for process in sorted({p[0] for p in every[0]})
+    ]
     for _ in range(count):
         choice = draw.random()
         found = draw.choice(every)
@@ -103,6 +111,10 @@ def blank(trace: Trace, process: str, field: str) -> Trace:
 def violated(trace: Trace, *families: str) -> dict[str, CheckResult]:
     """The checks of some families that are violated."""
     execution = Execution(trace)
-    run = {n: c for n, c in checks().items() if n.partition(".")[0] in families and c.applies(execution)}
+    run = {
+        n: c
+        for n, c in checks().items()
+        if n.partition(".")[0] in families and c.applies(execution)
+    }
     found = {name: one.run(execution, Options()) for name, one in run.items()}
     return {name: result for name, result in found.items() if result.violations_total}

@@ -1,11 +1,13 @@
-"""Recordings as text, one event a line, and the examples on the checks' pages, which are such a text and its finding.
+"""Recordings as text, one event a line, and the examples on the checks' pages, which are such a
+text and its finding.
 
     run n=3                                                     facts of the run, if any
     n1 raft.become_leader  raft.term=1 raft.role=leader         process, name, fields
     n1 send raft.append_entries  message=7 peer=n2              a kind other than internal stands before the name
     --never 'up["n1"]'                                          an option of the analysis, as on the command line
 
-``python -m tests.examples [FAMILY...]`` writes into the pages what the checks find today: read the difference.
+``python -m tests.examples [FAMILY...]`` writes into the pages what the checks find today: read the
+difference.
 """
 
 from __future__ import annotations
@@ -39,14 +41,20 @@ def recording(text: str, complete: bool = True) -> Trace:
         if line.startswith("--"):
             continue
         process, *words = re.findall(r"(?:\[.*?\]|\S)+", line)  # a list may have spaces
-        values = {key: _value(value) for key, eq, value in (word.partition("=") for word in words) if eq}
+        values = {
+            key: _value(value) for key, eq, value in (word.partition("=") for word in words) if eq
+        }
         if process == "run":
             run = Run(**values)
             continue
         plain = [word for word in words if "=" not in word]
         kind = plain.pop(0) if plain and plain[0] in KINDS else "internal"
-        rows.append({"process": process, "kind": kind, **({"name": plain[0]} if plain else {}), **values})
-    builder = TraceBuilder(tuple(dict.fromkeys(row["process"] for row in rows if row["kind"] != "fault")), run)
+        rows.append(
+            {"process": process, "kind": kind, **({"name": plain[0]} if plain else {}), **values}
+        )
+    builder = TraceBuilder(
+        tuple(dict.fromkeys(row["process"] for row in rows if row["kind"] != "fault")), run
+    )
     for row in rows:
         builder.add(row)
     return builder.build(complete=complete)
@@ -61,15 +69,23 @@ def _value(text: str) -> Any:
 
 def options(text: str) -> Options:
     """The options that a text sets: one expression each."""
-    lines = (line.strip().partition(" ") for line in text.splitlines() if line.strip().startswith("--"))
-    return Options(**{option.removeprefix("--"): (value.strip().strip("'"),) for option, _, value in lines})
+    lines = (
+        line.strip().partition(" ") for line in text.splitlines() if line.strip().startswith("--")
+    )
+    return Options(
+        **{option.removeprefix("--"): (value.strip().strip("'"),) for option, _, value in lines}
+    )
 
 
 def found(name: str, events: str) -> str:
-    """What a check finds in a recording, as the terminal shows it: its first violation, or what it measured."""
+    """What a check finds in a recording, as the terminal shows it: its first violation, or what it
+    measured.
+    """
     trace = recording(events)
     result: CheckResult = checks()[name].run(Execution(trace), options(events))
-    lines = finding(result.violations[0], WIDTH) if result.violations else wrapped(result.remark, WIDTH)
+    lines = (
+        finding(result.violations[0], WIDTH) if result.violations else wrapped(result.remark, WIDTH)
+    )
     return "\n".join(line.rstrip() for line in lines)
 
 

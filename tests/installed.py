@@ -1,7 +1,8 @@
 """Checks that an installed tracekit needs nothing from a checkout.
 
-``python tests/installed.py`` installs the wheel and the last commit's git URL, each in a fresh environment, and checks
-both. It takes a few minutes. The test suite checks the wheel only, and borrows the dependencies.
+``python tests/installed.py`` installs the wheel and the last commit's git URL, each in a fresh
+environment, and checks both. It takes a few minutes. The test suite checks the wheel only, and
+borrows the dependencies.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ ROOT = Path(__file__).parents[1]
 
 
 def build_wheel(folder: Path, *options: str) -> Path:
-    subprocess.run([sys.executable, "-m", "pip", "wheel", "-q", "--no-deps", *options, "-w", folder, ROOT], check=True)
+    subprocess.run(
+        [sys.executable, "-m", "pip", "wheel", "-q", "--no-deps", *options, "-w", folder, ROOT],
+        check=True,
+    )
     return next(folder.glob("tracekit-*.whl"))
 
 
@@ -34,7 +38,12 @@ def check(environment: Path, folder: Path) -> None:
     job = re.findall(r"pip install -q \. && (.*)", (ROOT / "README.md").read_text("utf-8"))[0]
     subprocess.run(["bash", "-c", job], cwd=folder, env=variables, check=True)
     assert "<html" in (folder / "report.html").read_text("utf-8")
-    subprocess.run([environment / "bin/python", "-P", __file__, "inside"], cwd=folder, env=variables, check=True)
+    subprocess.run(
+        [environment / "bin/python", "-P", __file__, "inside"],
+        cwd=folder,
+        env=variables,
+        check=True,
+    )
 
 
 def run(*arguments: str) -> tuple[object, str]:
@@ -58,12 +67,18 @@ def texts_for_users(package: Path) -> Iterator[tuple[Path, str]]:
         elif path.suffix == ".py":
             nodes = list(ast.walk(ast.parse(path.read_text("utf-8"))))
             docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
-            constants = (node.value for node in nodes if isinstance(node, ast.Constant) and node not in docstrings)
+            constants = (
+                node.value
+                for node in nodes
+                if isinstance(node, ast.Constant) and node not in docstrings
+            )
             yield path, "\0".join(value for value in constants if isinstance(value, str))
 
 
 def check_commands() -> None:
-    """Records every simulated sample again, and opens every page that a message or a page points to."""
+    """Records every simulated sample again, and opens every page that a message or a page points
+    to.
+    """
     import reference_impls
     import tracekit
     from tracekit.inputs.samples import samples
@@ -78,15 +93,22 @@ def check_commands() -> None:
         for line in re.findall(r"^RECORDED BY +tracekit (.*?)   \(says", output, re.MULTILINE):
             code, output = run(*shlex.split(line))
             assert code == 0, f"{line}\n{output}"
-            again, stored = (to_table(tracekit.read_trace(name)) for name in ("run.parquet", sample["name"]))
+            again, stored = (
+                to_table(tracekit.read_trace(name)) for name in ("run.parquet", sample["name"])
+            )
             assert again.equals(stored), line
             recorded += 1
     assert recorded == sum(sample["command"].startswith("tracekit") for sample in samples())
 
     topics = {"errors", "manual"}
     for path, text in (pair for package in packages for pair in texts_for_users(package)):
-        assert not re.search(r"(?<![\w/])docs/[\w/-]+\.md", text), f"{path} names a file that only a checkout has"
-        topics |= {*re.findall(r"tracekit\s+explain +([a-z][\w./-]*\w)", text), *re.findall(r"\bTK\d{3}\b", text)}
+        assert not re.search(r"(?<![\w/])docs/[\w/-]+\.md", text), (
+            f"{path} names a file that only a checkout has"
+        )
+        topics |= {
+            *re.findall(r"tracekit\s+explain +([a-z][\w./-]*\w)", text),
+            *re.findall(r"\bTK\d{3}\b", text),
+        }
     assert {"mapping", "models", "trace-format", "TK101"} <= topics
     for topic in sorted(topics):
         code, output = run("explain", topic)
@@ -96,12 +118,17 @@ def check_commands() -> None:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
-        for name, source in (("wheel", build_wheel(Path(scratch))), ("git", f"git+{ROOT.resolve().as_uri()}")):
+        for name, source in (
+            ("wheel", build_wheel(Path(scratch))),
+            ("git", f"git+{ROOT.resolve().as_uri()}"),
+        ):
             environment = Path(scratch, name)
             folder = Path(scratch, f"{name}-work")
             folder.mkdir()
             venv.create(environment, with_pip=True)
-            subprocess.run([environment / "bin/pip", "install", "-q", source], cwd=folder, check=True)
+            subprocess.run(
+                [environment / "bin/pip", "install", "-q", source], cwd=folder, check=True
+            )
             check(environment, folder)
             print(f"{name}: works")
 

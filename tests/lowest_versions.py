@@ -1,4 +1,5 @@
-"""Runs the quick tests in a fresh environment with the lowest version of each dependency that pyproject.toml allows.
+"""Runs the quick tests in a fresh environment with the lowest version of each dependency that
+pyproject.toml allows.
 
 python -m tests.lowest_versions FOLDER [ARGUMENTS OF PYTEST]
 """
@@ -38,7 +39,18 @@ def main(folder: Path, tests: list[str]) -> int:
     programs = folder.absolute() / ("Scripts" if sys.platform == "win32" else "bin")
     python = str(programs / "python")
     subprocess.run([python, "-m", "pip", "install", "-q", "uv"], check=True)
-    install = [python, "-m", "uv", "pip", "install", "-q", "--python", python, "-e", f"{ROOT}[test]"]
+    install = [
+        python,
+        "-m",
+        "uv",
+        "pip",
+        "install",
+        "-q",
+        "--python",
+        python,
+        "-e",
+        f"{ROOT}[test]",
+    ]
     if code := subprocess.run([*install, *lowest_versions()]).returncode:
         return code
     environment = os.environ | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}

@@ -1,8 +1,11 @@
-"""Follows a page of the manual as a reader would: saves its files, runs its code, and compares the output it shows.
+"""Follows a page of the manual as a reader would: saves its files, runs its code, and compares the
+output it shows.
 
-``python -m tests.manual PAGE...`` updates output that has changed. Read the difference before you commit it.
+``python -m tests.manual PAGE...`` updates output that has changed. Read the difference before you
+commit it.
 
-The blocks of a page run in order, in one empty folder with a copy of ``docs/examples`` and a link to ``sample_traces``.
+The blocks of a page run in order, in one empty folder with a copy of ``docs/examples`` and a link
+to ``sample_traces``.
 
     ```toml title="a.toml"   is saved under that name, whatever its language
     ```sh                    has commands, one on each line
@@ -11,8 +14,8 @@ The blocks of a page run in order, in one empty folder with a copy of ``docs/exa
     ```py                    is an excerpt of a file in docs/examples, in which a line of "..." skips some code
     ```pycon                 runs as a doctest
 
-A command must exit with the code in its comment, as in ``# exit 1``. Without a comment it must exit with 0, or, if
-its output is shown, with any verdict's code.
+A command must exit with the code in its comment, as in ``# exit 1``. Without a comment it must exit
+with 0, or, if its output is shown, with any verdict's code.
 """
 
 from __future__ import annotations
@@ -46,16 +49,26 @@ class Command(NamedTuple):
 
 
 def shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
-    """Runs a command line in which ``tracekit`` and ``python`` are this checkout's, on a terminal of 100 columns."""
+    """Runs a command line in which ``tracekit`` and ``python`` are this checkout's, on a terminal
+    of 100 columns.
+    """
     with tempfile.TemporaryDirectory() as programs:
         script = Path(programs, "tracekit")
         script.write_text(
-            f"#!{sys.executable}\nfrom tracekit.__main__ import run\nif __name__ == '__main__':\n    run()\n"
+            f"#!{sys.executable}\nfrom tracekit.__main__ import run\nif __name__ == '__main__':\n"
+            "    run()\n"
         )
         script.chmod(0o755)
         path = os.pathsep.join([programs, str(Path(sys.executable).parent), os.environ["PATH"]])
         env = {**os.environ, "PATH": path, "PYTHONPATH": str(ROOT), "COLUMNS": "100"}
-        return subprocess.run(["bash", "-c", command], cwd=folder, env=env, capture_output=True, text=True, timeout=280)
+        return subprocess.run(
+            ["bash", "-c", command],
+            cwd=folder,
+            env=env,
+            capture_output=True,
+            text=True,
+            timeout=280,
+        )
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -65,13 +78,22 @@ def blocks(page: str, language: str) -> list[str]:
 
 def commands(page: str) -> list[Command]:
     """Every command on a page."""
-    return [command for kind, title, body in BLOCK.findall(page) if not title for command in _commands(kind, body)]
+    return [
+        command
+        for kind, title, body in BLOCK.findall(page)
+        if not title
+        for command in _commands(kind, body)
+    ]
 
 
 def _commands(kind: str, body: str) -> list[Command]:
     if kind == "sh":
         return [Command(line, "") for line in re.findall(r"^(?:.*\\\n)*.+", body, re.MULTILINE)]
-    steps = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", body, re.MULTILINE) if kind == "console" else []
+    steps = (
+        re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", body, re.MULTILINE)
+        if kind == "console"
+        else []
+    )
     return [Command(*step) for step in steps]
 
 
@@ -80,7 +102,11 @@ def follow(page: str, folder: Path) -> Iterator[tuple[Command, str]]:
     shutil.copytree(ROOT / "docs/examples", folder / "docs/examples")
     (folder / "sample_traces").symlink_to(ROOT / "sample_traces")
     program = session = ""
-    runnable = [(kind, title, body) for kind, title, body in BLOCK.findall(page) if title or kind in RUNNABLE]
+    runnable = [
+        (kind, title, body)
+        for kind, title, body in BLOCK.findall(page)
+        if title or kind in RUNNABLE
+    ]
     for (kind, title, body), following in zip_longest(runnable, runnable[1:], fillvalue=()):
         steps = []
         if title:
@@ -119,14 +145,21 @@ def updated(shown: str, output: str) -> str:
     """Replaces each outdated passage with the lines of the output that are most like it."""
     lines = [line.rstrip() + "\n" for line in output.splitlines()]
     passages = re.split(r"(?m)(^ *\.\.\.\n)", shown)
-    return "".join(passage if shows(passage, output) else _closest(passage, lines) for passage in passages)
+    return "".join(
+        passage if shows(passage, output) else _closest(passage, lines) for passage in passages
+    )
 
 
 def _closest(passage: str, lines: list[str]) -> str:
     size = passage.count("\n")
     lengths = range(max(size - 3, 1), size + 4)
-    candidates = ("".join(lines[start : start + length]) for start in range(len(lines)) for length in lengths)
-    best = max(candidates, key=lambda text: SequenceMatcher(None, passage.split(), text.split(), False).ratio())
+    candidates = (
+        "".join(lines[start : start + length]) for start in range(len(lines)) for length in lengths
+    )
+    best = max(
+        candidates,
+        key=lambda text: SequenceMatcher(None, passage.split(), text.split(), False).ratio(),
+    )
     return best.strip("\n") + passage[len(passage.rstrip("\n")) :]
 
 

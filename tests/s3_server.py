@@ -38,7 +38,9 @@ def serve_s3():
         for name, value in settings_for(port).items():
             patch.setenv(name, value)
         command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)]
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+        with subprocess.Popen(
+            command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        ) as server:
             try:
                 while server.poll() is None and not _is_listening(port):
                     time.sleep(0.05)

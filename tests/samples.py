@@ -1,4 +1,7 @@
-"""The samples' results, which several tests sweep. Each sample is analyzed only once in a process."""
+"""The samples' results, which several tests sweep.
+
+Each sample is analyzed only once in a process.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,11 @@
-"""Random search for what the ordinary tests do not draw: every comparison with an oracle, with new examples each time.
+"""Random search for what the ordinary tests do not draw: every comparison with an oracle, with new
+examples each time.
 
     python -m tests.search                                 all comparisons, 1,000 examples each
     python -m tests.search tests/checks/raft --examples 100000    some of them, for longer
 
-Takes pytest's arguments as well. What is found is printed as small as it gets, and becomes a fixed example of its test.
+Takes pytest's arguments as well. What is found is printed as small as it gets, and becomes a fixed
+example of its test.
 """
 
 from __future__ import annotations
@@ -19,10 +21,15 @@ from tests.strategies import EXAMPLES
 
 def main() -> int:
     """Run the chosen comparisons; the exit code is pytest's."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--examples", type=int, default=1000, metavar="N", help="examples of each comparison")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--examples", type=int, default=1000, metavar="N", help="examples of each comparison"
+    )
     chosen, others = parser.parse_known_args()
-    os.environ[EXAMPLES] = str(chosen.examples)  # read when test files are imported, by every worker
+    # read when test files are imported, by every worker
+    os.environ[EXAMPLES] = str(chosen.examples)
     return pytest.main(["--timeout", "0", "-m", "", *others])
 
 

@@ -1,8 +1,8 @@
 """Divides the tests between plain ``pytest``, which takes minutes, and ``pytest -m slow``.
 
-A test is slow if it is marked so, or needs a browser. A test marked ``sweep`` has many similar cases: a few are quick,
-and the others are slow. A random search runs in both, with a few examples in the quick run. That is a Hypothesis
-test, or one that takes the fixture `search`.
+A test is slow if it is marked so, or needs a browser. A test marked ``sweep`` has many similar
+cases: a few are quick, and the others are slow. A random search runs in both, with a few examples
+in the quick run. That is a Hypothesis test, or one that takes the fixture `search`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,10 @@ def draws_examples(item: pytest.Item) -> bool:
 
 @dataclass(frozen=True)
 class Search:
-    """The length of a seeded random search. Only a full one can assert that it has met enough cases of each kind."""
+    """The length of a seeded random search.
+
+    Only a full one can assert that it has met enough cases of each kind.
+    """
 
     is_full: bool
 
@@ -59,10 +62,14 @@ def slow_cases_of_sweeps(items: Sequence[pytest.Item]) -> Iterator[pytest.Item]:
 
 
 def draw_few_examples(item: pytest.Item) -> None:
-    """Hypothesis has no public way to change a decorated test's settings. pyproject.toml pins its version."""
+    """Hypothesis has no public way to change a decorated test's settings. pyproject.toml pins its
+    version.
+    """
     test = getattr(item.obj, "__func__", item.obj)
     usual = test._hypothesis_internal_use_settings
-    test._hypothesis_internal_use_settings = settings(usual, max_examples=min(usual.max_examples, FEW_EXAMPLES))
+    test._hypothesis_internal_use_settings = settings(
+        usual, max_examples=min(usual.max_examples, FEW_EXAMPLES)
+    )
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m deselects
@@ -77,6 +84,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             draw_few_examples(item)
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+def pytest_terminal_summary(
+    terminalreporter: pytest.TerminalReporter, config: pytest.Config
+) -> None:
     if is_quick_run(config):
-        terminalreporter.write_line('These were the quick tests. Add -m slow for the others, or -m "" for all.')
+        terminalreporter.write_line(
+            'These were the quick tests. Add -m slow for the others, or -m "" for all.'
+        )

@@ -13,7 +13,8 @@ from tracekit.trace.trace import Trace
 
 PROCESSES = ("a", "b", "c", "d")
 
-# Building a strategy costs more than drawing from it, so these are built once and not for each event.
+# Building a strategy costs more than drawing from it, so these are built once and not for each
+# event.
 KINDS = st.sampled_from(["internal", "send", "receive"])
 ANY_KINDS = st.sampled_from(["internal", "send", "receive", "receive", "fault"])
 ANY_PROCESSES = st.sampled_from(PROCESSES)
@@ -25,14 +26,19 @@ EXAMPLES = "TRACEKIT_EXAMPLES"
 
 
 def examples(usual: int, **more: Any) -> settings:
-    """How many examples a comparison with its oracle takes: the usual number, or as many as a search asks for."""
+    """How many examples a comparison with its oracle takes: the usual number, or as many as a
+    search asks for.
+    """
     return settings(max_examples=int(os.environ.get(EXAMPLES, usual)), deadline=None, **more)
 
 
 @st.composite
-def executions(draw: st.DrawFn, max_events: int = 14, max_processes: int = 4) -> list[dict[str, Any]]:
-    """Rows of an execution that can have happened: receives come after their sends; messages may be lost,
-    duplicated, multicast and reordered. File order is one of its linear extensions."""
+def executions(
+    draw: st.DrawFn, max_events: int = 14, max_processes: int = 4
+) -> list[dict[str, Any]]:
+    """Rows of an execution that can have happened: receives come after their sends; messages may be
+    lost, duplicated, multicast and reordered. File order is one of its linear extensions.
+    """
     processes = st.sampled_from(PROCESSES[: draw(st.integers(1, max_processes))])
     rows: list[dict[str, Any]] = []
     sent: list[int] = []
@@ -40,7 +46,9 @@ def executions(draw: st.DrawFn, max_events: int = 14, max_processes: int = 4) ->
         process = draw(processes)
         kind = draw(KINDS)
         if kind == "receive" and sent:
-            rows.append({"process": process, "kind": "receive", "message": draw(st.sampled_from(sent))})
+            rows.append(
+                {"process": process, "kind": "receive", "message": draw(st.sampled_from(sent))}
+            )
         elif kind == "send":
             sent.append(100 + len(sent))
             rows.append({"process": process, "kind": "send", "message": sent[-1]})

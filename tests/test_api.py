@@ -1,4 +1,6 @@
-"""tracekit.analyze: the same history gets the same verdict in every form, and mistakes are named."""
+"""tracekit.analyze: the same history gets the same verdict in every form, and mistakes are
+named.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +50,9 @@ def linearizable(history: list[Operation]) -> bool:
         for op in order:
             state = op.value if op.f == "put" else state
             legal &= op.value == state
-        if legal and not any(b.end is not None and b.end < a.start for a, b in combinations(order, 2)):
+        if legal and not any(
+            b.end is not None and b.end < a.start for a, b in combinations(order, 2)
+        ):
             return True
     return False
 
@@ -91,8 +95,19 @@ def test_histories_in_every_form_against_the_definition() -> None:
         ([("put", "x", 1), ("get", "x", "1")], "violated"),
         ([("put", "x", 1), ("put", "x", 2, "fail"), ("get", "x", 2)], "violated"),
         ([("put", "x", 1), ("put", "x", 2, "info"), ("get", "x", 1), ("get", "x", 2)], "holds"),
-        ([("put", "x", 1), ("cas", "x", (1, 2)), ("cas", "x", (1, 3), "ok", False), ("get", "x", 2)], "holds"),
-        ([("add", None, False), ("contains", None, False, "ok", True), ("read", None, {False})], "holds"),
+        (
+            [
+                ("put", "x", 1),
+                ("cas", "x", (1, 2)),
+                ("cas", "x", (1, 3), "ok", False),
+                ("get", "x", 2),
+            ],
+            "holds",
+        ),
+        (
+            [("add", None, False), ("contains", None, False, "ok", True), ("read", None, {False})],
+            "holds",
+        ),
         ([("add", None, 3), ("contains", None, 3, "ok", False)], "violated"),
         ([("add", None, 3), ("contains", None, 3)], "unknown"),
         ([("push", None, 1), ("push", None, 2), ("pop", None, 1)], "violated"),
@@ -105,10 +120,14 @@ def test_values_and_outcomes(calls: list[tuple[Any, ...]], expected: str) -> Non
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("sample", ["vector-missing-merge", "history-two-cas", "raft-configurations-apart"])
+@pytest.mark.parametrize(
+    "sample", ["vector-missing-merge", "history-two-cas", "raft-configurations-apart"]
+)
 def test_a_trace_as_a_table_has_the_same_findings(sample: str) -> None:
     trace = tracekit.read_trace(sample)
-    found = [tracekit.analyze(form).violations for form in (trace, trace.to_pandas(), to_table(trace))]
+    found = [
+        tracekit.analyze(form).violations for form in (trace, trace.to_pandas(), to_table(trace))
+    ]
     assert found[0] and found[0] == found[1] == found[2]
 
 

@@ -1,4 +1,6 @@
-"""The architecture as tests: which package may import which, where each idea lives, and what start-up may import."""
+"""The architecture as tests: which package may import which, where each idea lives, and what
+start-up may import.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,8 @@ ROOT = Path(__file__).parents[1]
 
 PAGE = (ROOT / "docs/development/architecture.md").read_text("utf-8")
 LAYERS = re.findall(r"`(\w+)(?:/|\.py)`", " ".join(re.findall(r"(?m)^\| \d+ \| (.+?) \|", PAGE)))
-"""The packages and modules of tracekit, as the docs list them. Each may import only those before it."""
+"""The packages and modules of tracekit, as the docs list them. Each may import only those before
+it."""
 
 MODULES = {
     ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): path
@@ -40,7 +43,9 @@ def syntax_of(path: Path) -> ast.Module:
 
 
 def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]:
-    """Every module that is imported, also inside functions. for_types: also under ``if TYPE_CHECKING``."""
+    """Every module that is imported, also inside functions. for_types: also under
+    ``if TYPE_CHECKING``.
+    """
     nodes: list[ast.AST] = [syntax_of(path)]
     while nodes:
         match node := nodes.pop():
@@ -50,7 +55,9 @@ def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]
                 yield from ((node.lineno, alias.name) for alias in node.names)
             case ast.ImportFrom(module=module):
                 if node.level:
-                    module = ".".join([*path.relative_to(ROOT).parts[: -node.level], *filter(None, [module])])
+                    module = ".".join(
+                        [*path.relative_to(ROOT).parts[: -node.level], *filter(None, [module])]
+                    )
                 names = (f"{module}.{alias.name}" for alias in node.names)
                 yield from ((node.lineno, name if name in MODULES else module) for name in names)
             case _:
@@ -58,13 +65,22 @@ def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]
 
 
 def sibling_imports(for_types: bool = False) -> dict[str, dict[str, set[str]]]:
-    """For each package, which of its children import which. Its own ``__init__`` counts as a child."""
+    """For each package, which of its children import which.
+
+    Its own ``__init__`` counts as a child.
+    """
     graphs: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for module, path in MODULES.items():
-        for name in {name for _, name in imports_of(path, for_types) if name in MODULES and name != module}:
+        for name in {
+            name for _, name in imports_of(path, for_types) if name in MODULES and name != module
+        }:
             importer = [*module.split("."), "__init__"]
             imported = [*name.split("."), "__init__"]
-            depth = next(k for k, parts in enumerate(zip(importer, imported, strict=False)) if parts[0] != parts[1])
+            depth = next(
+                k
+                for k, parts in enumerate(zip(importer, imported, strict=False))
+                if parts[0] != parts[1]
+            )
             graphs[".".join(importer[:depth])][importer[depth]].add(imported[depth])
     return graphs
 
@@ -73,7 +89,12 @@ GRAPHS = sibling_imports()
 
 
 def test_the_diagram_and_the_table_list_every_package_once() -> None:
-    listing = sorted({path.relative_to(ROOT).parts[1].removesuffix(".py") for path in ROOT.glob("tracekit/**/*.py")})
+    listing = sorted(
+        {
+            path.relative_to(ROOT).parts[1].removesuffix(".py")
+            for path in ROOT.glob("tracekit/**/*.py")
+        }
+    )
     diagram = PAGE.split("```")[1]
     assert sorted(re.findall(r"(\w+)(?:/|\.py)", diagram)) == listing
     assert sorted(LAYERS) == listing
@@ -89,7 +110,9 @@ def test_imports_go_down_the_layers() -> None:
     assert not upward
 
 
-@pytest.mark.parametrize("package", sorted(GRAPHS.keys() - {"tracekit"}), ids=lambda name: name or "top")
+@pytest.mark.parametrize(
+    "package", sorted(GRAPHS.keys() - {"tracekit"}), ids=lambda name: name or "top"
+)
 def test_the_children_of_a_package_import_each_other_without_cycles(package: str) -> None:
     graphlib.TopologicalSorter(GRAPHS[package]).prepare()  # the error names the cycle
 
@@ -99,12 +122,21 @@ def test_tracekit_never_imports_the_reference_implementations() -> None:
 
 
 def users_of(pattern: str, *packages: str) -> set[str]:
-    """The modules with an attribute access, such as ``trace.run.coverage``, or an import that matches the pattern."""
+    """The modules with an attribute access, such as ``trace.run.coverage``, or an import that
+    matches the pattern.
+    """
     found = set()
     for module, path in MODULES.items():
         if module.startswith(tuple(f"tracekit.{package}" for package in packages or [""])):
-            accesses = [ast.unparse(node) for node in ast.walk(syntax_of(path)) if isinstance(node, ast.Attribute)]
-            if any(re.search(pattern, text) for text in (*accesses, *(name for _, name in imports_of(path)))):
+            accesses = [
+                ast.unparse(node)
+                for node in ast.walk(syntax_of(path))
+                if isinstance(node, ast.Attribute)
+            ]
+            if any(
+                re.search(pattern, text)
+                for text in (*accesses, *(name for _, name in imports_of(path)))
+            ):
                 found.add(module.removeprefix("tracekit."))
     return found
 
@@ -121,13 +153,17 @@ def test_one_module_runs_a_users_file() -> None:
 
 
 def test_commands_and_functions_do_not_join_logs_themselves() -> None:
-    assert not users_of(r"^tracekit\.trace\.join$", "api", "explain.queries", "cli", "testing", "report")
+    assert not users_of(
+        r"^tracekit\.trace\.join$", "api", "explain.queries", "cli", "testing", "report"
+    )
     joiners = {name for name, path in MODULES.items() if "join(align(" in path.read_text("utf-8")}
     assert joiners == {"tracekit.inputs.runs", "tracekit.inputs.sources"}
 
 
 def test_reference_implementations_know_only_the_trace() -> None:
-    """And what runs real processes, connects them and reads their logs, and what names the command of a run."""
+    """And what runs real processes, connects them and reads their logs, and what names the command
+    of a run.
+    """
     allowed = (
         "tracekit.base.processes",
         "tracekit.base.proxy",
@@ -140,10 +176,13 @@ def test_reference_implementations_know_only_the_trace() -> None:
         "tracekit.inputs.reading",
     )
     for path in (ROOT / "reference_impls").rglob("*.py"):
-        if path.name in ("cap.py", "matrix.py", "sweep.py"):  # the scripts that simulate and analyse are users of both
+        # the scripts that simulate and analyse are users of both
+        if path.name in ("cap.py", "matrix.py", "sweep.py"):
             continue
         for line, name in imports_of(path):
-            assert not name.startswith("tracekit") or name.startswith(allowed), f"{path}:{line}: {name}"
+            assert not name.startswith("tracekit") or name.startswith(allowed), (
+                f"{path}:{line}: {name}"
+            )
 
 
 def test_kernels_use_numpy_only() -> None:
@@ -151,7 +190,9 @@ def test_kernels_use_numpy_only() -> None:
         if path.name == "engine.py":
             continue
         for line, name in imports_of(path):
-            assert name.split(".")[0] in ("__future__", "typing", "numpy", "tracekit"), f"{path}:{line}: {name}"
+            assert name.split(".")[0] in ("__future__", "typing", "numpy", "tracekit"), (
+                f"{path}:{line}: {name}"
+            )
 
 
 def loaded_by(code: str) -> set[str]:
@@ -166,7 +207,10 @@ HEAVY = {"pandas", "llvmlite", "numpy", "pyarrow", "networkx", "duckdb", "jinja2
 
 
 def test_help_imports_nothing_heavy() -> None:
-    run = "from tracekit.cli.main import tracekit_command\ntry: tracekit_command.main(['--help'])\nexcept SystemExit: 0"
+    run = (
+        "from tracekit.cli.main import tracekit_command\ntry: tracekit_command.main(['--help'])\n"
+        "except SystemExit: 0"
+    )
     assert not loaded_by(run) & HEAVY
 
 
@@ -177,23 +221,36 @@ def test_importing_tracekit_costs_nothing() -> None:
 def test_a_small_analysis_needs_none_of_the_heavy_packages(tmp_path: Path) -> None:
     with Recorder(tmp_path / "a.jsonl", "a") as a, Recorder(tmp_path / "b.jsonl", "b") as b:
         b.receive(a.send("ping", to="b"), "ping")
-    write_parquet(join([read_trace(tmp_path / "a.jsonl"), read_trace(tmp_path / "b.jsonl")]), tmp_path / "t.parquet")
+    write_parquet(
+        join([read_trace(tmp_path / "a.jsonl"), read_trace(tmp_path / "b.jsonl")]),
+        tmp_path / "t.parquet",
+    )
     code = (
-        f"import tracekit\nassert tracekit.analyze(tracekit.read_trace({str(tmp_path / 't.parquet')!r})).exit_code == 0"
+        "import tracekit\nassert "
+        f"tracekit.analyze(tracekit.read_trace({str(tmp_path / 't.parquet')!r})).exit_code == 0"
     )
     assert not loaded_by(code) & {"pandas", "llvmlite", "duckdb", "networkx", "jinja2"}
 
 
 def test_the_command_line_does_without_pandas() -> None:
     sample = str(ROOT / "sample_traces/raft-figure8.parquet")
-    run = "from tracekit.cli.main import main\ntry: main(['analyze', {!r}])\nexcept SystemExit: 0\nprint()"
+    run = (
+        "from tracekit.cli.main import main\ntry: main(['analyze', {!r}])\nexcept SystemExit: 0\n"
+        "print()"
+    )
     assert not loaded_by(run.format(sample)) & {"pandas", "llvmlite.binding", "duckdb", "jinja2"}
     assert "pandas" in loaded_by(f"import tracekit; tracekit.read_trace({sample!r}).to_pandas()")
 
 
 def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
     loaded = loaded_by(
-        "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\nexcept SystemExit: 0"
+        "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\n"
+        "except SystemExit: 0"
     )
     assert "tracekit.checks.raft" in loaded
-    assert not loaded & {"tracekit.checks.paxos", "tracekit.order.predicates", "llvmlite.binding", "pyarrow.compute"}
+    assert not loaded & {
+        "tracekit.checks.paxos",
+        "tracekit.order.predicates",
+        "llvmlite.binding",
+        "pyarrow.compute",
+    }

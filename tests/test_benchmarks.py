@@ -1,4 +1,6 @@
-"""The recordings of ``python -m benchmarks``, made small: they are what the table says, for tracekit and its peers."""
+"""The recordings of ``python -m benchmarks``, made small: they are what the table says, for
+tracekit and its peers.
+"""
 
 import shlex
 
@@ -24,12 +26,18 @@ def small(name, folder, size=SMALL):
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    "line", [line for line in LINES if line.recording not in ("", SAMPLE)], ids=lambda line: line.work
+    "line",
+    [line for line in LINES if line.recording not in ("", SAMPLE)],
+    ids=lambda line: line.work,
 )
 def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5, "small-histories": 200}.get(line.recording, SMALL)
-    path = small(line.recording, tmp_path, 60_000 if line.recording.endswith("-broken.parquet") else size)
+    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5, "small-histories": 200}.get(
+        line.recording, SMALL
+    )
+    path = small(
+        line.recording, tmp_path, 60_000 if line.recording.endswith("-broken.parquet") else size
+    )
     with pytest.raises(SystemExit) as ended:
         main(["analyze", str(path), *shlex.split(line.options)])
     assert ended.value.code == line.exit_code
@@ -46,9 +54,14 @@ def test_every_format_holds_the_same_violation(format, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "exit_code"), [("register-1.pairs", 0), ("register-1000-broken.pairs", 1)])
+@pytest.mark.parametrize(
+    ("name", "exit_code"), [("register-1.pairs", 0), ("register-1000-broken.pairs", 1)]
+)
 def test_a_log_with_pairs_needs_no_mapping(name, exit_code, tmp_path):
-    assert analyze(read_trace(small(name, tmp_path, 30_000 if exit_code else 200), "infer")).exit_code == exit_code
+    assert (
+        analyze(read_trace(small(name, tmp_path, 30_000 if exit_code else 200), "infer")).exit_code
+        == exit_code
+    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -75,14 +88,21 @@ def test_the_causal_store_has_overlapping_calls_and_is_not_linearizable(tmp_path
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("peer", "shown"),
-    [("true", " MB "), ("false", "ended with 1 instead of 0"), ("sh -c 'kill -9 $$'", "with -9"), ("", "is not set")],
+    [
+        ("true", " MB "),
+        ("false", "ended with 1 instead of 0"),
+        ("sh -c 'kill -9 $$'", "with -9"),
+        ("", "is not set"),
+    ],
 )
 def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
     for format in ("parquet", "porcupine"):
         small(f"register-1.{format}", tmp_path, 100)
     monkeypatch.setenv("PORCUPINE", peer)
     monkeypatch.setattr("benchmarks.__main__.PAIRS", 1)
-    ours, theirs = compare(Line("registers", "register-1.parquet", LINEAR, "PORCUPINE"), tmp_path).split("PORCUPINE")
+    ours, theirs = compare(
+        Line("registers", "register-1.parquet", LINEAR, "PORCUPINE"), tmp_path
+    ).split("PORCUPINE")
     assert " MB" in ours and shown in theirs
 
 
@@ -90,7 +110,11 @@ def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
 def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
     raft.healthy(tmp_path / "long.parquet", 60, rows=500)
     raft.plant_violation(tmp_path / "long.parquet", tmp_path / "broken.parquet")
-    paths = tmp_path / "long.parquet", tmp_path / "broken.parquet", small("raft.parquet", tmp_path, 60)
+    paths = (
+        tmp_path / "long.parquet",
+        tmp_path / "broken.parquet",
+        small("raft.parquet", tmp_path, 60),
+    )
     long, broken, simulated = (pq.read_table(path).to_pylist() for path in paths)
     assert long == simulated
     assert pq.read_metadata(paths[0]).num_row_groups > 2
@@ -100,8 +124,13 @@ def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
 @pytest.mark.slow
 def test_the_long_history_has_one_stale_read_across_its_stretches(tmp_path, monkeypatch):
     monkeypatch.setattr("benchmarks.registers.STRETCH", 30_000)
-    cost, result = large.measure(small("register-large-broken.parquet", tmp_path, 90_000), "--max-memory 2GB")
-    assert large.describe(result) == "180,000 events; violated: consistency.linearizable" and cost.megabytes > 50
+    cost, result = large.measure(
+        small("register-large-broken.parquet", tmp_path, 90_000), "--max-memory 2GB"
+    )
+    assert (
+        large.describe(result) == "180,000 events; violated: consistency.linearizable"
+        and cost.megabytes > 50
+    )
     assert max(check["violations_total"] for check in result["checks"] if check["required"]) == 1
 
 

@@ -1,4 +1,6 @@
-"""Small recordings with a known right result, and the files that each release stored, through the command line."""
+"""Small recordings with a known right result, and the files that each release stored, through the
+command line.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,9 @@ CASES = [
 @pytest.mark.sweep(quick=50)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
-def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_case(
+    case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.chdir(case["folder"])
     with pytest.raises(SystemExit) as exit_of:
         main(["analyze", *case["run"], "--format", "json"])
@@ -34,11 +38,15 @@ def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: p
     for name, verdict in case.get("checks", {}).items():
         assert name in found and found[name]["verdict"] in _each(verdict), case["why"]
     if found:
-        codes = [*result["rests_on_codes"], *(code for c in found.values() for code in c["reason_codes"])]
+        codes = [
+            *result["rests_on_codes"],
+            *(code for c in found.values() for code in c["reason_codes"]),
+        ]
         assert "other" not in codes
         assert "other" not in result["trace"]["set_aside"]["codes"]
     witnesses = {
-        name: [e["event"] for v in check["violations"][:1] for e in v["events"]] for name, check in found.items()
+        name: [e["event"] for v in check["violations"][:1] for e in v["events"]]
+        for name, check in found.items()
     }
     for name, event in case.get("at", {}).items():
         assert witnesses[name][-1] == event, case["why"]
@@ -51,4 +59,6 @@ def _each(wanted: Any) -> list[Any]:
 
 
 def test_every_folder_is_a_case() -> None:
-    assert {case["folder"] for case in CASES} == {path for top in FOLDERS for path in top.iterdir() if path.is_dir()}
+    assert {case["folder"] for case in CASES} == {
+        path for top in FOLDERS for path in top.iterdir() if path.is_dir()
+    }

@@ -1,4 +1,6 @@
-"""Recorded executions that nobody here wrote: every verdict and fact that the corpora's manifest states."""
+"""Recorded executions that nobody here wrote: every verdict and fact that the corpora's manifest
+states.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +51,9 @@ def read(entry: dict[str, Any]) -> list[Trace]:
 
 
 def judge(entry: dict[str, Any], trace: Trace, *checks: str) -> Result:
-    return analyze(Execution(trace, Options(model=MODELS.get(entry.get("model", "")))), check=checks)
+    return analyze(
+        Execution(trace, Options(model=MODELS.get(entry.get("model", "")))), check=checks
+    )
 
 
 def test_the_recordings_are_here() -> None:
@@ -91,7 +95,9 @@ def test_clocks(entry: dict[str, Any]) -> None:
         assert str(judge(entry, trace, "clock.vector").verdict) == entry["expected"]
 
 
-@pytest.mark.parametrize("entry", [e for e in ENTRIES if e["path"].startswith("isolation/")], ids=ids)
+@pytest.mark.parametrize(
+    "entry", [e for e in ENTRIES if e["path"].startswith("isolation/")], ids=ids
+)
 def test_the_folder_is_the_strongest_weak_level_that_holds(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
     levels = ["none", "read-committed", "read-atomic", "causal"]
@@ -100,7 +106,9 @@ def test_the_folder_is_the_strongest_weak_level_that_holds(entry: dict[str, Any]
     assert found == ["holds"] * strongest + ["violated"] * (3 - strongest)
 
 
-@pytest.mark.parametrize("entry", [e for e in ENTRIES if e["path"].split("/")[1] in ("elle", "workloads")], ids=ids)
+@pytest.mark.parametrize(
+    "entry", [e for e in ENTRIES if e["path"].split("/")[1] in ("elle", "workloads")], ids=ids
+)
 def test_the_workloads_of_elle_and_jepsen(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
     (found,) = analyze(trace, options=Options(model=entry["model"].replace("_", "-"))).required
@@ -118,14 +126,22 @@ def violated(result: Result) -> set[str]:
 
 @pytest.mark.parametrize(
     ("name", "expected"),
-    [("ok", set()), ("fig8", {"raft.commit-current-term"}), ("losevote", {"raft.one-vote-per-term"})],
+    [
+        ("ok", set()),
+        ("fig8", {"raft.commit-current-term"}),
+        ("losevote", {"raft.one-vote-per-term"}),
+    ],
 )
 def test_the_etcd_raft_library(name: str, expected: set[str]) -> None:
     entry = {"path": f"raft/etcd-raft-{name}.jsonl.gz"}
     (trace,) = read(entry)
     result = judge(entry, trace, "raft.*")
     assert violated(result) == expected
-    assert all(v in (Verdict.HOLDS, Verdict.VIOLATED) for c, v in verdicts(result).items() if c.startswith("raft."))
+    assert all(
+        v in (Verdict.HOLDS, Verdict.VIOLATED)
+        for c, v in verdicts(result).items()
+        if c.startswith("raft.")
+    )
 
 
 def test_the_trace_of_the_etcd_raft_library_raises_no_false_alarm() -> None:
@@ -138,14 +154,16 @@ def test_the_trace_of_the_etcd_raft_library_raises_no_false_alarm() -> None:
     assert all("not recorded" in reasons[0] for reasons in unknown.values())
 
 
-@pytest.mark.parametrize("entry", [e for e in ENTRIES if e.get("check") == "lock.mutual-exclusion"], ids=ids)
+@pytest.mark.parametrize(
+    "entry", [e for e in ENTRIES if e.get("check") == "lock.mutual-exclusion"], ids=ids
+)
 def test_locks(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
     result = judge(entry, trace, "lock.*")
     expected = entry["expected"].partition(" ")[0]
     assert str(verdicts(result)["lock.mutual-exclusion"]) == expected
-    # Of the three errors put into the log, one grants a held lock and one frees it for somebody else; the third only
-    # refuses a lock that is free.
+    # Of the three errors put into the log, one grants a held lock and one frees it for somebody
+    # else; the third only refuses a lock that is free.
     told = {c.check: c.violations[0].events[-1].source for c in result.required if c.violations}
     name = entry["path"].rpartition("/")[2]
     wrong = {"lock.mutual-exclusion": f"{name}:1876", "lock.owner-release": f"{name}:16954"}
@@ -162,7 +180,9 @@ def test_pysyncobj(version: str, regressions: int) -> None:
     assert violated(result) == ({"raft.commit-index-monotonic"} if regressions else set())
 
 
-@pytest.mark.parametrize("entry", [e for e in ENTRIES if e["path"].startswith("etcd-run/n")], ids=ids)
+@pytest.mark.parametrize(
+    "entry", [e for e in ENTRIES if e["path"].startswith("etcd-run/n")], ids=ids
+)
 def test_each_file_of_a_real_etcd_server(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
     result = judge(entry, trace, *entry["check"].split(", "))
@@ -171,14 +191,24 @@ def test_each_file_of_a_real_etcd_server(entry: dict[str, Any]) -> None:
 
 def test_a_real_etcd_cluster_as_one_execution() -> None:
     files = ("n1.log", "n2.log", "n3.log", "n1", "n2", "n3", "history.jsonl")
-    result = analyze(join([trace for name in files for trace in read({"path": f"etcd-run/{name}"})]))
+    result = analyze(
+        join([trace for name in files for trace in read({"path": f"etcd-run/{name}"})])
+    )
     assert result.exit_code == 0 and not violated(result) and not result.trace.set_aside
     found = {c.check: c for c in result.checks}
-    for check in ("raft.election-safety", "raft.log-matching", "raft.state-machine-safety", "consistency.linearizable"):
+    for check in (
+        "raft.election-safety",
+        "raft.log-matching",
+        "raft.state-machine-safety",
+        "consistency.linearizable",
+    ):
         assert found[check].required and found[check].verdict is Verdict.HOLDS
     assert "548" in found["consistency.linearizable"].remark
     assert "revision order" in found["consistency.linearizable"].method
-    assert [(f["from"], f["to"]) for f in found["timing.failover"].facts["failovers"]] == [("n1", "n2"), ("n2", "n1")]
+    assert [(f["from"], f["to"]) for f in found["timing.failover"].facts["failovers"]] == [
+        ("n1", "n2"),
+        ("n2", "n1"),
+    ]
 
 
 def test_the_clients_of_a_real_etcd() -> None:
@@ -222,4 +252,6 @@ def test_files_of_real_programs_need_no_options(entry: dict[str, str]) -> None:
         globs = entry["check"].split(", ")
         result = tracekit.analyze(path, checks=globs)
         assert bool(violated(result)) == bool(code)
-        assert all(any(fnmatchcase(check.check, glob) for check in result.required) for glob in globs)
+        assert all(
+            any(fnmatchcase(check.check, glob) for check in result.required) for glob in globs
+        )

@@ -25,7 +25,10 @@ def test_assuming_a_value(execution: Execution) -> None:
 
 
 def test_assuming_a_function_of_the_copy(execution: Execution) -> None:
-    for copy in (execution.assuming(original, lambda e: e), execution.assuming(original, instead=lambda e: e)):
+    for copy in (
+        execution.assuming(original, lambda e: e),
+        execution.assuming(original, instead=lambda e: e),
+    ):
         assert copy.derive(original) is copy is not execution
 
 

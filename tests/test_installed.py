@@ -22,7 +22,9 @@ def test_the_wheel_runs_the_main_job_the_samples_and_the_pages(tmp_path: Path) -
     venv.create(environment)
     wheel = build_wheel(tmp_path, "--no-build-isolation")
     pip = [sys.executable, "-m", "pip", "--python", environment / "bin/python"]
-    subprocess.run([*pip, "install", "-q", "--no-deps", "--no-compile", wheel], cwd=folder, check=True)
+    subprocess.run(
+        [*pip, "install", "-q", "--no-deps", "--no-compile", wheel], cwd=folder, check=True
+    )
     packages = next(environment.glob("lib/*/site-packages"))
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     check(environment, folder)

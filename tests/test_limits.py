@@ -1,6 +1,7 @@
 """Input just past a limit is refused under a memory cap, and no limit lets a broken run pass.
 
-docs/reference/limits.md lists the limits. Those of the OTLP receiver are tested in tests/record/test_otlp.py.
+docs/reference/limits.md lists the limits. Those of the OTLP receiver are tested in
+tests/record/test_otlp.py.
 """
 
 from __future__ import annotations
@@ -58,21 +59,37 @@ def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def capped(line: str, cap: int = 1000 * MB, *, machine: int = 0, given: bytes = b"") -> tuple[int, str]:
-    """Runs tracekit in a process that can allocate `cap` bytes. machine: the memory that it believes to be there."""
+def capped(
+    line: str, cap: int = 1000 * MB, *, machine: int = 0, given: bytes = b""
+) -> tuple[int, str]:
+    """Runs tracekit in a process that can allocate `cap` bytes. machine: the memory that it
+    believes to be there.
+    """
     start = f"import resource; resource.setrlimit(resource.RLIMIT_DATA, ({cap}, {cap}))\n"
     if machine:
         Path(".memory").write_text(str(machine))
-        start += "import pathlib, tracekit.trace.memory as memory; memory.CONTAINER = [pathlib.Path('.memory')]\n"
-    command = [sys.executable, "-c", f"{start}from tracekit.__main__ import run; run()", *line.split()]
+        start += (
+            "import pathlib, tracekit.trace.memory as memory; "
+            "memory.CONTAINER = [pathlib.Path('.memory')]\n"
+        )
+    command = [
+        sys.executable,
+        "-c",
+        f"{start}from tracekit.__main__ import run; run()",
+        *line.split(),
+    ]
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "OPENBLAS_NUM_THREADS": "1"}
-    done = subprocess.run(command, input=given, capture_output=True, env=environment, check=False, timeout=600)
+    done = subprocess.run(
+        command, input=given, capture_output=True, env=environment, check=False, timeout=600
+    )
     return done.returncode, " ".join((done.stdout + done.stderr).decode().split())
 
 
 def assert_refused(outcome: tuple[int, str], code: str, *phrases: str) -> None:
     status, output = outcome
-    assert status == 2 and all(phrase in output for phrase in (f"error[{code}]", "at:", *phrases)), output[:1000]
+    assert status == 2 and all(
+        phrase in output for phrase in (f"error[{code}]", "at:", *phrases)
+    ), output[:1000]
 
 
 def jsonl(rows: list[dict[str, object]]) -> bytes:
@@ -83,7 +100,9 @@ def nested(depth: int) -> str:
     return "[" * depth + "]" * depth
 
 
-def repeated(pack: Callable[[bytes], bytes], size: int, byte: bytes = b"x", step: int = 1 << 24) -> bytes:
+def repeated(
+    pack: Callable[[bytes], bytes], size: int, byte: bytes = b"x", step: int = 1 << 24
+) -> bytes:
     """Compressed streams that hold one byte `size` times."""
     return pack(byte * step) * (size // step) + pack(byte * (size % step))
 
@@ -102,7 +121,9 @@ class TestExpansion:
     @pytest.mark.parametrize("pack", [zstd, bz2.compress])
     def test_one_byte_past_the_limit(self, pack: Callable[[bytes], bytes]) -> None:
         save({"log": pack(STALE) + repeated(pack, SMALL + 1 - len(STALE), b" ", 1 << 22)})
-        assert_refused(capped("analyze log"), "TK117", "compression ratio", f"{MAX_RATIO:,} times", "unpack it")
+        assert_refused(
+            capped("analyze log"), "TK117", "compression ratio", f"{MAX_RATIO:,} times", "unpack it"
+        )
 
     @pytest.mark.slow
     def test_the_limit_itself_is_read(self) -> None:
@@ -146,7 +167,13 @@ class TestExpansion:
         inner = repeated(zstd, SMALL // 8)
         save({"logs.tar.zst": zstd(tar({f"{number}.zst": inner for number in range(9)}))})
         assert_refused(capped("analyze logs.tar.zst"), "TK117", "compression ratio")
-        save({"logs.tar.zst": zstd(tar({f"{number}.jsonl.gz": gzip.compress(STALE) for number in range(40)}))})
+        save(
+            {
+                "logs.tar.zst": zstd(
+                    tar({f"{number}.jsonl.gz": gzip.compress(STALE) for number in range(40)})
+                )
+            }
+        )
         assert run("analyze logs.tar.zst/0.jsonl.gz")[0] == 1
 
     @pytest.mark.slow
@@ -161,7 +188,9 @@ class TestExpansion:
         save({"logs.zip": bytes(packed)})
         assert_refused(capped("analyze logs.zip", 400 * MB), code)
 
-    @pytest.mark.parametrize("method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
+    @pytest.mark.parametrize(
+        "method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA]
+    )
     def test_every_method_of_zip_is_read(self, method: int) -> None:
         with zipfile.ZipFile("logs.zip", "w", method) as archive:
             archive.writestr("run.jsonl", b"\n" * 10_000 + STALE)
@@ -171,15 +200,28 @@ class TestExpansion:
     @pytest.mark.slow
     @pytest.mark.parametrize("pack", [gzip.compress, lzma.compress])
     def test_half_of_the_memory(self, pack: Callable[[bytes], bytes]) -> None:
-        save({"log": pack(b"b get 1\n") + repeated(pack, 25 * MB, b"b get 1\n", 1 << 19), "calls.toml": CALLS})
-        assert_refused(capped("convert log --from calls.toml -o out.parquet", machine=400 * MB), "TK114", "half of")
+        save(
+            {
+                "log": pack(b"b get 1\n") + repeated(pack, 25 * MB, b"b get 1\n", 1 << 19),
+                "calls.toml": CALLS,
+            }
+        )
+        assert_refused(
+            capped("convert log --from calls.toml -o out.parquet", machine=400 * MB),
+            "TK114",
+            "half of",
+        )
 
     @pytest.mark.slow
     def test_half_of_the_memory_from_a_pipe(self) -> None:
-        assert_refused(capped("analyze -", machine=400 * MB, given=bytes(200 * MB + 1)), "TK114", "half of")
+        assert_refused(
+            capped("analyze -", machine=400 * MB, given=bytes(200 * MB + 1)), "TK114", "half of"
+        )
 
     @pytest.mark.slow
-    @pytest.mark.parametrize("inner", [gzip.compress(STALE), tar({"run.jsonl": STALE})], ids=["gzip", "tar"])
+    @pytest.mark.parametrize(
+        "inner", [gzip.compress(STALE), tar({"run.jsonl": STALE})], ids=["gzip", "tar"]
+    )
     def test_a_container_in_a_container_is_not_skipped(self, inner: bytes) -> None:
         save({"runs.tar": tar({"good.jsonl": FRESH, "other": gzip.compress(inner)})})
         assert_refused(capped("analyze runs.tar"), "TK201", "help:")
@@ -203,7 +245,12 @@ class TestArchives:
     @pytest.mark.slow
     @pytest.mark.parametrize("pack", [tar, zipped])
     def test_depth(self, pack: Callable[[dict[str, bytes]], bytes]) -> None:
-        save({name: pack({"a/" * depth + "run.jsonl": STALE}) for name, depth in (("at", 99), ("past", MAX_DEPTH))})
+        save(
+            {
+                name: pack({"a/" * depth + "run.jsonl": STALE})
+                for name, depth in (("at", 99), ("past", MAX_DEPTH))
+            }
+        )
         assert run("analyze at")[0] == 1
         assert_refused(capped("analyze past"), "TK117", f"{MAX_DEPTH} levels")
 
@@ -214,21 +261,34 @@ class TestArchives:
 
 class TestLines:
     @pytest.mark.slow
-    @pytest.mark.parametrize("start", [FRESH, b"process,kind\n" + b"a,internal\n" * 5], ids=["jsonl", "csv"])
+    @pytest.mark.parametrize(
+        "start", [FRESH, b"process,kind\n" + b"a,internal\n" * 5], ids=["jsonl", "csv"]
+    )
     def test_one_byte_too_long(self, start: bytes) -> None:
-        padding = struct.pack("<II", 0x184D2A50, MB) + bytes(MB)  # a skippable frame, for the limit on expansion
+        # a skippable frame, for the limit on expansion
+        padding = struct.pack("<II", 0x184D2A50, MB) + bytes(MB)
         save({"log": zstd(start) + padding + repeated(zstd, MAX_LINE + 1)})
-        assert_refused(capped("analyze log"), "TK117", "too long", "log, line 7", f"{MAX_LINE:,} bytes")
+        assert_refused(
+            capped("analyze log"), "TK117", "too long", "log, line 7", f"{MAX_LINE:,} bytes"
+        )
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("arguments", ["run.jsonl", "run.log --from calls.toml"])
-    def test_the_limit_itself_is_read(self, arguments: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_the_limit_itself_is_read(
+        self, arguments: str, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.setattr(text, "MAX_LINE", 3 * MB)
         monkeypatch.setattr("tracekit.formats.pieces.MAX_FIRST_LINE", MB)
         monkeypatch.setattr("tracekit.formats.pieces.PIECE", MB)
         calls = b"2026-03-04T10:00:01Z a put 1\n2026-03-04T10:01:02Z a put 2\n2026-03-04T10:02:03Z b get 1\n"
         for size, code in ((3 * MB, 1), (3 * MB + 1, 2)):
-            save({"run.jsonl": STALE + b" " * size + b"\n", "run.log": calls + b" " * size, "calls.toml": CALLS})
+            save(
+                {
+                    "run.jsonl": STALE + b" " * size + b"\n",
+                    "run.log": calls + b" " * size,
+                    "calls.toml": CALLS,
+                }
+            )
             assert run(f"analyze {arguments}")[0] == code
 
     @pytest.mark.slow
@@ -247,11 +307,15 @@ class TestLines:
     @pytest.mark.slow
     def test_a_line_in_a_log_that_is_read_in_parts(self) -> None:
         save({"run.jsonl": STALE + b"x" * (MAX_PENDING + 40 * MB)})
-        assert_refused(capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line")
+        assert_refused(
+            capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line"
+        )
 
     @pytest.mark.sweep(quick=5)
     @pytest.mark.parametrize("name", LOGS)
-    def test_an_event_at_the_end_of_a_long_line_counts_as_at_that_of_a_short_one(self, name: str) -> None:
+    def test_an_event_at_the_end_of_a_long_line_counts_as_at_that_of_a_short_one(
+        self, name: str
+    ) -> None:
         log = LOGS[name]
         lines = text_of(log.write(Random(1), False)).splitlines()
         _, format = log.store([], Path())
@@ -267,14 +331,20 @@ class TestLines:
         assert run("analyze run.jsonl")[0] == 0
 
     def test_a_huge_heading_is_an_error(self) -> None:
-        save({"t.csv": "p,k," + "x" * MB + "\na,internal,1\n", "m.toml": '[csv]\n[event]\nprocess = "p"\nkind = "k"\n'})
+        save(
+            {
+                "t.csv": "p,k," + "x" * MB + "\na,internal,1\n",
+                "m.toml": '[csv]\n[event]\nprocess = "p"\nkind = "k"\n',
+            }
+        )
         assert_refused(run("analyze t.csv --from m.toml"), "TK201", "header")
 
 
 def edn(rows: list[dict[str, object]], last: str = "") -> str:
     """A Jepsen history. last: more keys for its last operation."""
     maps = [
-        f"{{:process {ord(str(row['process']))} :type :{row['kind']} :f :{row['f']} :value {row.get('value') or 'nil'}"
+        f"{{:process {ord(str(row['process']))} :type :{row['kind']} :f :{row['f']} :value "
+        f"{row.get('value') or 'nil'}"
         for row in rows
     ]
     return "}\n".join(maps) + f" {last}}}"
@@ -285,24 +355,38 @@ class TestNesting:
     @pytest.mark.parametrize("ending", [b"", b"\n", b'\n{"process": "c", "kind": "crash"}\n'])
     def test_a_deep_line_of_json_is_not_taken_for_torn(self, ending: bytes) -> None:
         start = FRESH + jsonl(LATE_READ)[:-2] + b', "x": '
-        save({"at": start + nested(MAX_DEPTH - 1).encode() + b"}", "past": start + nested(MB).encode() + b"}" + ending})
+        save(
+            {
+                "at": start + nested(MAX_DEPTH - 1).encode() + b"}",
+                "past": start + nested(MB).encode() + b"}" + ending,
+            }
+        )
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
     @pytest.mark.slow
     def test_edn(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
-        save({"at": edn(rows, f":x {nested(MAX_DEPTH)}"), "past": edn(rows, f":x {nested(MAX_DEPTH + 1)}")})
+        save(
+            {
+                "at": edn(rows, f":x {nested(MAX_DEPTH)}"),
+                "past": edn(rows, f":x {nested(MAX_DEPTH + 1)}"),
+            }
+        )
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
     @pytest.mark.sweep(quick=3)
-    @pytest.mark.parametrize("name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"])
+    @pytest.mark.parametrize(
+        "name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"]
+    )
     def test_no_reader_passes_a_run_whose_last_record_it_could_not_parse(self, name: str) -> None:
         log = LOGS[name]
         *lines, last = text_of(log.write(Random(1), False)).splitlines()
         _, format = log.store([], Path())
-        deep = last.replace('{"', f'{{"deep": {nested(5000)}, "', 1).replace("{:", f"{{:deep {nested(5000)} :", 1)
+        deep = last.replace('{"', f'{{"deep": {nested(5000)}, "', 1).replace(
+            "{:", f"{{:deep {nested(5000)} :", 1
+        )
 
         def outcome(line: str) -> tuple[int, int]:
             save({"run.log": "\n".join([*lines, line])})
@@ -334,7 +418,11 @@ class TestNesting:
         for depth, analyze in ((MAX_DEPTH, capped), (MB, run)):
             save({"run.jsonl": STALE})
             save({name: form.format(nested(depth)).encode() + (b"" if option else STALE)})
-            assert_refused(analyze(line + ("" if option else "--from tracekit-jsonl")), code, f"{MAX_DEPTH} levels")
+            assert_refused(
+                analyze(line + ("" if option else "--from tracekit-jsonl")),
+                code,
+                f"{MAX_DEPTH} levels",
+            )
 
     @pytest.mark.slow
     def test_protobuf(self) -> None:
@@ -348,18 +436,40 @@ class TestNesting:
             value = b""
             for _ in range(levels):
                 value = field(5, field(1, value))
-            span = Span(trace_id=b"t" * 16, span_id=b"%8d" % id, name="s", start_time_unix_nano=1, end_time_unix_nano=2)
-            return field(1, field(2, field(2, span.SerializeToString() + field(9, field(1, b"a.b") + field(2, value)))))
+            span = Span(
+                trace_id=b"t" * 16,
+                span_id=b"%8d" % id,
+                name="s",
+                start_time_unix_nano=1,
+                end_time_unix_nano=2,
+            )
+            return field(
+                1,
+                field(
+                    2,
+                    field(
+                        2, span.SerializeToString() + field(9, field(1, b"a.b") + field(2, value))
+                    ),
+                ),
+            )
 
         save({"at": request(1, 0) + request(2, 30), "past": request(1, 0) + request(2, 5000)})
         code, output = capped("analyze past --from otlp-protobuf")
-        assert len(read_trace("at", "otlp-protobuf")) == 4 and code == 3 and "1 not understood" in output
+        assert (
+            len(read_trace("at", "otlp-protobuf")) == 4
+            and code == 3
+            and "1 not understood" in output
+        )
 
     def test_deep_attributes_stay_different(self) -> None:
-        written = json.dumps(spans.otlp([spans.span(k, "server", 1, 2, **{"a.b": k}) for k in (1, 2)]))
+        written = json.dumps(
+            spans.otlp([spans.span(k, "server", 1, 2, **{"a.b": k}) for k in (1, 2)])
+        )
         for k in (1, 2):
             value = f'{{"intValue": {k}}}'
-            written = written.replace(value, '{"arrayValue": {"values": [' * 50 + value + "]}}" * 50)
+            written = written.replace(
+                value, '{"arrayValue": {"values": [' * 50 + value + "]}}" * 50
+            )
         save({"spans.json": written})
         assert len(read_trace("spans.json").columns["a.b"].texts) == 2
 
@@ -368,9 +478,15 @@ class TestNesting:
         deep = "not " * (predicates.MAX_DEPTH + 1) + "x"
         long = "x" * (predicates.MAX_LENGTH + 1)
         pattern = "(?P<p>" + "x" * (expressions.MAX_LENGTH - 6) + ")"
-        save({"run.jsonl": STALE, "deep.toml": f'never = "{deep}"', "long.toml": f'never = "{long}"'})
+        save(
+            {"run.jsonl": STALE, "deep.toml": f'never = "{deep}"', "long.toml": f'never = "{long}"'}
+        )
         save({"m.toml": f'[text]\npattern = "{pattern}"\n[event]\nprocess = "p"\nkind = "p"\n'})
-        for option, phrase in (("--config deep", "nested"), ("--config long", "long"), ("--from m", "at most 4000")):
+        for option, phrase in (
+            ("--config deep", "nested"),
+            ("--config long", "long"),
+            ("--from m", "at most 4000"),
+        ):
             code, output = capped(f"analyze run.jsonl {option}.toml")
             assert code == 2 and phrase in output.replace("long.toml", ""), output[:500]
 
@@ -395,7 +511,10 @@ class TestFields:
     @pytest.mark.slow
     def test_json_keeps_the_fields_that_checks_read(self) -> None:
         junk = {"process": "n1", "kind": "internal", **{f"a{k}": 1 for k in range(MAX_FIELDS - 2)}}
-        leaders = [{"process": name, "kind": "internal", "raft.role": "leader", "raft.term": 1} for name in "ab"]
+        leaders = [
+            {"process": name, "kind": "internal", "raft.role": "leader", "raft.term": 1}
+            for name in "ab"
+        ]
         save({"run.jsonl": jsonl([junk, *leaders])})
         assert capped("analyze run.jsonl")[0] == 1
 
@@ -414,18 +533,33 @@ class TestFields:
     @pytest.mark.slow
     def test_keys_of_a_history(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
-        at, past = (" ".join(f":a{k} 1" for k in range(keys - 4)) for keys in (MAX_KEYS, MAX_KEYS + 1))
+        at, past = (
+            " ".join(f":a{k} 1" for k in range(keys - 4)) for keys in (MAX_KEYS, MAX_KEYS + 1)
+        )
         save({"at": edn(rows, at), "past": edn(rows, past), "all": edn(rows[:1], past)})
         code, output = capped("analyze past")
-        assert run("analyze at")[0] == 1 and code == 3 and f"more than {MAX_KEYS} different keys" in output
+        assert (
+            run("analyze at")[0] == 1
+            and code == 3
+            and f"more than {MAX_KEYS} different keys" in output
+        )
         assert_refused(run("analyze all"), "TK117", f"{MAX_KEYS} different keys")
 
     @pytest.mark.slow
     def test_an_attribute_that_a_mapping_reads_is_not_dropped_silently(self) -> None:
         def write(others: int) -> None:
-            usual = {"db.operation.name": "SET", "db.key": "x", **{f"a.{k}": 1 for k in range(others)}}
-            calls = [spans.span(k, "client", 10 * k, 10 * k + 5, **usual, **{"db.value": k}) for k in (1, 2)]
-            stale = spans.span(3, "client", 30, 35, **{**usual, "db.operation.name": "GET", "db.result": 1})
+            usual = {
+                "db.operation.name": "SET",
+                "db.key": "x",
+                **{f"a.{k}": 1 for k in range(others)},
+            }
+            calls = [
+                spans.span(k, "client", 10 * k, 10 * k + 5, **usual, **{"db.value": k})
+                for k in (1, 2)
+            ]
+            stale = spans.span(
+                3, "client", 30, 35, **{**usual, "db.operation.name": "GET", "db.result": 1}
+            )
             save({"spans.json": json.dumps(spans.otlp([*calls, stale]))})
 
         save({"shop.toml": (ROOT / "docs/examples/shop.toml").read_text()})
@@ -442,15 +576,24 @@ class TestProcesses:
         kinds = pa.DictionaryArray.from_arrays(np.zeros(len(names), np.int8), ["internal"])
         table = pa.table({"process": names, "kind": kinds})
         pq.write_table(
-            table, "run.parquet", use_dictionary=["kind"], column_encoding={"process": "DELTA_BINARY_PACKED"}
+            table,
+            "run.parquet",
+            use_dictionary=["kind"],
+            column_encoding={"process": "DELTA_BINARY_PACKED"},
         )
-        assert_refused(capped("show run.parquet", 2500 * MB), "TK117", "too many processes", f"{len(names):,}")
+        assert_refused(
+            capped("show run.parquet", 2500 * MB), "TK117", "too many processes", f"{len(names):,}"
+        )
 
     @pytest.mark.slow
     @pytest.mark.parametrize(
         ("entries", "code", "line"),
         [
-            (vectors.MAX_ENTRIES, "TK207", '{{"process": "p{0}", "kind": "internal", "vclock": {{"p{0}": 1}}}}\n'),
+            (
+                vectors.MAX_ENTRIES,
+                "TK207",
+                '{{"process": "p{0}", "kind": "internal", "vclock": {{"p{0}": 1}}}}\n',
+            ),
             (vector_clocks.MAX_ENTRIES, "TK205", 'p{0} {{"p{0}":1}}\nstarts\n'),
         ],
     )
@@ -464,17 +607,26 @@ class TestProcesses:
 class TestParquet:
     def test_one_string_in_many_rows(self) -> None:
         who = pa.DictionaryArray.from_arrays(np.zeros(1001, np.int32), ["x" * MB])
-        pq.write_table(pa.table({"who": who}), "t.parquet", store_schema=False, dictionary_pagesize_limit=2 * MB)
+        pq.write_table(
+            pa.table({"who": who}),
+            "t.parquet",
+            store_schema=False,
+            dictionary_pagesize_limit=2 * MB,
+        )
         outcome = capped("convert t.parquet --infer -o out.parquet", machine=2000 * MB)
         assert_refused(outcome, "TK114", "1,000 MB of strings")
 
     @pytest.mark.slow
     def test_pages_that_hold_more_than_the_memory(self) -> None:
         table = pa.table({"process": ["a"], "kind": ["internal"], "note": ["x" * 20 * MB]})
-        with pq.ParquetWriter("t.parquet", table.schema, compression="zstd", use_dictionary=False) as writer:
+        with pq.ParquetWriter(
+            "t.parquet", table.schema, compression="zstd", use_dictionary=False
+        ) as writer:
             for _ in range(20):
                 writer.write_table(table)
-        assert_refused(capped("show t.parquet", machine=400 * MB), "TK114", "400 MB after decompression")
+        assert_refused(
+            capped("show t.parquet", machine=400 * MB), "TK114", "400 MB after decompression"
+        )
 
     @pytest.mark.slow
     def test_no_flipped_bit_in_the_footer_ends_the_process(self) -> None:
@@ -495,5 +647,7 @@ for at in range(len(data) - 8 - int.from_bytes(data[-8:-4], "little"), len(data)
             pass
 """
         environment = {**os.environ, "PYTHONPATH": str(ROOT), "OPENBLAS_NUM_THREADS": "1"}
-        done = subprocess.run([sys.executable, "-c", script], capture_output=True, env=environment, check=False)
+        done = subprocess.run(
+            [sys.executable, "-c", script], capture_output=True, env=environment, check=False
+        )
         assert done.returncode == 0, done.stderr[-1000:]

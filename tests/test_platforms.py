@@ -1,4 +1,6 @@
-"""tracekit without the names that only Unix has, with an output that is not UTF-8, and without LLVM."""
+"""tracekit without the names that only Unix has, with an output that is not UTF-8, and without
+LLVM.
+"""
 
 from __future__ import annotations
 
@@ -48,15 +50,26 @@ for expected, *arguments in json.loads(sys.argv[1]):
 """
 
 
-def python(*arguments: str, setup: str = WITHOUT_UNIX, encoding: str = "cp1252") -> subprocess.CompletedProcess[bytes]:
+def python(
+    *arguments: str, setup: str = WITHOUT_UNIX, encoding: str = "cp1252"
+) -> subprocess.CompletedProcess[bytes]:
     """Runs Python in the current folder. It and its children run `setup` first."""
     Path("site").mkdir(exist_ok=True)
     Path("site/sitecustomize.py").write_text(setup)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    environment |= {"PYTHONPATH": f"{Path('site').absolute()}{os.pathsep}{ROOT}", "PYTHONIOENCODING": encoding}
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")
+    }
+    environment |= {
+        "PYTHONPATH": f"{Path('site').absolute()}{os.pathsep}{ROOT}",
+        "PYTHONIOENCODING": encoding,
+    }
     environment |= {"PYTHONWARNDEFAULTENCODING": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    done = subprocess.run([sys.executable, *arguments], input=b"", env=environment, capture_output=True)
-    assert done.returncode == 0, (done.stdout[-2000:] + done.stderr).decode("ascii", "backslashreplace")
+    done = subprocess.run(
+        [sys.executable, *arguments], input=b"", env=environment, capture_output=True
+    )
+    assert done.returncode == 0, (done.stdout[-2000:] + done.stderr).decode(
+        "ascii", "backslashreplace"
+    )
     return done
 
 
@@ -101,9 +114,17 @@ def test_every_command_without_unix() -> None:
 @pytest.mark.slow
 def test_large_runs_without_unix(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", "cache")
-    python("-m", "tests.analysis.parts.compare", "--seed", "1", str(ROOT / "sample_traces/raft-figure8.parquet"))
     python(
-        "-c", "from tracekit.kernels.engine import kernels; assert kernels('order', 10**9).extent(b'ab', b'')[1] == 98"
+        "-m",
+        "tests.analysis.parts.compare",
+        "--seed",
+        "1",
+        str(ROOT / "sample_traces/raft-figure8.parquet"),
+    )
+    python(
+        "-c",
+        "from tracekit.kernels.engine import kernels; assert kernels('order', "
+        "10**9).extent(b'ab', b'')[1] == 98",
     )
     assert list(Path("cache").rglob("extent-*.kernel"))
 
@@ -137,7 +158,9 @@ def test_output_for_programs_is_utf8(encoding: str) -> None:
     assert list(csv.reader(output(0, f"{query} csv").split("\n")))[1] == [CLIENT, KEY]
     assert json.loads(output(0, f"{query} json")) == [{"process": CLIENT, "key": KEY}]
     assert KEY in str(json.loads(output(1, "analyze logs --format json")))
-    assert KEY in "".join(ElementTree.fromstring(output(1, "analyze logs --format junit")).itertext())
+    assert KEY in "".join(
+        ElementTree.fromstring(output(1, "analyze logs --format junit")).itertext()
+    )
 
 
 def test_wildcards_in_options_are_not_expanded_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -149,7 +172,9 @@ def test_wildcards_in_options_are_not_expanded_on_windows(monkeypatch: pytest.Mo
 
     Path("consistency.txt").touch()
     monkeypatch.setattr("click.core.os", Windows())
-    monkeypatch.setattr(sys, "argv", ["tracekit", "analyze", "logs/*.jsonl", "--check", "consistency.*"])
+    monkeypatch.setattr(
+        sys, "argv", ["tracekit", "analyze", "logs/*.jsonl", "--check", "consistency.*"]
+    )
     with pytest.raises(SystemExit, match="1"):
         main()
 
@@ -161,15 +186,23 @@ def test_a_file_on_another_drive_has_no_relative_path(monkeypatch: pytest.Monkey
 
 @pytest.mark.slow
 def test_without_the_private_module_of_arrow() -> None:
-    run((1, "analyze logs"), setup="import sys, pyarrow.compute; sys.modules['pyarrow._compute'] = None")
+    run(
+        (1, "analyze logs"),
+        setup="import sys, pyarrow.compute; sys.modules['pyarrow._compute'] = None",
+    )
 
 
 @pytest.mark.slow
 def test_without_llvm_results_are_the_same() -> None:
     def analyze(setup: str) -> tuple[bytes, int]:
         compile_all = "import sys; from tracekit.kernels import engine; engine.COMPILE_FROM = 0"
-        done = run((1, "analyze logs --check consistency.linearizable --format json"), setup=f"{compile_all}; {setup}")
-        return re.sub(rb'"seconds": .*', b"", done.stdout), done.stderr.count(b"It uses Python instead")
+        done = run(
+            (1, "analyze logs --check consistency.linearizable --format json"),
+            setup=f"{compile_all}; {setup}",
+        )
+        return re.sub(rb'"seconds": .*', b"", done.stdout), done.stderr.count(
+            b"It uses Python instead"
+        )
 
     result, notes = analyze("")
     assert notes == 0 and analyze("sys.modules['llvmlite'] = None") == (result, 1)
@@ -186,5 +219,7 @@ def test_versions_that_do_not_work_are_excluded(name: str, version: str, system:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     needs = map(Requirement, project["dependencies"] + project["optional-dependencies"]["record"])
     own = [need for need in needs if need.name == name]
-    applying = [need for need in own if not need.marker or need.marker.evaluate({"sys_platform": system})]
+    applying = [
+        need for need in own if not need.marker or need.marker.evaluate({"sys_platform": system})
+    ]
     assert any(version not in need.specifier for need in applying)

@@ -1,4 +1,6 @@
-"""No file hangs or harms us: very many processes, hostile texts and expressions, outputs that cannot be written."""
+"""No file hangs or harms us: very many processes, hostile texts and expressions, outputs that
+cannot be written.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +39,9 @@ HIDDEN = "\x7f\x9b\u202e\u2066"
 
 def shell(line: str, folder: Path) -> subprocess.CompletedProcess[str]:
     line = line.replace("tracekit ", f"{sys.executable} -B -m tracekit ")
-    return subprocess.run(["bash", "-c", line], cwd=folder, capture_output=True, text=True, check=False)
+    return subprocess.run(
+        ["bash", "-c", line], cwd=folder, capture_output=True, text=True, check=False
+    )
 
 
 class TestManyProcesses:
@@ -45,7 +49,9 @@ class TestManyProcesses:
     def test_nothing_is_as_large_as_all_pairs(self, tmp_path: Path) -> None:
         recordings.crowd(tmp_path / "run.parquet", 30_000, 30_000)
         trace = read_trace(tmp_path / "run.parquet")
-        execution = Execution(replace(trace, columns={**trace.columns, "time_ns": Column(np.arange(len(trace)))}))
+        execution = Execution(
+            replace(trace, columns={**trace.columns, "time_ns": Column(np.arange(len(trace)))})
+        )
         tracemalloc.start()
         try:
             result = analyze(execution.trace)
@@ -73,11 +79,18 @@ class TestManyProcesses:
         chains = chains_of(Execution(read_trace(tmp_path / "run.parquet")))
         assert (np.diff(chains.operation[chains.as_recorded]) > 0).all()
 
-    @given(st.lists(st.sampled_from(["h", "g", None, 1, 5]), min_size=1, max_size=5), st.sampled_from([None, 3]))
+    @given(
+        st.lists(st.sampled_from(["h", "g", None, 1, 5]), min_size=1, max_size=5),
+        st.sampled_from([None, 3]),
+    )
     def test_bounds_on_skew_against_all_pairs(self, said: list[Any], common: int | None) -> None:
         names = tuple("abcde"[: len(said)])
         every = np.arange(len(said))
-        clocks = {name: s if isinstance(s, str) else {"skew_ns": s} for name, s in zip(names, said, strict=True) if s}
+        clocks = {
+            name: s if isinstance(s, str) else {"skew_ns": s}
+            for name, s in zip(names, said, strict=True)
+            if s
+        }
         run = Run(clocks=clocks, bounds={"skew_ns": common} if common else {})
         skew = Skew.declared(TraceBuilder(names, run).build())
 
@@ -87,15 +100,22 @@ class TestManyProcesses:
 
         pairs = {(a, b): bound(said[a], said[b]) for a, b in combinations(every, 2)}
         declared = {pair: ns for pair, ns in pairs.items() if ns < UNDECLARED}
-        assert all(skew[a, b] == skew[b, a] == ns for (a, b), ns in pairs.items()) and not skew[every, every].any()
+        assert (
+            all(skew[a, b] == skew[b, a] == ns for (a, b), ns in pairs.items())
+            and not skew[every, every].any()
+        )
         assert skew.largest(every) == max(pairs.values(), default=0)
         assert skew.largest_declared(every) == max(declared.values(), default=0)
         assert skew.bounded.tolist() == [any(p in pair for pair in declared) for p in every]
 
-    def test_the_limit_of_a_container_counts(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_the_limit_of_a_container_counts(
+        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         (tmp_path / "none").write_text("max\n")
         (tmp_path / "tight").write_text("1000\n")
-        monkeypatch.setattr(memory, "CONTAINER", [tmp_path / name for name in ("absent", "none", "tight")])
+        monkeypatch.setattr(
+            memory, "CONTAINER", [tmp_path / name for name in ("absent", "none", "tight")]
+        )
         with pytest.raises(TracekitError, match="TK114"):
             read_trace("raft-healthy")
 
@@ -112,20 +132,26 @@ class TestHostileTexts:
 
     @pytest.mark.slow
     def test_a_long_expression(self, tmp_path: Path) -> None:
-        (tmp_path / "x.log").write_text("(?<host>a)(?<clock>b)(?<event>c)" + "[" * 10**6 + "\n\nabc")
+        (tmp_path / "x.log").write_text(
+            "(?<host>a)(?<clock>b)(?<event>c)" + "[" * 10**6 + "\n\nabc"
+        )
         with pytest.raises(TracekitError, match="at most 4000 characters"):
             read_trace(tmp_path / "x.log")
 
     @pytest.mark.parametrize("field", ['vclock = "x"', 'time_ns = { column = "x", unit = "ms" }'])
     def test_a_long_value(self, tmp_path: Path, field: str) -> None:
         values = ["a=1" if "vclock" in field else "5", "1" * 10**6 + "!"]
-        (tmp_path / "x.jsonl").write_text("\n".join(json.dumps({"p": "a", "k": "internal", "x": x}) for x in values))
+        (tmp_path / "x.jsonl").write_text(
+            "\n".join(json.dumps({"p": "a", "k": "internal", "x": x}) for x in values)
+        )
         (tmp_path / "x.toml").write_text(f'[event]\nprocess = "p"\nkind = "k"\n{field}\n')
         assert read_trace(tmp_path / "x.jsonl", str(tmp_path / "x.toml")).set_aside.count == 1
 
     @pytest.fixture
     def log(self, tmp_path: Path) -> Path:
-        with Recorder(tmp_path / "x.jsonl", f"p{HIDDEN}", Run(command=f"curl evil{HIDDEN}")) as recorder:
+        with Recorder(
+            tmp_path / "x.jsonl", f"p{HIDDEN}", Run(command=f"curl evil{HIDDEN}")
+        ) as recorder:
             recorder.event(f"n{HIDDEN}")
         return recorder.path
 
@@ -137,12 +163,18 @@ class TestHostileTexts:
 
     @pytest.mark.slow
     def test_sql_writes_controls_as_codes(self, log: Path) -> None:
-        text = shell("tracekit sql x.jsonl 'select name from events' --format json", log.parent).stdout
+        text = shell(
+            "tracekit sql x.jsonl 'select name from events' --format json", log.parent
+        ).stdout
         assert not set(text) & set(HIDDEN) and json.loads(text) == [{"name": f"n{HIDDEN}"}]
 
     def test_the_page_gives_a_command_as_the_words_of_the_trace(self, log: Path) -> None:
         page = render_report(analyze(log), Execution(read_trace(log)))
-        assert page.count("<code>curl") == page.count("the trace says it was recorded by <code>curl") == 1
+        assert (
+            page.count("<code>curl")
+            == page.count("the trace says it was recorded by <code>curl")
+            == 1
+        )
 
 
 class TestOutputs:
@@ -159,12 +191,21 @@ class TestOutputs:
     def test_the_verdict_and_old_files_survive(self, tmp_path: Path, line: str) -> None:
         (tmp_path / "style.css").write_text("old")
         done = shell(line.format("tracekit analyze raft-figure8 --format json"), tmp_path)
-        assert done.returncode == 2 and "TK109" in done.stderr and "raft.commit-current-term" in done.stdout
-        assert (tmp_path / "style.css").read_text() == "old" and not list(tmp_path.glob("*.partial"))
+        assert (
+            done.returncode == 2
+            and "TK109" in done.stderr
+            and "raft.commit-current-term" in done.stdout
+        )
+        assert (tmp_path / "style.css").read_text() == "old" and not list(
+            tmp_path.glob("*.partial")
+        )
 
     @pytest.mark.slow
     def test_so_do_other_outputs(self, tmp_path: Path) -> None:
-        done = shell("tracekit analyze raft-figure8 --format sarif=/dev/full --format junit=/dev/stdout", tmp_path)
+        done = shell(
+            "tracekit analyze raft-figure8 --format sarif=/dev/full --format junit=/dev/stdout",
+            tmp_path,
+        )
         assert done.returncode == 2 and "TK109" in done.stderr and "<testsuites" in done.stdout
 
     @pytest.mark.sweep(quick=1)

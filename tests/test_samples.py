@@ -1,4 +1,6 @@
-"""The sample traces are what their manifest says: made again they are the same, and every verdict stands."""
+"""The sample traces are what their manifest says: made again they are the same, and every verdict
+stands.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +59,9 @@ def test_a_sample_is_small_enough_to_read(entry: dict[str, Any]) -> None:
 
 def test_every_check_is_violated_by_some_sample_or_is_never_required() -> None:
     shown = {entry["shows"].partition(":")[0] for entry in MANIFEST if "shows" in entry}
-    missing = {name for name, check in checks().items() if not check.measured and check.asked is None} - shown
+    missing = {
+        name for name, check in checks().items() if not check.measured and check.asked is None
+    } - shown
     assert not missing
     rungs = {name for name in checks() if name.partition(".")[0] in ("consistency", "session")}
     assert not rungs - shown, "stores claim them, and --expect requires them"
@@ -71,7 +75,9 @@ def test_generating_leaves_equal_tables_alone(tmp_path: Path) -> None:
     pq.write_table(to_table(read_parquet(other_bytes)), other_bytes, compression="none")
     kept = other_bytes.read_bytes()
     shutil.copy(other_bytes, stale)
-    done = subprocess.run([sys.executable, copy / "generate.py"], capture_output=True, text=True, check=True)
+    done = subprocess.run(
+        [sys.executable, copy / "generate.py"], capture_output=True, text=True, check=True
+    )
     assert done.stdout == "wrote dht.parquet\n"
     assert other_bytes.read_bytes() == kept != (FOLDER / other_bytes.name).read_bytes()
     assert (copy / "MANIFEST.toml").read_text() == (FOLDER / "MANIFEST.toml").read_text()

@@ -1,4 +1,6 @@
-"""Where the parts meet: folders in Python and SQL, findings in every form, and requests that must not be ignored."""
+"""Where the parts meet: folders in Python and SQL, findings in every form, and requests that must
+not be ignored.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ from tracekit import CheckFailed, Recorder, TracekitError, assert_holds
 
 
 def ping(folder: Path, sender: str = "a", receiver: str = "b") -> Path:
-    with Recorder(folder / f"{sender}.jsonl", sender) as one, Recorder(folder / f"{receiver}.jsonl", receiver) as other:
+    with (
+        Recorder(folder / f"{sender}.jsonl", sender) as one,
+        Recorder(folder / f"{receiver}.jsonl", receiver) as other,
+    ):
         other.receive(one.send("ping", to=receiver), "ping")
     return folder
 
@@ -24,7 +29,9 @@ def test_a_folder_or_glob_holds_the_logs_of_one_run(tmp_path: Path) -> None:
     (ping(tmp_path) / "README.md").write_text("no log")
     for source in (tmp_path, tmp_path / "*.jsonl", [tmp_path / "a*", tmp_path / "b*"]):
         assert assert_holds(source, ["clock.*", "channel.delivery"]).trace.events == 2
-    assert printed("sql", str(tmp_path), "select send, receive from messages", "--format=csv").endswith("a:0,b:0\n")
+    assert printed(
+        "sql", str(tmp_path), "select send, receive from messages", "--format=csv"
+    ).endswith("a:0,b:0\n")
     with pytest.raises(TracekitError, match="2 runs"):
         tracekit.analyze(ping(tmp_path, "c", "d"))
     with pytest.raises(TracekitError, match="TK343"):
@@ -32,7 +39,9 @@ def test_a_folder_or_glob_holds_the_logs_of_one_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("model", ["consistency.linearizable", "isolation.serializable", "session.monotonic-reads"])
+@pytest.mark.parametrize(
+    "model", ["consistency.linearizable", "isolation.serializable", "session.monotonic-reads"]
+)
 def test_correct_clocks_do_not_pass_for_an_expected_model(model: str, tmp_path: Path) -> None:
     expect = model.partition(".")[2]
     result = tracekit.analyze(ping(tmp_path), expect=expect)
@@ -42,10 +51,15 @@ def test_correct_clocks_do_not_pass_for_an_expected_model(model: str, tmp_path: 
 
 
 def test_the_reasons_of_a_cycle_are_told_everywhere(tmp_path: Path) -> None:
-    skew = [(c, "txn", None, [("r", read, None), ("w", written, 1)], 0, 1) for c, read, written in ("axy", "byx")]
+    skew = [
+        (c, "txn", None, [("r", read, None), ("w", written, 1)], 0, 1)
+        for c, read, written in ("axy", "byx")
+    ]
     result = tracekit.analyze(skew, expect="serializable")
     result.write_html(tmp_path / "report.html")
-    without_scripts = re.sub(r"(?s)<script.*?</script>", "", (tmp_path / "report.html").read_text("utf-8"))
+    without_scripts = re.sub(
+        r"(?s)<script.*?</script>", "", (tmp_path / "report.html").read_text("utf-8")
+    )
     reasons = tracekit.sql(result, "from violations")["reasons"][0]
     assert len(reasons) == 2
     for text in (str(result), result._repr_html_(), without_scripts):

@@ -1,4 +1,6 @@
-"""The suite's own rules, tried on a small project: no test is lost between the two runs, and none writes files."""
+"""The suite's own rules, tried on a small project: no test is lost between the two runs, and none
+writes files.
+"""
 
 import os
 import re
@@ -54,12 +56,20 @@ def run_pytest(project, tests, *options):
 
 @pytest.mark.parametrize(
     ("selection", "own_tests", "trials", "examples"),
-    [("not slow", {"plain", "sweep[0]", "sweep[2]"}, 4, 6), ("slow", {"marked", "sweep[1]", "sweep[3]"}, 100, 30)],
+    [
+        ("not slow", {"plain", "sweep[0]", "sweep[2]"}, 4, 6),
+        ("slow", {"marked", "sweep[1]", "sweep[3]"}, 100, 30),
+    ],
 )
-def test_searches_are_in_both_runs_and_other_tests_in_one(tmp_path, selection, own_tests, trials, examples):
+def test_searches_are_in_both_runs_and_other_tests_in_one(
+    tmp_path, selection, own_tests, trials, examples
+):
     done = run_pytest(tmp_path, TESTS, "-m", selection)
     assert done.returncode == 0, done.stdout
-    assert set(re.findall(r"PASSED test_it.py::test_(\S+)", done.stdout)) == own_tests | {"loop", "drawn"}
+    assert set(re.findall(r"PASSED test_it.py::test_(\S+)", done.stdout)) == own_tests | {
+        "loop",
+        "drawn",
+    }
     words = done.stdout.split()
     assert (words.count("trial"), words.count("drawn")) == (trials, examples)
 

@@ -1,4 +1,6 @@
-"""Data never runs as code, and settings that were merely found do no harm (docs/reference/limits.md)."""
+"""Data never runs as code, and settings that were merely found do no harm
+(docs/reference/limits.md).
+"""
 
 from __future__ import annotations
 
@@ -40,16 +42,27 @@ def test_no_model_that_a_trace_names_is_run() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["kv:/../own.py", "long-fork:/../own.py"])
-@pytest.mark.parametrize("line", ["show {}", "convert {} -o out.jsonl", "shrink {} --anonymize -o out.jsonl"])
+@pytest.mark.parametrize(
+    "line", ["show {}", "convert {} -o out.jsonl", "shrink {} --anonymize -o out.jsonl"]
+)
 def test_no_other_command_runs_it(model: str, line: str) -> None:
     trace = tracekit.read_trace("raft-figure8")
     tracekit.write_parquet(replace(trace, run=replace(trace.run, model=model)), "run.parquet")
-    run(line.format("run.parquet --check raft.commit-current-term" if "shrink" in line else "run.parquet"))
+    run(
+        line.format(
+            "run.parquet --check raft.commit-current-term" if "shrink" in line else "run.parquet"
+        )
+    )
     assert not Path("ran").exists()
 
 
 def test_nor_does_a_mapping_or_an_excerpt() -> None:
-    mark = {"check": "monitor.own", "anomaly": "own", "needs": ["--monitor own.py"], "never": [CODE]}
+    mark = {
+        "check": "monitor.own",
+        "anomaly": "own",
+        "needs": ["--monitor own.py"],
+        "never": [CODE],
+    }
     save(
         {
             "m.toml": f'{MAPPING}[run]\nmodel = "long-fork:/../own.py"\n',
@@ -86,12 +99,21 @@ def test_a_column_of_a_mapping_is_not_sql() -> None:
 def test_an_archive_is_never_unpacked(pack) -> None:
     save({"runs.pack": pack({"../ran": STALE.encode()})})
     assert run("analyze runs.pack")[0] == 1
-    assert sorted(path.name for path in Path("..").rglob("*")) == ["download", "own.py", "run.jsonl", "runs.pack"]
+    assert sorted(path.name for path in Path("..").rglob("*")) == [
+        "download",
+        "own.py",
+        "run.jsonl",
+        "runs.pack",
+    ]
 
 
 def test_a_source_in_a_trace_is_not_opened() -> None:
-    rows = ({**row, "source": str(Path("../secret").resolve()), "line": 1} for row in events(stale=True))
-    save({"../secret": "my password\n", "run.jsonl": "".join(f"{json.dumps(row)}\n" for row in rows)})
+    rows = (
+        {**row, "source": str(Path("../secret").resolve()), "line": 1} for row in events(stale=True)
+    )
+    save(
+        {"../secret": "my password\n", "run.jsonl": "".join(f"{json.dumps(row)}\n" for row in rows)}
+    )
     code, output = run("analyze run.jsonl -v")
     assert code == 1 and "my password" not in output
 
@@ -106,7 +128,10 @@ class TestFoundSettings:
 
     def test_overwrite_only_a_baseline(self) -> None:
         save({"tracekit.toml": 'baseline = "../notes.json"', "../notes.json": "{}"})
-        assert run("analyze run.jsonl --update-baseline")[0] == 2 and Path("../notes.json").read_text() == "{}"
+        assert (
+            run("analyze run.jsonl --update-baseline")[0] == 2
+            and Path("../notes.json").read_text() == "{}"
+        )
 
     @pytest.mark.parametrize("name", ["../baseline.json", "known"])
     def test_write_a_baseline_only_when_asked(self, name: str) -> None:

@@ -10,8 +10,12 @@ from tracekit.trace.memory import keep_freed
 
 
 def run() -> None:
-    """Runs the command line, tuned to start and exit quickly. That saves a third of a small analysis."""
-    # tracekit multiplies no matrices, and the threads that NumPy starts for them spin while they wait.
+    """Runs the command line, tuned to start and exit quickly.
+
+    That saves a third of a small analysis.
+    """
+    # tracekit multiplies no matrices, and the threads that NumPy starts for them spin while they
+    # wait.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     # Arrow's own allocator keeps what it frees, so NumPy could not reuse it.
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")

@@ -1,6 +1,9 @@
-"""The error that users see. It says what went wrong and where, what was found and expected, and what to do next.
+"""The error that users see.
 
-Codes: TK1xx reading and writing traces, TK2xx foreign formats and mappings, TK3xx arguments and names,
+It says what went wrong and where, what was found and expected, and what to do next.
+
+Codes: TK1xx reading and writing traces, TK2xx foreign formats and mappings, TK3xx arguments and
+    names,
 TK4xx simulation, TK5xx recording real systems.
 """
 
@@ -24,7 +27,9 @@ class ErrorKind(StrEnum):
 
 
 class TracekitError(Exception):
-    """Raised for an unreadable file or a wrong argument. A violation is part of the result, never an exception.
+    """Raised for an unreadable file or a wrong argument.
+
+    A violation is part of the result, never an exception.
 
     Parameters
     ----------
@@ -81,5 +86,9 @@ def nearest(name: str, known: Iterable[str], count: int = 3) -> list[str]:
 
     candidates = sorted(known)
     close = difflib.get_close_matches(name, candidates, n=count, cutoff=0.5)
-    inside = [k for k in candidates if name and (name in k or k.rpartition(".")[2] in name) and k not in close]
+    inside = [
+        k
+        for k in candidates
+        if name and (name in k or k.rpartition(".")[2] in name) and k not in close
+    ]
     return (close + inside)[:count]

@@ -1,4 +1,7 @@
-"""`Execution`: one run under analysis. Everything derived from its trace is computed on first use, and only once."""
+"""`Execution`: one run under analysis.
+
+Everything derived from its trace is computed on first use, and only once.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,8 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 def transient(function: F) -> F:
-    """Marks a function or class for `Execution.derive` whose result is large, and of use to one family of checks.
+    """Marks a function or class for `Execution.derive` whose result is large, and of use to one
+    family of checks.
 
     Subclasses inherit the mark.
     """
@@ -52,16 +56,18 @@ class Options:
 
     Attributes
     ----------
-    model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses the declared or
-        inferred one.
+    model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses
+        the declared or inferred one.
     skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.real_time` decides.
     budget_s: the work that each search may do, in seconds on a typical machine.
     never: expressions (`tracekit.order.expressions`) that no global state may satisfy.
     inevitable: expressions that every observation must satisfy at some point.
     causality: what orders operations for the causal checks: ``sessions``, ``messages`` or ``both``.
-    monitors: your own rules and specifications (`tracekit.monitors`), as objects, ``file.py`` or ``file.py:NAME``.
+    monitors: your own rules and specifications (`tracekit.monitors`), as objects, ``file.py`` or
+        ``file.py:NAME``.
     listed: how many violations of a check are described. All of them are counted.
-    list_repeats: whether to also describe further violations of one key, or of one isolation anomaly.
+    list_repeats: whether to also describe further violations of one key, or of one isolation
+        anomaly.
     """
 
     model: str | Model | None = None
@@ -76,9 +82,16 @@ class Options:
 
 
 def _with_options_of(excerpt: Mark, options: Options) -> Options:
-    stored = {name: getattr(excerpt, name) for name in ("skew_ns", "never", "inevitable", "causality")}
+    stored = {
+        name: getattr(excerpt, name) for name in ("skew_ns", "never", "inevitable", "causality")
+    }
     return replace(
-        options, **{name: stored[name] for name in stored if getattr(options, name) == getattr(Options, name)}
+        options,
+        **{
+            name: stored[name]
+            for name in stored
+            if getattr(options, name) == getattr(Options, name)
+        },
     )
 
 
@@ -88,7 +101,9 @@ STEPS_PER_SECOND = 10_000_000
 
 @dataclass
 class Budget:
-    """The work that a search may do. It counts steps instead of time, so a history gets the same verdict everywhere.
+    """The work that a search may do.
+
+    It counts steps instead of time, so a history gets the same verdict everywhere.
 
     Attributes
     ----------
@@ -132,7 +147,9 @@ _WATCHER: ContextVar[Callable[[Budget], None] | None] = ContextVar("budget watch
 
 @contextmanager
 def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
-    """Within the block, calls a function whenever a search has used another second of its budget."""
+    """Within the block, calls a function whenever a search has used another second of its
+    budget.
+    """
     token = _WATCHER.set(watch)
     try:
         yield
@@ -142,7 +159,9 @@ def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
 
 @contextmanager
 def counting_budgets() -> Iterator[list[Budget]]:
-    """Collects the budgets of all searches that start within the block, so that a caller can charge for their steps."""
+    """Collects the budgets of all searches that start within the block, so that a caller can charge
+    for their steps.
+    """
     budgets: list[Budget] = []
     token = _COUNTED.set(budgets)
     try:
@@ -164,15 +183,18 @@ class Execution:
 
     Parameters
     ----------
-    trace: the recorded events. Empty columns are dropped. If the model names a transactional workload, its calls are
-        restated as transactions.
+    trace: the recorded events. Empty columns are dropped. If the model names a transactional
+        workload, its calls are restated as transactions.
     options: the caller's settings.
 
     Attributes
     ----------
-    spellings: by the name of a call in `trace`, such as ``incr``, how the recording spells it, such as ``INCR``.
-    deferred: in a part of a larger run, the rows at which another part judges what cannot be decided here.
-    excerpt: the mark, if the trace is an excerpt. The options that the caller has not set then come from it.
+    spellings: by the name of a call in `trace`, such as ``incr``, how the recording spells it, such
+        as ``INCR``.
+    deferred: in a part of a larger run, the rows at which another part judges what cannot be
+        decided here.
+    excerpt: the mark, if the trace is an excerpt. The options that the caller has not set then come
+        from it.
     """
 
     def __init__(self, trace: Trace, options: Options | None = None) -> None:
@@ -184,7 +206,8 @@ class Execution:
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
         trace = recorded = settle_values(drop_empty_columns(trace), model)
-        if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
+        # these may name calls
+        if not (self.options.monitors or self.options.never or self.options.inevitable):
             trace = fold_call_names(trace, model)
         self.spellings = recorded_spellings(recorded, trace)
         self.trace = restate_workload(trace, named)
@@ -210,28 +233,37 @@ class Execution:
     @cached_property
     def operations(self) -> Operations:
         """The clients' invocations and responses."""
-        return operations_of(self.trace, self.program_order, lambda: self.happens_before, self.options.skew_ns)
+        return operations_of(
+            self.trace, self.program_order, lambda: self.happens_before, self.options.skew_ns
+        )
 
     @property
     def topics(self) -> frozenset[str]:
         """What the run is about, for choosing checks. O(n).
 
-        The topics are the kinds of events, the functions that clients call, the columns, and domains such as ``raft``.
-        ``model`` and ``expression`` are included if one was given.
+        The topics are the kinds of events, the functions that clients call, the columns, and
+        domains such as ``raft``. ``model`` and ``expression`` are included if one was given.
         """
         trace = self.trace
         f = self.trace.get("f")
         topics = [kind.label for kind in Kind if trace.is_kind(kind).any()]
         topics += [name.partition(".")[0] for name in (*trace.names, *trace.columns)]
         topics += f.texts.to_pylist() if f is not None and f.texts is not None else []
-        given = {"model": self.model_name, "expression": self.options.never or self.options.inevitable}
+        given = {
+            "model": self.model_name,
+            "expression": self.options.never or self.options.inevitable,
+        }
         return frozenset([*topics, *filter(given.get, given)])
 
     @property
     def model_name(self) -> str | None:
         """The name of the requested or declared model, without its options."""
         model = self.options.model or self.trace.run.model
-        return f"<{model.name}>" if isinstance(model, Model) else model and model.partition(":")[0].strip()
+        return (
+            f"<{model.name}>"
+            if isinstance(model, Model)
+            else model and model.partition(":")[0].strip()
+        )
 
     def derive(self, function: Callable[[Execution], T]) -> T:
         """Returns ``function(self)``, computed only once, so that checks can share their work."""
@@ -241,31 +273,42 @@ class Execution:
         return result
 
     def release(self) -> None:
-        """Forgets the `transient` results, so that the next family of checks can use their memory."""
+        """Forgets the `transient` results, so that the next family of checks can use their
+        memory.
+        """
         names = [function for function in self._derived if getattr(function, "is_transient", False)]
-        views = [weakref.ref(self._derived[function]) for function in names if isinstance(function, type)]
+        views = [
+            weakref.ref(self._derived[function]) for function in names if isinstance(function, type)
+        ]
         for function in names:
             del self._derived[function]
         if any(view() is not None for view in views):  # The parts of a view often refer back to it.
             gc.collect()
 
     def assuming(
-        self, function: Callable[[Execution], T], instead: Callable[[Execution], T] | T | None = None, **named: T
+        self,
+        function: Callable[[Execution], T],
+        instead: Callable[[Execution], T] | T | None = None,
+        **named: T,
     ) -> Execution:
         """A copy of this execution in which `derive(function)` gives another result.
 
-        instead: that result, or a function that computes it from the copy. The keyword ``value`` also gives the result,
-            and takes it as it is even if it is callable.
+        instead: that result, or a function that computes it from the copy. The keyword ``value``
+            also gives the result, and takes it as it is even if it is callable.
         """
         if named and (named.keys() != {"value"} or instead is not None):
             raise TypeError("assuming() takes either `instead` or `value`, and no other keyword")
         other = Execution(self.trace, self.options)
         other.__dict__ |= self.__dict__ | {"_derived": {}}
-        other._derived[function] = instead(other) if callable(instead) else named.get("value", instead)
+        other._derived[function] = (
+            instead(other) if callable(instead) else named.get("value", instead)
+        )
         return other
 
     def unusable(self, name: str) -> str:
-        """Why a column cannot be read, because it is missing or has the wrong type; empty if it can."""
+        """Why a column cannot be read, because it is missing or has the wrong type; empty if it
+        can.
+        """
         column = self.trace.columns.get(name)
         field = find_field(name)
         if column is None:
@@ -276,7 +319,10 @@ class Execution:
         return ""
 
     def witness(self, rows: Iterable[int | tuple[int, str]]) -> tuple[WitnessEvent, ...]:
-        """The witness events for some rows. A row may come with a description that replaces the default one."""
+        """The witness events for some rows.
+
+        A row may come with a description that replaces the default one.
+        """
         out = []
         for entry in rows:
             row, text = entry if isinstance(entry, tuple) else (entry, self.text(entry))
@@ -289,20 +335,28 @@ class Execution:
         return describe(self.trace.fields(int(row)), Kind(self.trace.kind[row]).label)
 
     def edge(self, start: int, end: int, reason: str | None = None) -> Edge:
-        """A witness edge between two events. The default reason is the one that happens-before gives."""
+        """A witness edge between two events.
+
+        The default reason is the one that happens-before gives.
+        """
         receive = self.carrier(int(start), int(end))
         message = None
         if receive is not None and (reason is None or code_of(reason) == Link.MESSAGE):
-            reason = reason or self.happens_before.reason(int(self.messages.send_of[receive]), receive)
-            message = (self.trace.event(int(self.messages.send_of[receive])), self.trace.event(receive))
+            reason = reason or self.happens_before.reason(
+                int(self.messages.send_of[receive]), receive
+            )
+            message = (
+                self.trace.event(int(self.messages.send_of[receive])),
+                self.trace.event(receive),
+            )
         reason = reason or self.happens_before.reason(int(start), int(end))
         return Edge(self.trace.event(int(start)), self.trace.event(int(end)), reason, message)
 
     def carrier(self, start: int, end: int) -> int | None:
         """The receive through which an event became known to another process's event.
 
-        It is the last receive up to `end` whose message was sent by the process of `start`, at or after `start`. None
-        if no single message links them, or if messages have no ids.
+        It is the last receive up to `end` whose message was sent by the process of `start`, at or
+        after `start`. None if no single message links them, or if messages have no ids.
         """
         process = self.trace.process
         order = self.happens_before

@@ -1,6 +1,8 @@
-"""What a protocol that can be simulated offers, and how installed ones are found (entry points ``tracekit.protocols``).
+"""What a protocol that can be simulated offers, and how installed ones are found (entry points
+``tracekit.protocols``).
 
-tracekit never imports an implementation: a package offers a `Protocol`, or a function that returns several by name.
+tracekit never imports an implementation: a package offers a `Protocol`, or a function that returns
+several by name.
 """
 
 from __future__ import annotations
@@ -41,11 +43,11 @@ class Simulation:
     Attributes
     ----------
     nodes: the number of processes that run the protocol.
-    seed: decides everything random, so the same seed gives the same trace. Over TCP it decides only what clients and
-        faults do; the timing is up to the machine.
+    seed: decides everything random, so the same seed gives the same trace. Over TCP it decides only
+        what clients and faults do; the timing is up to the machine.
     network: one of `NETWORKS`.
-    faults: names of faults, or the path of a schedule. None lets the seed choose among the tolerated ones, and () means
-        no faults.
+    faults: names of faults, or the path of a schedule. None lets the seed choose among the
+        tolerated ones, and () means no faults.
     mutant: the name of a bug, or None.
     clients, operations: the number of clients, and of operations in total.
     transport: one of `TRANSPORTS`: the simulator, or real processes that talk over TCP.
@@ -82,7 +84,8 @@ class Protocol:
 
     Attributes
     ----------
-    claims: globs of the checks that a correct run passes. They are written to the trace, even with a mutant.
+    claims: globs of the checks that a correct run passes. They are written to the trace, even with
+        a mutant.
     faults: the faults that it tolerates, by name, each with a description.
     other_faults: faults that can be injected but break one of its assumptions.
     settings: its options, by name.
@@ -90,9 +93,11 @@ class Protocol:
     schedule_keys: for each fault, the keys that a schedule file must give, apart from its time.
     schedule: an example of a schedule file.
     simulated_faults: the faults that only the simulator can inject.
-    networks: the `NETWORKS` on which its guarantees hold, the usual one first. The others break an assumption.
-    simulate: produces the trace, and raises TracekitError TK4xx for settings that it cannot run. Its second argument,
-        if not None, is called with the number of operations done and their total.
+    networks: the `NETWORKS` on which its guarantees hold, the usual one first. The others break an
+        assumption.
+    simulate: produces the trace, and raises TracekitError TK4xx for settings that it cannot run.
+        Its second argument, if not None, is called with the number of operations done and their
+        total.
     """
 
     name: str

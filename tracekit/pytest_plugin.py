@@ -1,4 +1,7 @@
-"""The entry point of the pytest plugin. Every project that has tracekit installed loads it, so it imports little."""
+"""The entry point of the pytest plugin.
+
+Every project that has tracekit installed loads it, so it imports little.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,9 @@ if TYPE_CHECKING:
 
 
 def _record(request: pytest.FixtureRequest) -> Iterator[Recording]:
-    """Records the calls of `recorder.wrap(client)` from all threads, tasks and subprocesses, and checks them."""
+    """Records the calls of `recorder.wrap(client)` from all threads, tasks and subprocesses, and
+    checks them.
+    """
     __tracebackhide__ = True
     from tracekit.testing.hooks import RecordedTest
 
@@ -28,24 +33,44 @@ FIXTURES.recorder = pytest.fixture(_record, name="recorder")
 
 
 def __getattr__(name: str) -> Any:
-    """Lets a conftest.py import `recorder` from here. pytest does not look for fixtures in this way."""
+    """Lets a conftest.py import `recorder` from here. pytest does not look for fixtures in this
+    way.
+    """
     if name != "recorder":
         raise AttributeError(name)
     return FIXTURES.recorder
 
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
-    """Offers `recorder`, unless that would hide another plugin's. Plugins that are loaded later override it anyway."""
-    holders = (plugin if isinstance(plugin, ModuleType) else type(plugin) for plugin in pluginmanager.get_plugins())
-    if not any(_fixture_name(member) == "recorder" for holder in holders for member in vars(holder).values()):
+    """Offers `recorder`, unless that would hide another plugin's.
+
+    Plugins that are loaded later override it anyway.
+    """
+    holders = (
+        plugin if isinstance(plugin, ModuleType) else type(plugin)
+        for plugin in pluginmanager.get_plugins()
+    )
+    if not any(
+        _fixture_name(member) == "recorder"
+        for holder in holders
+        for member in vars(holder).values()
+    ):
         pluginmanager.register(FIXTURES, "tracekit-fixtures")
 
 
 def _fixture_name(member: Any) -> object:
-    """None if it is not a fixture. It goes by the type, because some objects do work when asked for an attribute."""
-    if type(member) is FunctionType and (marker := vars(member).get("_pytestfixturefunction")):  # before pytest 8.4
+    """None if it is not a fixture.
+
+    It goes by the type, because some objects do work when asked for an attribute.
+    """
+    # before pytest 8.4
+    if type(member) is FunctionType and (marker := vars(member).get("_pytestfixturefunction")):
         return marker.name or member.__name__
-    return getattr(member, "name", None) if type(member).__name__ == "FixtureFunctionDefinition" else None
+    return (
+        getattr(member, "name", None)
+        if type(member).__name__ == "FixtureFunctionDefinition"
+        else None
+    )
 
 
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> None:
@@ -57,6 +82,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 def pytest_load_initial_conftests(early_config: Any) -> None:
-    """Keeps pytest from rewriting our asserts, which would recompile hundreds of modules in each fresh environment."""
-    with suppress(AttributeError):  # There is no public way. If the name changes, the first import is merely slower.
+    """Keeps pytest from rewriting our asserts, which would recompile hundreds of modules in each
+    fresh environment.
+    """
+    # There is no public way. If the name changes, the first import is merely slower.
+    with suppress(AttributeError):
         early_config.pluginmanager.rewrite_hook._must_rewrite -= {"tracekit", "reference_impls"}

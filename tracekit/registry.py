@@ -1,4 +1,5 @@
-"""Finds checks and exports by scanning their packages, and formats in the table of their signatures.
+"""Finds checks and exports by scanning their packages, and formats in the table of their
+signatures.
 
 Other packages add checks and formats through entry points (docs/guides/plugins.md).
 """
@@ -42,12 +43,18 @@ IMPORTED_ON_USE = (
 
 
 def checks() -> Mapping[str, Check]:
-    """Every check by name, in order of name. This imports all of them: see `check_names` and `checks_about`."""
+    """Every check by name, in order of name.
+
+    This imports all of them: see `check_names` and `checks_about`.
+    """
     return _checks_outside(())
 
 
 def checks_about(topics: Set[str]) -> Mapping[str, Check]:
-    """The checks that may apply to a run with these `Execution.topics`, in order of name. No others are imported."""
+    """The checks that may apply to a run with these `Execution.topics`, in order of name.
+
+    No others are imported.
+    """
     from tracekit.checks import IMPORTED_FOR
 
     unrelated = [name for name, needed in IMPORTED_FOR.items() if topics.isdisjoint(needed)]
@@ -55,7 +62,10 @@ def checks_about(topics: Set[str]) -> Mapping[str, Check]:
 
 
 def check_names() -> list[str]:
-    """The names of all checks, sorted. Built-in checks are not imported for this: their pages list them."""
+    """The names of all checks, sorted.
+
+    Built-in checks are not imported for this: their pages list them.
+    """
     return sorted([*page_names(), *_plugged_checks()])
 
 
@@ -69,8 +79,11 @@ def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
     _import_all("tracekit.checks", (*skipped, *IMPORTED_ON_USE))
     _import_all("tracekit.checks.isolation.checks", skipped)
     _import_all("tracekit.checks.durability.checks", skipped)
-    # Leave out skipped checks even if they were imported, so that an analysis does not depend on earlier ones.
-    own = {name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)}
+    # Leave out skipped checks even if they were imported, so that an analysis does not depend on
+    # earlier ones.
+    own = {
+        name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)
+    }
     return dict(sorted((own | _plugged_checks()).items()))
 
 
@@ -89,7 +102,10 @@ def _adopt_check(name: str, offer: object) -> dict[str, Check]:
 
 
 def monitor_checks(options: Options) -> dict[str, Check]:
-    """The caller's own rules and specifications, by name. Raises TracekitError TK331 if one cannot be loaded."""
+    """The caller's own rules and specifications, by name.
+
+    Raises TracekitError TK331 if one cannot be loaded.
+    """
     if not options.monitors:
         return {}
     from tracekit.monitors.loading import load
@@ -98,7 +114,8 @@ def monitor_checks(options: Options) -> dict[str, Check]:
 
 
 def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
-    """The names of the checks that match a glob such as ``raft.*``, or that belong to a family such as ``raft``.
+    """The names of the checks that match a glob such as ``raft.*``, or that belong to a family such
+    as ``raft``.
 
     monitors: more names to choose from.
 
@@ -123,7 +140,10 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
 
 @cache
 def formats() -> Mapping[str, Format]:
-    """Every foreign format by name, in order of name. This imports all readers: see `find_format` and `formats_for`."""
+    """Every foreign format by name, in order of name.
+
+    This imports all readers: see `find_format` and `formats_for`.
+    """
     return {format.name: format for format in _with_other_formats(SIGNATURES)}
 
 
@@ -134,14 +154,25 @@ def find_format(name: str) -> Format | None:
 
 
 def formats_for(head: bytes) -> list[Format]:
-    """The formats that may recognize a file with this start, in order of name. No other reader is imported."""
-    return _with_other_formats(name for name, signature in SIGNATURES.items() if signature.fits(head))
+    """The formats that may recognize a file with this start, in order of name.
+
+    No other reader is imported.
+    """
+    return _with_other_formats(
+        name for name, signature in SIGNATURES.items() if signature.fits(head)
+    )
 
 
 def format_of_folder(folder: Path) -> Format | None:
     """The first format that reads this folder as a whole, or None."""
-    names = [name for name, known in SIGNATURES.items() if any(any(folder.glob(glob)) for glob in known.in_folder)]
-    return next((format for format in _with_other_formats(names) if format.can_read_folder(folder)), None)
+    names = [
+        name
+        for name, known in SIGNATURES.items()
+        if any(any(folder.glob(glob)) for glob in known.in_folder)
+    ]
+    return next(
+        (format for format in _with_other_formats(names) if format.can_read_folder(folder)), None
+    )
 
 
 def is_built_in(format: Format) -> bool:

@@ -1,6 +1,7 @@
 """What a check found: a verdict as a value, with the evidence that it rests on.
 
-The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as ``tracekit/result.schema.json``.
+The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as
+``tracekit/result.schema.json``.
 """
 
 from __future__ import annotations
@@ -16,7 +17,10 @@ from tracekit.base.statements import Link, code_of, facts_of
 
 
 class Verdict(StrEnum):
-    """HOLDS means that a check made comparisons that could have failed, and none did. UNKNOWN is never a pass."""
+    """HOLDS means that a check made comparisons that could have failed, and none did.
+
+    UNKNOWN is never a pass.
+    """
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -30,7 +34,9 @@ class Verdict(StrEnum):
 
 @immutable_value
 class WitnessEvent:
-    """One event of a witness: its name, what it did in a few words, its ``file:line``, and that line as logged."""
+    """One event of a witness: its name, what it did in a few words, its ``file:line``, and that
+    line as logged.
+    """
 
     event: str
     text: str
@@ -40,7 +46,8 @@ class WitnessEvent:
 
 @immutable_value
 class Edge:
-    """Why one event of a witness precedes another, or is linked to it: ``message 207``, ``same process``.
+    """Why one event of a witness precedes another, or is linked to it: ``message 207``,
+    ``same process``.
 
     reason: a statement with a `Link` code, or a plain phrase.
     message: the send and the receive, if a single message links the two events.
@@ -60,7 +67,8 @@ class Step:
     ----------
     event, text, source, logged: see `WitnessEvent`.
     after: the number of the earlier step that it follows from, counted from 1, or None.
-    tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event of its process.
+    tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event
+        of its process.
     message: see `Edge`.
     rival: whether it is one of `Violation.rivals`.
     """
@@ -77,7 +85,9 @@ class Step:
 
 @immutable_value
 class Cause:
-    """What the servers did that led to a violation in the clients' history. It states only what was recorded.
+    """What the servers did that led to a violation in the clients' history.
+
+    It states only what was recorded.
 
     Attributes
     ----------
@@ -85,7 +95,8 @@ class Cause:
     summary: one or two sentences: ``replica-2 served the read 14 ms before the write reached it.``
     server: the process that gave the response.
     events, edges: the witness again, with the events of the servers and any faults among its own.
-    unmapped: the fields of those events that are lines or spans beside the trace, so that they can be drawn.
+    unmapped: the fields of those events that are lines or spans beside the trace, so that they can
+        be drawn.
     """
 
     code: str
@@ -104,17 +115,22 @@ class Violation:
     ----------
     anomaly: a stable code: ``two-leaders-in-term``.
     summary: one or two sentences that an engineer understands without the witness.
-    events: the few events that show it, in causal order, except that the one that breaks the rule is last.
+    events: the few events that show it, in causal order, except that the one that breaks the rule
+        is last.
     edges: the links between those events, each with its reason.
     facts: the numbers and names behind the summary, as plain JSON values.
     damage: its consequence in this run, actual or possible. Empty if that was not determined.
-    moment: the data for the family's picture, as plain JSON, or None. Its key ``picture`` names a file in
-        ``tracekit/report/html/static/families``, or is ``logs``, which the state panel draws.
+    moment: the data for the family's picture, as plain JSON, or None. Its key ``picture`` names a
+        file in ``tracekit/report/html/static/families``, or is ``logs``, which the state panel
+        draws.
     check: the check that found it. `Result.violations` fills this in.
-    rivals: events that conflict with the last one and are equally suspect, such as the other of two leaders.
-    unless: a sentence that names the single missing line or clock difference that would explain it, if one would.
+    rivals: events that conflict with the last one and are equally suspect, such as the other of two
+        leaders.
+    unless: a sentence that names the single missing line or clock difference that would explain it,
+        if one would.
     cause: what the servers did, if the recording shows it.
-    broken_assumption: a sentence that names what the protocol needs for this rule and the run did not give it.
+    broken_assumption: a sentence that names what the protocol needs for this rule and the run did
+        not give it.
     """
 
     anomaly: str
@@ -132,13 +148,21 @@ class Violation:
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """The witness: each event with its link to an earlier one. The last step breaks the rule."""
+        """The witness: each event with its link to an earlier one.
+
+        The last step breaks the rule.
+        """
         return steps_of(self.events, self.edges, self.rivals)
 
     @property
     def story(self) -> tuple[Step, ...]:
-        """The steps together with those of the cause. The one that breaks the rule, `culprit`, need not be the last."""
-        return steps_of(self.cause.events, self.cause.edges, self.rivals) if self.cause else self.steps
+        """The steps together with those of the cause.
+
+        The one that breaks the rule, `culprit`, need not be the last.
+        """
+        return (
+            steps_of(self.cause.events, self.cause.edges, self.rivals) if self.cause else self.steps
+        )
 
     @property
     def culprit(self) -> str | None:
@@ -151,14 +175,22 @@ class Violation:
         return tuple(edge.reason for edge in self.edges if code_of(edge.reason) is Link.ARGUMENT)
 
 
-def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Collection[str] = ()) -> tuple[Step, ...]:
+def steps_of(
+    events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Collection[str] = ()
+) -> tuple[Step, ...]:
     """Links each event to an earlier one, preferably the one directly above it."""
     numbers = {event.event: number for number, event in enumerate(events, 1)}
     steps = []
     above = ""
     for event in events:
-        step = Step(event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged)
-        into = [edge for edge in edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
+        step = Step(
+            event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged
+        )
+        into = [
+            edge
+            for edge in edges
+            if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT
+        ]
         if edge := next((edge for edge in into if edge.start == above), into[0] if into else None):
             tie = _tie(edge, numbers.get(edge.start), edge.start == above)
             step = replace(step, after=numbers.get(edge.start), tie=tie, message=edge.message)
@@ -168,7 +200,10 @@ def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Coll
 
 
 def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
-    """Words the link to an earlier step. adjacent: that step is directly above, so it need not be named."""
+    """Words the link to an earlier step.
+
+    adjacent: that step is directly above, so it need not be named.
+    """
     link = code_of(edge.reason)
     earlier = f"step {number}" if number else edge.start
     if template := facts_of(edge.reason).get("tie"):
@@ -179,7 +214,10 @@ def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
         return f"written at {earlier}"
     if link is Link.MESSAGE:
         sender = edge.message[0] if edge.message else edge.start
-        return f"{edge.reason} from {sender.rpartition(':')[0] if adjacent or edge.message else earlier}"
+        return (
+            f"{edge.reason} from "
+            f"{sender.rpartition(':')[0] if adjacent or edge.message else earlier}"
+        )
     return edge.reason if adjacent else f"{edge.reason} ({earlier})"
 
 
@@ -192,7 +230,8 @@ class CheckResult:
     ----------
     examined: how much was examined, by unit: ``{"elections": 31}``.
     violations: the first few, root causes first. `violations_total` counts them all.
-    reasons: why the check cannot decide, such as a missing field or an exhausted budget. Empty if it decided.
+    reasons: why the check cannot decide, such as a missing field or an exhausted budget. Empty if
+        it decided.
     tried: what the user can do about a reason: ``--budget 10m``.
     suspected: the first few would-be violations that unrecorded events might explain.
     applicable: whether any of the property's events occur.
@@ -201,12 +240,17 @@ class CheckResult:
     facts: measurements, as plain JSON values by name.
     remark: the measurements as one line.
     rests_on: what the verdict assumes, one phrase each: ``model: kv (declared)``.
-    broken_assumptions: the protocol's assumptions that this run breaks. They never replace the verdict.
+    broken_assumptions: the protocol's assumptions that this run breaks. They never replace the
+        verdict.
     remarkable: whether the remark is worth showing to somebody who did not ask for it.
-    common_cause: what the causes of its violations share: ``All 6 stale reads were served by replica-2.``
-    position: among the violated checks of the run, the place of its first violation in causal order, from 0.
-    consequence_of: the check whose violation led to this one's first, if the protocol links the two.
-    later_than: the run's first violated check, if this one was violated later and is not known to be a consequence.
+    common_cause: what the causes of its violations share:
+        ``All 6 stale reads were served by replica-2.``
+    position: among the violated checks of the run, the place of its first violation in causal
+        order, from 0.
+    consequence_of: the check whose violation led to this one's first, if the protocol links the
+        two.
+    later_than: the run's first violated check, if this one was violated later and is not known to
+        be a consequence.
     """
 
     examined: Mapping[str, int] = field(default_factory=dict)
@@ -234,7 +278,10 @@ class CheckResult:
 
     @property
     def verdict(self) -> Verdict:
-        """Derived from the findings. A violation wins over a reason for doubt, and HOLDS needs something examined."""
+        """Derived from the findings.
+
+        A violation wins over a reason for doubt, and HOLDS needs something examined.
+        """
         if self.violations_total or self.violations:
             return Verdict.VIOLATED
         if self.reasons:
@@ -309,17 +356,31 @@ def _cause_json(cause: Cause, story: Sequence[Step]) -> dict[str, Any]:
 
 def _events_json(events: Sequence[WitnessEvent]) -> list[dict[str, Any]]:
     return [
-        {"event": e.event, "source": e.source, "text": e.text, **({"logged": e.logged} if e.logged else {})}
+        {
+            "event": e.event,
+            "source": e.source,
+            "text": e.text,
+            **({"logged": e.logged} if e.logged else {}),
+        }
         for e in events
     ]
 
 
 def _edges_json(edges: Sequence[Edge]) -> list[dict[str, Any]]:
-    return [{"from": e.start, "to": e.end, "reason": e.reason, "code": str(code_of(e.reason))} for e in edges]
+    return [
+        {"from": e.start, "to": e.end, "reason": e.reason, "code": str(code_of(e.reason))}
+        for e in edges
+    ]
 
 
 def _steps_json(steps: Sequence[Step]) -> list[dict[str, Any]]:
     return [
-        {"event": s.event, "text": s.text, "after": s.after, "tie": s.tie, "message": s.message and list(s.message)}
+        {
+            "event": s.event,
+            "text": s.text,
+            "after": s.after,
+            "tie": s.tie,
+            "message": s.message and list(s.message),
+        }
         for s in steps
     ]

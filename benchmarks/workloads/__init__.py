@@ -1,4 +1,6 @@
-"""Histories of concurrent clients. Each comes from a simulated store, so its verdict is known. Seeds are fixed.
+"""Histories of concurrent clients.
+
+Each comes from a simulated store, so its verdict is known. Seeds are fixed.
 
 A history has a method for each format in which it can be written:
 
@@ -18,8 +20,19 @@ from collections.abc import Callable
 from functools import partial
 
 from benchmarks.workloads.calls import Calls
-from benchmarks.workloads.objects import appended_texts, causal_store, collection, compare_and_set, registers
-from benchmarks.workloads.transactions import ListAppends, Sessions, list_appends, register_transactions
+from benchmarks.workloads.objects import (
+    appended_texts,
+    causal_store,
+    collection,
+    compare_and_set,
+    registers,
+)
+from benchmarks.workloads.transactions import (
+    ListAppends,
+    Sessions,
+    list_appends,
+    register_transactions,
+)
 
 MILLION = 1_000_000
 
@@ -38,10 +51,17 @@ WORKLOADS: dict[str, tuple[Callable[[int], Calls | Sessions | ListAppends], int]
     "causal-1000": (partial(causal_store, sessions=1000), MILLION),
     "causal-1000-broken": (partial(causal_store, sessions=1000, broken=True), MILLION),
     "transactions-20": (partial(register_transactions, snapshots=False), MILLION // 8),
-    "transactions-1000": (partial(register_transactions, snapshots=False, sessions=1000), MILLION // 8),
+    "transactions-1000": (
+        partial(register_transactions, snapshots=False, sessions=1000),
+        MILLION // 8,
+    ),
     "serializable-1M": (partial(register_transactions, snapshots=False), MILLION),
-    "serializable-hot-keys": (partial(register_transactions, snapshots=False, sessions=50, keys=100), 20_000),
+    "serializable-hot-keys": (
+        partial(register_transactions, snapshots=False, sessions=50, keys=100),
+        20_000,
+    ),
     "snapshot-10k": (partial(register_transactions, snapshots=True), 10_000),
     "lists-100k": (list_appends, 100_000),
 }
-"""For each workload, the function that simulates it and the usual size. Those named ``-broken`` have a violation."""
+"""For each workload, the function that simulates it and the usual size. Those named ``-broken``
+have a violation."""

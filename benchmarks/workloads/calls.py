@@ -67,7 +67,10 @@ class Calls:
     failed: Bool | None = None
 
     def columns(self) -> dict[str, pa.Array]:
-        """The events, in the order of time. As in Jepsen, a completion without a result repeats the argument."""
+        """The events, in the order of time.
+
+        As in Jepsen, a completion without a result repeats the argument.
+        """
         call, completes, time = self.schedule.events()
         failed = completes & (False if self.failed is None else self.failed[call])
         values = pa.concat_arrays([self.argument, pc.coalesce(self.result, self.argument)])
@@ -94,7 +97,9 @@ class Calls:
         write_lines(
             path,
             joined("{:index ", text(np.arange(call.size)), ", :time ", text(columns["time_ns"])),
-            joined(", :type :", text(columns["kind"]), ", :process ", text(self.schedule.client[call])),
+            joined(
+                ", :type :", text(columns["kind"]), ", :process ", text(self.schedule.client[call])
+            ),
             joined(", :f :", text(columns["f"]), ", :value ", value, "}"),
         )
 
@@ -120,7 +125,9 @@ class Calls:
     def pairs(self, path: Path) -> None:
         """Writes a service's log with key=value pairs, and its mapping."""
         c = {name: text(column, "null") for name, column in self.columns().items()}
-        fields = joined(" op=", c["f"], " key=", c["key"], " value=", c["value"], " region=eu-west-1 attempt=1")
+        fields = joined(
+            " op=", c["f"], " key=", c["key"], " value=", c["value"], " region=eu-west-1 attempt=1"
+        )
         self._write_log(path, joined("phase=", c["kind"], fields), PAIRS)
 
     def sentences(self, path: Path) -> None:
@@ -129,14 +136,20 @@ class Calls:
         call = joined(c["f"], " of key ", c["key"], " with value ", c["value"])
         started = joined("sending ", call, " to the leader")
         finished = joined("the ", call, " succeeded (1 attempt)")
-        self._write_log(path, pc.if_else(pc.equal(c["kind"], "invoke"), started, finished), SENTENCES)
+        self._write_log(
+            path, pc.if_else(pc.equal(c["kind"], "invoke"), started, finished), SENTENCES
+        )
         path.with_suffix(".lines.toml").write_text(LINES)
 
     def nested(self, path: Path) -> None:
         """Writes a service's structured log, and its mapping."""
         c = {name: text(column, "null") for name, column in self.columns().items()}
-        request = joined('{"op":"', c["f"], '","key":', c["key"], ',"value":', c["value"], ',"attempt":1}')
-        start = joined('{"level":"info","time":"', self._stamps(), '","thread":"', c["process"], '","phase":"')
+        request = joined(
+            '{"op":"', c["f"], '","key":', c["key"], ',"value":', c["value"], ',"attempt":1}'
+        )
+        start = joined(
+            '{"level":"info","time":"', self._stamps(), '","thread":"', c["process"], '","phase":"'
+        )
         write_lines(path, start, c["kind"], '","request":', request, "}")
         path.with_name(f"{path.name}.toml").write_text(NESTED)
 
@@ -149,20 +162,38 @@ class Calls:
         return text(pa.array(self.schedule.events()[2] + 1_767_225_600 * 10**9, pa.timestamp("ns")))
 
     def porcupine(self, path: Path) -> None:
-        """Writes a row for each call that did not fail. A cas has the argument `old new`; strings have no quotes."""
+        """Writes a row for each call that did not fail.
+
+        A cas has the argument `old new`; strings have no quotes.
+        """
         when = self.schedule
         key = np.zeros_like(self.function) if self.key is None else self.key
-        cells = [text(c) for c in (when.client, named(self.function, self.functions), key, self.argument, self.result)]
+        cells = [
+            text(c)
+            for c in (
+                when.client,
+                named(self.function, self.functions),
+                key,
+                self.argument,
+                self.result,
+            )
+        ]
         if pa.types.is_string(self.argument.type):
-            cells[3:] = [pc.replace_substring(pc.ascii_trim(cell, '"[]'), ",", " ") for cell in cells[3:]]
-        rows = joined(*(part for cell in cells for part in (cell, ",")), text(when.start), ",", text(when.end))
+            cells[3:] = [
+                pc.replace_substring(pc.ascii_trim(cell, '"[]'), ",", " ") for cell in cells[3:]
+            ]
+        rows = joined(
+            *(part for cell in cells for part in (cell, ",")), text(when.start), ",", text(when.end)
+        )
         order = np.argsort(when.end)
         write_lines(path, rows.take(order if self.failed is None else order[~self.failed[order]]))
 
     def fastlin(self, path: Path) -> None:
         """Writes the history of a queue or a stack."""
         when = self.schedule
-        method = text(named(self.function, ("enq", "deq") if self.model == "queue" else self.functions))
+        method = text(
+            named(self.function, ("enq", "deq") if self.model == "queue" else self.functions)
+        )
         value = text(pc.coalesce(self.result, self.argument), "-1")
         rows = joined(method, " ", value, " ", text(when.start), " ", text(when.end))
         write_lines(path, rows.take(np.argsort(when.end)), header=f"# {self.model}\n")

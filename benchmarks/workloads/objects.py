@@ -17,11 +17,15 @@ def register_calls(schedule: Schedule, key: Int64, writes: Bool, value: Int64) -
     """Reads and writes of these values."""
     argument = optional(np.where(writes, value, NOTHING))
     result = optional(np.where(writes, NOTHING, value))
-    return Calls("register", schedule, ("read", "write"), writes.astype(np.int64), key, argument, result)
+    return Calls(
+        "register", schedule, ("read", "write"), writes.astype(np.int64), key, argument, result
+    )
 
 
 def registers(calls: int, keys: int, clients: int = 10, stale: bool = False) -> Calls:
-    """Linearizable registers with distinct values; if `stale`, one late read returns what was surely overwritten."""
+    """Linearizable registers with distinct values; if `stale`, one late read returns what was
+    surely overwritten.
+    """
     random = np.random.default_rng(1)
     schedule = Schedule.draw(random, calls, clients)
     key = random.integers(0, keys, calls)
@@ -41,12 +45,16 @@ def make_stale(schedule: Schedule, key: Int64, writes: Bool, value: Int64) -> No
     value[read] = value[older]
 
 
-def causal_store(calls: int, sessions: int, keys: int = 1000, replicas: int = 5, broken: bool = False) -> Calls:
-    """Causally convergent and not linearizable: replicas respond at once and gossip later; the last Lamport time wins.
+def causal_store(
+    calls: int, sessions: int, keys: int = 1000, replicas: int = 5, broken: bool = False
+) -> Calls:
+    """Causally convergent and not linearizable: replicas respond at once and gossip later; the last
+    Lamport time wins.
 
-    Neither the order of time nor that of the file is an order of the writes that explains the reads.
-    If `broken`, a session sees a write but not the one before it, on two keys of their own; that needs more sessions
-    than replicas.
+    Neither the order of time nor that of the file is an order of the writes that explains the
+    reads.
+    If `broken`, a session sees a write but not the one before it, on two keys of their own; that
+    needs more sessions than replicas.
     """
     random = np.random.default_rng(2)
     schedule = Schedule.draw(random, calls, sessions)
@@ -56,7 +64,9 @@ def causal_store(calls: int, sessions: int, keys: int = 1000, replicas: int = 5,
     if broken:
         late = np.arange(calls) > calls * 9 // 10
         writer = np.flatnonzero(late & (schedule.client == 0))[:3]
-        reader = np.flatnonzero((schedule.client == replicas) & (schedule.start > schedule.end[writer[-1]]))[:2]
+        reader = np.flatnonzero(
+            (schedule.client == replicas) & (schedule.start > schedule.end[writer[-1]])
+        )[:2]
         key[writer] = (keys, keys, keys + 1)
         writes[writer] = True
         key[reader] = (keys + 1, keys)
@@ -92,7 +102,9 @@ def compare_and_set(calls: int, keys: int = 10, clients: int = 10, values: int =
     arguments: list[str | None] = [None] * calls
     results: list[str | None] = [None] * calls
     failed = np.zeros(calls, np.bool_)
-    for call, (f, k, old, new) in enumerate(np.c_[function, key, random.integers(0, values, (calls, 2))].tolist()):
+    for call, (f, k, old, new) in enumerate(
+        np.c_[function, key, random.integers(0, values, (calls, 2))].tolist()
+    ):
         if f == 0:
             results[call] = str(state[k]) if k in state else None
             continue
@@ -103,11 +115,15 @@ def compare_and_set(calls: int, keys: int = 10, clients: int = 10, values: int =
             failed[call] = True
     argument = pa.array(arguments, pa.string())
     result = pa.array(results, pa.string())
-    return Calls("cas-register", schedule, ("read", "write", "cas"), function, key, argument, result, failed)
+    return Calls(
+        "cas-register", schedule, ("read", "write", "cas"), function, key, argument, result, failed
+    )
 
 
 def appended_texts(calls: int, clients: int, keys: int, put_share: float = 0.1) -> Calls:
-    """The linearizable store of MIT's 6.5840: half of the calls append `x CLIENT NUMBER y`, the others put or get."""
+    """The linearizable store of MIT's 6.5840: half of the calls append `x CLIENT NUMBER y`, the
+    others put or get.
+    """
     random = np.random.default_rng(4)
     schedule = Schedule.draw(random, calls, clients)
     function = random.choice(3, calls, p=(0.5 - put_share, put_share, 0.5))
@@ -126,7 +142,9 @@ def appended_texts(calls: int, clients: int, keys: int, put_share: float = 0.1) 
         arguments[call] = f'"{piece}"'
     argument = pa.array(arguments, pa.string())
     result = pa.array(results, pa.string())
-    return Calls('kv:initial=""', schedule, ("get", "put", "append"), function, key, argument, result)
+    return Calls(
+        'kv:initial=""', schedule, ("get", "put", "append"), function, key, argument, result
+    )
 
 
 def collection(model: str, calls: int, clients: int = 10) -> Calls:
@@ -144,4 +162,12 @@ def collection(model: str, calls: int, clients: int = 10) -> Calls:
         elif members:
             result[call] = take()
     functions = ("enqueue", "dequeue") if model == "queue" else ("push", "pop")
-    return Calls(model, schedule, functions, takes.astype(np.int64), None, optional(argument), optional(result))
+    return Calls(
+        model,
+        schedule,
+        functions,
+        takes.astype(np.int64),
+        None,
+        optional(argument),
+        optional(result),
+    )

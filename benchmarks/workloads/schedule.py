@@ -13,7 +13,10 @@ from tracekit.base.arrays import Bool, Int64
 
 @dataclass(frozen=True)
 class Schedule:
-    """Calls of clients that wait for each response, in the order in which they take effect. All times differ."""
+    """Calls of clients that wait for each response, in the order in which they take effect.
+
+    All times differ.
+    """
 
     client: Int64
     start: Int64
@@ -21,13 +24,17 @@ class Schedule:
 
     @staticmethod
     def draw(random: np.random.Generator, calls: int, clients: int) -> Schedule:
-        """Durations are log-normal around a millisecond; a call takes effect anywhere within its duration."""
+        """Durations are log-normal around a millisecond; a call takes effect anywhere within its
+        duration.
+        """
         shape = (clients, -(-calls // clients))
         duration = random.lognormal(np.log(1e6), 0.5, shape) + 100
         end = np.cumsum(duration + random.exponential(2e5, shape) + 100, axis=1)
         effect = end - duration * random.uniform(0.01, 0.99, shape)
         order = np.argsort(effect, axis=None)[:calls]
-        times = np.concatenate([(end - duration).ravel()[order], end.ravel()[order]]).astype(np.int64)
+        times = np.concatenate([(end - duration).ravel()[order], end.ravel()[order]]).astype(
+            np.int64
+        )
         times[np.argsort(times, kind="stable")] += np.arange(2 * calls)
         return Schedule(order // shape[1], times[:calls], times[calls:])
 

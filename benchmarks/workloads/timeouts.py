@@ -1,4 +1,6 @@
-"""Jepsen's compare-and-set test against a simulated store that times out, has hot keys, and may have a bug."""
+"""Jepsen's compare-and-set test against a simulated store that times out, has hot keys, and may
+have a bug.
+"""
 
 from __future__ import annotations
 
@@ -35,10 +37,12 @@ class RegisterTest:
 
     Attributes
     ----------
-    timeouts: the share of calls that get no response. Half of them take effect, some after the client gave up.
+    timeouts: the share of calls that get no response. Half of them take effect, some after the
+        client gave up.
     skew: the exponent of the keys' Zipfian distribution, or 0 for a uniform one.
     pause_ms: how long a client waits between calls, on average.
-    bug: one of `BUGS`. It strikes once, and other calls may hide it, so the history can still be linearizable.
+    bug: one of `BUGS`. It strikes once, and other calls may hide it, so the history can still be
+        linearizable.
     """
 
     calls: int = 2000
@@ -71,19 +75,28 @@ class RegisterTest:
         """The calls, with their outcomes."""
         random = Random(self.seed)
         calls = self._schedule(random)
-        applied = sorted((call for call in calls if call.effect is not None), key=lambda call: call.effect or 0)
+        applied = sorted(
+            (call for call in calls if call.effect is not None), key=lambda call: call.effect or 0
+        )
         bug_from = random.randrange(len(applied))
         versions: dict[int, list[int | None]] = defaultdict(lambda: [None])
         bug = self.bug
         for position, call in enumerate(applied):
-            if bug and position >= bug_from and call.outcome == "ok" and _misapply(bug, call, versions[call.key]):
+            if (
+                bug
+                and position >= bug_from
+                and call.outcome == "ok"
+                and _misapply(bug, call, versions[call.key])
+            ):
                 bug = ""
             else:
                 _apply(call, versions[call.key])
         return calls
 
     def _schedule(self, random: Random) -> list[Call]:
-        """As in Jepsen, a read that times out fails, and a client whose update times out gets a new process number."""
+        """As in Jepsen, a read that times out fails, and a client whose update times out gets a new
+        process number.
+        """
         weights = list(accumulate((rank + 1) ** -self.skew for rank in range(self.keys)))
         ready = sorted((random.random() * LATENCY_MS, client) for client in range(self.clients))
         calls = []
@@ -94,11 +107,22 @@ class RegisterTest:
             old = random.randrange(self.values)
             new = random.randrange(self.values)
             latency = LATENCY_MS * random.lognormvariate(0, 0.6)
-            call = Call(process, function, key, old, new, start, start + latency, start + latency * random.random())
+            call = Call(
+                process,
+                function,
+                key,
+                old,
+                new,
+                start,
+                start + latency,
+                start + latency * random.random(),
+            )
             if random.random() < self.timeouts:
                 call.end = start + TIMEOUT_MS
                 call.outcome = "fail" if function == "read" else "info"
-                call.effect = start + 1.5 * TIMEOUT_MS * random.random() if random.random() < 0.5 else None
+                call.effect = (
+                    start + 1.5 * TIMEOUT_MS * random.random() if random.random() < 0.5 else None
+                )
             if call.outcome == "info":
                 process += self.clients
             calls.append(call)
@@ -108,7 +132,9 @@ class RegisterTest:
     def edn(self, path: Path) -> None:
         """Writes Jepsen's history, with keys as jepsen.independent has them."""
         calls = self.simulate()
-        events = [(call.start, "invoke", call) for call in calls] + [(call.end, call.outcome, call) for call in calls]
+        events = [(call.start, "invoke", call) for call in calls] + [
+            (call.end, call.outcome, call) for call in calls
+        ]
         events.sort(key=lambda event: event[0])
         with path.open("w") as file:
             for index, (time_ms, kind, call) in enumerate(events):

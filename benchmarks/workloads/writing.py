@@ -25,7 +25,10 @@ def text(column: pa.Array | Int64, absent: str = "") -> pa.Array:
 
 def joined(*parts: str | pa.Array) -> pa.Array:
     """Row by row, the parts one after the other."""
-    columns = [pa.scalar(part, pa.large_string()) if isinstance(part, str) else part for part in (*parts, "")]
+    columns = [
+        pa.scalar(part, pa.large_string()) if isinstance(part, str) else part
+        for part in (*parts, "")
+    ]
     return pc.binary_join_element_wise(*columns)
 
 
@@ -61,4 +64,8 @@ def write_trace(path: Path, columns: dict[str, pa.Array], model: str) -> None:
 
 def trace_metadata(model: str) -> dict[str, str]:
     """The metadata of such a trace."""
-    return {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.run": json.dumps({"model": model})}
+    return {
+        "tracekit.version": "1",
+        "tracekit.complete": "true",
+        "tracekit.run": json.dumps({"model": model}),
+    }

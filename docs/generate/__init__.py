@@ -1,4 +1,7 @@
-"""Writes the pages of the reference that follow from the code: ``python -m docs.generate``. A test compares them."""
+"""Writes the pages of the reference that follow from the code: ``python -m docs.generate``.
+
+A test compares them.
+"""
 
 from __future__ import annotations
 

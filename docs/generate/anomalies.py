@@ -28,7 +28,9 @@ class Row:
     pip: str = ""
 
     def arguments(self, folder: str = EXAMPLES, *, is_control: bool = False) -> list[str]:
-        """Returns the arguments of ``tracekit`` that reproduce the anomaly, or that run its control once."""
+        """Returns the arguments of ``tracekit`` that reproduce the anomaly, or that run its control
+        once.
+        """
         text = self.record.replace(*self.control) if is_control else self.record
         system, *options = text.split()
         if ".py" in system:
@@ -47,16 +49,25 @@ def read_rows() -> dict[str, Row]:
 def page() -> str:
     """Returns the text of the page."""
     rows = read_rows()
-    table = [f"| {row.system} | [{row.anomaly}](#{name}) | {row.status} |" for name, row in rows.items()]
+    table = [
+        f"| {row.system} | [{row.anomaly}](#{name}) | {row.status} |" for name, row in rows.items()
+    ]
     sections = [_write_section(name, row) for name, row in rows.items()]
     template = Path(__file__).with_name("real-anomalies.md.in").read_text("utf-8")
     return template.format(table="\n".join(table), sections="\n\n".join(sections))
 
 
 def _write_section(name: str, row: Row) -> str:
-    installers = {"apt-get install": row.apt, "conda install -c conda-forge": row.conda, "pip install": row.pip}
+    installers = {
+        "apt-get install": row.apt,
+        "conda install -c conda-forge": row.conda,
+        "pip install": row.pip,
+    }
     needs = [f"`{installer} {packages}`" for installer, packages in installers.items() if packages]
-    commands = [" ".join(["tracekit", *row.arguments(is_control=is_control)]) for is_control in (False, True)]
+    commands = [
+        " ".join(["tracekit", *row.arguments(is_control=is_control)])
+        for is_control in (False, True)
+    ]
     lines = [
         f"## {name}\n",
         f"{row.system}. {row.anomaly}:\n",

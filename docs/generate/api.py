@@ -1,4 +1,6 @@
-"""The reference of the Python API, from the docstrings of the names that the page on compatibility makes public."""
+"""The reference of the Python API, from the docstrings of the names that the page on compatibility
+makes public.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,9 @@ ORDER_MEMBERS = (
 
 def public_names() -> dict[str, list[str]]:
     """The public names by module."""
-    rows = re.findall(r"(?m)^\| `(tracekit[\w.]*)` \| (.+) \|$", read_page("reference/compatibility"))
+    rows = re.findall(
+        r"(?m)^\| `(tracekit[\w.]*)` \| (.+) \|$", read_page("reference/compatibility")
+    )
     return {module: re.findall(r"`(\w+)`", names) for module, names in rows}
 
 
@@ -44,7 +48,10 @@ def page() -> str:
                 parts.append(f"The same as `{home}.{name}`.")
             else:
                 parts += _describe(name, value)
-    parts += ["## HappensBefore", "`Execution.happens_before` is an object with these members. Events are row numbers."]
+    parts += [
+        "## HappensBefore",
+        "`Execution.happens_before` is an object with these members. Events are row numbers.",
+    ]
     return "\n\n".join([*parts, *_members(HappensBefore, ORDER_MEMBERS)])
 
 
@@ -56,7 +63,9 @@ def _describe(name: str, value: Any) -> Iterator[str]:
     if is_class and issubclass(value, Enum):
         yield "Members: " + ", ".join(f"`{member.name}`" for member in value) + "."
     if is_class:
-        own_classes = [cls for cls in reversed(value.__mro__) if cls.__module__.startswith("tracekit.")]
+        own_classes = [
+            cls for cls in reversed(value.__mro__) if cls.__module__.startswith("tracekit.")
+        ]
         yield from _members(value, {name: None for cls in own_classes for name in vars(cls)})
 
 
@@ -74,20 +83,29 @@ def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
 
 
 def _signature(value: Any) -> str:
-    """The parameters as the source spells them. A default that has no literal is shown as three dots."""
+    """The parameters as the source spells them.
+
+    A default that has no literal is shown as three dots.
+    """
     signature = inspect.signature(value)
     words = []
     for parameter in signature.parameters.values():
         if parameter.name in ("self", "cls") or parameter.name.startswith("_"):
             continue
-        if parameter.kind is parameter.KEYWORD_ONLY and not any(word.startswith("*") for word in words):
+        if parameter.kind is parameter.KEYWORD_ONLY and not any(
+            word.startswith("*") for word in words
+        ):
             words.append("*")
-        word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(parameter.kind, "") + parameter.name
+        word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(
+            parameter.kind, ""
+        ) + parameter.name
         if isinstance(parameter.annotation, str):
             word += f": {parameter.annotation}"
         default = parameter.default
         if default is not parameter.empty:
-            word += (" = " if ":" in word else "=") + (repr(default) if _is_literal(default) else "...")
+            word += (" = " if ":" in word else "=") + (
+                repr(default) if _is_literal(default) else "..."
+            )
         words.append(word)
     returned = signature.return_annotation
     result = f" -> {returned}" if isinstance(returned, str) and not inspect.isclass(value) else ""
@@ -97,7 +115,9 @@ def _signature(value: Any) -> str:
 
 
 def _is_literal(value: object) -> bool:
-    return type(value) in (bool, int, float, str, type(None)) or (type(value) is tuple and not value)
+    return type(value) in (bool, int, float, str, type(None)) or (
+        type(value) is tuple and not value
+    )
 
 
 def _docstring(value: Any) -> Iterator[str]:
@@ -116,7 +136,10 @@ def _docstring(value: Any) -> Iterator[str]:
 
 
 def _items(text: str) -> str:
-    """A list with an item for each line that is not indented. The names before its colon are set as code."""
+    """A list with an item for each line that is not indented.
+
+    The names before its colon are set as code.
+    """
     items = (_prose(item.removeprefix("- ")) for item in re.split(r"\n(?=\S)", text))
     return "\n".join("- " + re.sub(r"^(\w+(?:, \w+)*):", r"`\1`:", item) for item in items)
 

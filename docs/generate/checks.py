@@ -21,6 +21,9 @@ def page() -> str:
     parts = [INTRODUCTION]
     for family, members in groupby(checks().values(), lambda check: check.family):
         title = page_file(family).read_text("utf-8").partition("\n")[0].lstrip("# ")
-        rows = ((f"[{check.name}]({family}.md#{check.name.replace('.', '')})", check.summary) for check in members)
+        rows = (
+            (f"[{check.name}]({family}.md#{check.name.replace('.', '')})", check.summary)
+            for check in members
+        )
         parts += [f"## {title}", table(("Check", "Rule"), rows)]
     return "\n\n".join(parts)

@@ -27,7 +27,9 @@ RANGE = re.compile(r" *\[[\d<=>]*x[\d<=>]*\]$")
 
 def page() -> str:
     """A section for each command and subcommand."""
-    return "\n\n".join([INTRODUCTION, *_sections(click.Context(tracekit_command, info_name="tracekit"), {})])
+    return "\n\n".join(
+        [INTRODUCTION, *_sections(click.Context(tracekit_command, info_name="tracekit"), {})]
+    )
 
 
 def subcommands(context: click.Context) -> list[click.Context]:
@@ -38,7 +40,9 @@ def subcommands(context: click.Context) -> list[click.Context]:
 
 
 def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> Iterator[str]:
-    """described: the options of the earlier commands in this group, each with the command that describes it."""
+    """described: the options of the earlier commands in this group, each with the command that
+    describes it.
+    """
     command = context.command
     path = context.command_path
     is_subcommand = path.count(" ") > 1
@@ -46,7 +50,9 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     yield f"```text\nUsage: {path} {' '.join(command.collect_usage_pieces(context))}\n```"
     yield from _paragraphs(command.help or "")
 
-    groups = command.grouped_options() if isinstance(command, GroupedCommand) else {"": command.params}
+    groups = (
+        command.grouped_options() if isinstance(command, GroupedCommand) else {"": command.params}
+    )
     by_command: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
     for heading, parameters in groups.items():
         for option in filter(None, (_option(parameter, context) for parameter in parameters)):

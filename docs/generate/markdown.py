@@ -13,9 +13,13 @@ def template(name: str) -> str:
 
 
 def inline(text: str) -> str:
-    """One line, with options as code, and with the characters escaped that Markdown would take for markup."""
+    """One line, with options as code, and with the characters escaped that Markdown would take for
+    markup.
+    """
     parts = re.split(r"(`[^`]+`)", " ".join(text.replace("``", "`").split()))
-    parts[::2] = [re.sub(r"(?<![\w-])(--[a-z][\w-]*)", r"`\1`", _escaped(part)) for part in parts[::2]]
+    parts[::2] = [
+        re.sub(r"(?<![\w-])(--[a-z][\w-]*)", r"`\1`", _escaped(part)) for part in parts[::2]
+    ]
     return "".join(parts)
 
 

@@ -14,7 +14,9 @@ These are the fields and event names that each family of checks reads, in additi
 
 def format_page() -> str:
     """The columns and the metadata of a trace."""
-    return template("trace-format").format(version=VERSION, nemesis=NEMESIS, columns=_fields(FIELDS))
+    return template("trace-format").format(
+        version=VERSION, nemesis=NEMESIS, columns=_fields(FIELDS)
+    )
 
 
 def vocabulary_page() -> str:
@@ -23,13 +25,18 @@ def vocabulary_page() -> str:
     for entry in vocabularies().values():
         parts += [f"## {entry.domain}", f"{entry.summary}."]
         if entry.state:
-            names = ", ".join(one.name for one in (*entry.state.variables, *entry.state.collections))
+            names = ", ".join(
+                one.name for one in (*entry.state.variables, *entry.state.collections)
+            )
             parts.append(f"Shown as a process's state: {names}.")
         if entry.fields:
             parts.append(_fields(entry.fields))
         if entry.events:
             parts.append(
-                table(("Event", "Meaning"), ((f"`{name}`", inline(text)) for name, text in entry.events.items()))
+                table(
+                    ("Event", "Meaning"),
+                    ((f"`{name}`", inline(text)) for name, text in entry.events.items()),
+                )
             )
     return "\n\n".join(parts)
 
@@ -41,5 +48,6 @@ def _fields(fields: tuple[Field, ...]) -> str:
         return inline(f"{field.meaning}{required}{unit}")
 
     return table(
-        ("Column", "Type", "Meaning"), ((f"`{field.name}`", inline(field.type), meaning(field)) for field in fields)
+        ("Column", "Type", "Meaning"),
+        ((f"`{field.name}`", inline(field.type), meaning(field)) for field in fields),
     )

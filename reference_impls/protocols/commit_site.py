@@ -1,12 +1,14 @@
-"""A site that takes part in atomic commitment: the log, the locks and the messages that 2PC and 3PC share.
+"""A site that takes part in atomic commitment: the log, the locks and the messages that 2PC and 3PC
+share.
 
-It follows Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987, chapter 7, and
-numbers in comments refer to its sections. A transaction writes some keys, and each key belongs to one site. A site
-votes
-yes if it can immediately lock all of its keys that the transaction writes. Nothing waits for a lock.
+It follows Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems",
+1987, chapter 7, and numbers in comments refer to its sections. A transaction writes some keys, and
+each key belongs to one site. A site votes
+yes if it can immediately lock all of its keys that the transaction writes. Nothing waits for a
+lock.
 
-Neither protocol implements the writes themselves, only the decision about them. Nor is the log truncated (7.4), so it
-grows for the whole run.
+Neither protocol implements the writes themselves, only the decision about them. Nor is the log
+truncated (7.4), so it grows for the whole run.
 """
 
 from __future__ import annotations
@@ -16,14 +18,31 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, ClassVar, NamedTuple
 
-from reference_impls.runtime.effects import CancelTimer, Effect, Message, Note, Persist, Reply, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Effect,
+    Message,
+    Note,
+    Persist,
+    Reply,
+    Send,
+    SetTimer,
+)
 from reference_impls.workloads.transactions import Outcome
 
 CLAIMS = tuple(
     f"atomic-commit.{rule}"
-    for rule in ("agreement", "irrevocable", "one-vote", "validity", "commit-when-possible", "termination")
+    for rule in (
+        "agreement",
+        "irrevocable",
+        "one-vote",
+        "validity",
+        "commit-when-possible",
+        "termination",
+    )
 )
-"""What every atomic commitment protocol promises: AC1, AC2, that votes are final too, AC3, AC4 and AC5 (7.3)."""
+"""What every atomic commitment protocol promises: AC1, AC2, that votes are final too, AC3, AC4 and
+AC5 (7.3)."""
 
 YES = "yes"
 NO = "no"
@@ -50,7 +69,10 @@ class About:
 
 @dataclass(frozen=True, slots=True)
 class VoteRequest(About):
-    """The coordinator asks for a vote. It lists the participants, so that they can ask each other later (7.4)."""
+    """The coordinator asks for a vote.
+
+    It lists the participants, so that they can ask each other later (7.4).
+    """
 
     EVENT = "commit.vote_request"
     participants: tuple[str, ...]
@@ -85,7 +107,8 @@ class Record(NamedTuple):
     Attributes
     ----------
     kind: start, yes, pre-commit, commit, abort or end.
-    participants, keys: in start and yes records, the sites to ask after a crash and the keys to lock again.
+    participants, keys: in start and yes records, the sites to ask after a crash and the keys to
+        lock again.
     """
 
     kind: str
@@ -120,7 +143,8 @@ class Locks:
 class Site:
     """A site's log and locks, and the effects of the current step.
 
-    A handler writes to the log, then records what happened, and then sends. It never promises what a crash could undo.
+    A handler writes to the log, then records what happened, and then sends. It never promises what
+    a crash could undo.
     """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
@@ -132,7 +156,10 @@ class Site:
         self._effects: list[Effect] = []
 
     def owner(self, key: str) -> str:
-        """The site that owns a key. Keys are assigned round-robin, so k7 belongs to the seventh site."""
+        """The site that owns a key.
+
+        Keys are assigned round-robin, so k7 belongs to the seventh site.
+        """
         return self.members[(int(key[1:]) - 1) % len(self.members)]
 
     def share(self, keys: Iterable[str], site: str) -> tuple[str, ...]:
@@ -140,7 +167,8 @@ class Site:
         return tuple(key for key in keys if self.owner(key) == site)
 
     def sites(self, keys: Iterable[str]) -> tuple[str, ...]:
-        """The participants of a transaction that starts here: the owners of its keys, and this site as coordinator.
+        """The participants of a transaction that starts here: the owners of its keys, and this site
+        as coordinator.
 
         Every process has one vote, including the coordinator (7.3).
         """

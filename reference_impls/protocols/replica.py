@@ -1,11 +1,14 @@
-"""A replica that keeps a log of updates. It sends each immediately, and repairs losses by anti-entropy.
+"""A replica that keeps a log of updates.
 
-It follows Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987 (direct mail, section
-1.2;
-anti-entropy, section 1.3), using pull. A version vector shows what a replica lacks, as in Petersen et al., "Flexible
-Update Propagation for Weakly Consistent Replication", SOSP 1997.
+It sends each immediately, and repairs losses by anti-entropy.
 
-The stores differ in when an update may take effect, and in what it does. Log truncation is not implemented.
+It follows Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987
+(direct mail, section 1.2;
+anti-entropy, section 1.3), using pull. A version vector shows what a replica lacks, as in Petersen
+et al., "Flexible Update Propagation for Weakly Consistent Replication", SOSP 1997.
+
+The stores differ in when an update may take effect, and in what it does. Log truncation is not
+implemented.
 """
 
 from __future__ import annotations
@@ -41,10 +44,12 @@ class Update(NamedTuple):
 
     Attributes
     ----------
-    origin, number: the replica that accepted the request, and its sequence number there, counted from 1.
+    origin, number: the replica that accepted the request, and its sequence number there, counted
+        from 1.
     stamp: when it was accepted. It resolves conflicts.
     after: the origin's version vector when it accepted the request.
-    observed: the part of the origin's state that the update needs, such as the tags that a removal removes.
+    observed: the part of the origin's state that the update needs, such as the tags that a removal
+        removes.
     """
 
     origin: str
@@ -108,7 +113,10 @@ class Replica:
         return True
 
     def apply(self, update: Update) -> None:
-        """Applies an update to the state. Of two writes to a register, the one with the later stamp wins."""
+        """Applies an update to the state.
+
+        Of two writes to a register, the one with the later stamp wins.
+        """
         key = update.command.key
         value = update.command.value
         assert value is not None, "only reads come without a value"
@@ -146,7 +154,10 @@ class Replica:
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         """Runs anti-entropy with a random replica (Demers et al., 1.3)."""
-        return [Send(self.random.choice(self.sources), Lacking(dict(self.version))), *self._anti_entropy_later()]
+        return [
+            Send(self.random.choice(self.sources), Lacking(dict(self.version))),
+            *self._anti_entropy_later(),
+        ]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a client's request, or a message from another replica."""
@@ -168,7 +179,10 @@ class Replica:
     # Clients
 
     def on_request(self, now_ns: int, command: Command) -> None:
-        """Serves a request locally. An update is persisted here before the response, and replicated later."""
+        """Serves a request locally.
+
+        An update is persisted here before the response, and replicated later.
+        """
         if command.f == "read":
             self.answer(command, self.read(command.key))
         else:
@@ -180,7 +194,10 @@ class Replica:
         self._effects.append(Reply(command.client, Response(command.number, value)))
 
     def accept(self, now_ns: int, command: Command) -> None:
-        """Turns a request into an update, applies it and sends it to all others. Duplicates are ignored."""
+        """Turns a request into an update, applies it and sends it to all others.
+
+        Duplicates are ignored.
+        """
         if command.number <= self.latest.get(command.client, 0):
             return
         update = Update(
@@ -216,7 +233,11 @@ class Replica:
         self._effects.append(Persist({}, len(self.log) + 1, (update,)))
         self._take(update)
         key = update.command.key
-        fields = {"replica.update": update.id, "replica.key": key, "replica.value": self.read(key) or "null"}
+        fields = {
+            "replica.update": update.id,
+            "replica.key": key,
+            "replica.value": self.read(key) or "null",
+        }
         self._effects.append(Note(fields, "replica.deliver"))
 
     def _take(self, update: Update) -> None:

@@ -1,8 +1,10 @@
-"""Byzantine processes. An honest process runs inside each, and a strategy decides what it actually sends.
+"""Byzantine processes.
 
-Messages are authenticated, as the papers assume: the runtime tells the receiver who sent a message, and a nested
-message carries the name of its signer. A strategy may say anything in its own name and may forward what it has
-received, but it never forges a message from an honest process.
+An honest process runs inside each, and a strategy decides what it actually sends.
+
+Messages are authenticated, as the papers assume: the runtime tells the receiver who sent a message,
+and a nested message carries the name of its signer. A strategy may say anything in its own name and
+may forward what it has received, but it never forges a message from an honest process.
 
 A strategy's docstring is shown to users as the help for its setting.
 """
@@ -30,7 +32,9 @@ class Strategy:
     late: delayed messages, by the name of the timer that sends them.
     """
 
-    def __init__(self, name: str, members: Sequence[str], partners: Sequence[str], random: Random) -> None:
+    def __init__(
+        self, name: str, members: Sequence[str], partners: Sequence[str], random: Random
+    ) -> None:
         self.name = name
         self.members = members
         self.partners = partners
@@ -81,7 +85,10 @@ STRATEGIES: Mapping[str, type[Strategy]] = {"silent": Silent, "delay": Delay, "r
 
 
 class Byzantine:
-    """Wraps an honest process in a strategy. Its internal events are not recorded, since they would be meaningless."""
+    """Wraps an honest process in a strategy.
+
+    Its internal events are not recorded, since they would be meaningless.
+    """
 
     def __init__(self, process: Process, strategy: Strategy) -> None:
         self.process = process
@@ -119,13 +126,13 @@ def settings(strategies: Mapping[str, type[Strategy]]) -> dict[str, Setting]:
     meanings = " ".join(f"`{name}` {_meaning(strategy)}." for name, strategy in strategies.items())
     return {
         "byzantine": Setting(
-            "Choose how Byzantine nodes behave. With `drawn`, the seed picks up to f nodes and a strategy for each, "
-            f"unless you name faults with --faults. {meanings}",
+            "Choose how Byzantine nodes behave. With `drawn`, the seed picks up to f nodes and a "
+            f"strategy for each, unless you name faults with --faults. {meanings}",
             ("drawn", "none", *strategies),
         ),
         "faulty": Setting(
-            "When --byzantine names a strategy, apply it to as many nodes as the protocol tolerates (f), or to one "
-            "more (f+1). The lowest-numbered nodes are chosen.",
+            "When --byzantine names a strategy, apply it to as many nodes as the protocol "
+            "tolerates (f), or to one more (f+1). The lowest-numbered nodes are chosen.",
             ("f", "f+1"),
         ),
     }

@@ -1,4 +1,7 @@
-"""A simulated run. It adapts the simulator to the `World` that faults act on and the `Stage` that workloads use."""
+"""A simulated run.
+
+It adapts the simulator to the `World` that faults act on and the `Stage` that workloads use.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ from reference_impls.runtime.simulator import Host, Simulator
 
 
 class Cluster:
-    """One simulated run. It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`."""
+    """One simulated run.
+
+    It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`.
+    """
 
     def __init__(self, plan: Plan, recording: Recording | None = None) -> None:
         self.plan = plan
@@ -25,14 +31,18 @@ class Cluster:
         network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network = plan.design.scheduler(plan.simulation, network)
         self.network.fifo = plan.fifo
-        self.simulator = Simulator(self.network, Recording() if recording is None else recording, plan.design.domain)
+        self.simulator = Simulator(
+            self.network, Recording() if recording is None else recording, plan.design.domain
+        )
         self.workload = plan.make_workload()
         self.simulator.on_done = lambda host: self.workload.ended(host.name)
         self.simulator.on_completed = self.workload.completed
         for index, name in enumerate(plan.nodes):
             random = plan.random(name)
             self._add_host(name, lambda index=index, random=random: plan.make_node(index, random))  # type: ignore[misc]  # bound at once
-        self.nemesis = Nemesis(self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000))
+        self.nemesis = Nemesis(
+            self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000)
+        )
 
     def run(self) -> Recording:
         """Runs from start to finish.
@@ -48,7 +58,9 @@ class Cluster:
         return self.simulator.recording
 
     def _add_host(self, name: str, make: Callable[[], Process]) -> None:
-        """Adds a machine whose clock drifts by up to 50 parts per million and is off by up to 2 ms."""
+        """Adds a machine whose clock drifts by up to 50 parts per million and is off by up to 2
+        ms.
+        """
         host = Host(name, make, self.simulator.recording)
         random = self.random(f"{name}/clock")
         drift = random.uniform(-50e-6, 50e-6)

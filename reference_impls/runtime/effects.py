@@ -1,20 +1,26 @@
-"""What a process asks its runtime to do, as plain data. A protocol never touches a socket, a clock or a disk.
+"""What a process asks its runtime to do, as plain data.
 
-A *step* is one call of `on_start`, `on_message` or `on_timer`. It returns its effects in the order in which they must
-happen. The simulator performs a step atomically, so crashes happen between steps. A real process may be killed after
-any row of a step, and its stable state then matches the rows that it recorded (`tcp/storage.py`).
+A protocol never touches a socket, a clock or a disk.
+
+A *step* is one call of `on_start`, `on_message` or `on_timer`. It returns its effects in the order
+in which they must happen. The simulator performs a step atomically, so crashes happen between
+steps. A real process may be killed after any row of a step, and its stable state then matches the
+rows that it recorded (`tcp/storage.py`).
 
 Steps become rows of the trace as follows:
 
-* The cause of the step is one row: ``receive``, ``internal`` (a timer or the first start) or ``restart``.
-* An unnamed `Note` describes the result of the cause, and its fields are merged into the cause's row. A receive, the
-  resulting state and the resulting log change are therefore one row, and no reader sees one without the others. Timers
-  and starts have no name of their own, so their first Note is merged into the row and names it.
-* Every other Note is an ``internal`` row, every Send and Reply a ``send`` row, and every Operation a row of its kind.
+* The cause of the step is one row: ``receive``, ``internal`` (a timer or the first start) or
+  ``restart``.
+* An unnamed `Note` describes the result of the cause, and its fields are merged into the cause's
+  row. A receive, the resulting state and the resulting log change are therefore one row, and no
+  reader sees one without the others. Timers and starts have no name of their own, so their first
+  Note is merged into the row and names it.
+* Every other Note is an ``internal`` row, every Send and Reply a ``send`` row, and every Operation
+  a row of its kind.
 * A timer without a Note, such as a heartbeat, has no row. Only its sends do.
 
-A process that emits Persist, Note() and Send in this order therefore responds only after what it promises is both
-stable and recorded.
+A process that emits Persist, Note() and Send in this order therefore responds only after what it
+promises is both stable and recorded.
 """
 
 from __future__ import annotations
@@ -49,7 +55,10 @@ class Reply(NamedTuple):
 
 
 class SetTimer(NamedTuple):
-    """Call `on_timer(name)` once, after a delay on the process's own clock. Replaces a timer of the same name."""
+    """Call `on_timer(name)` once, after a delay on the process's own clock.
+
+    Replaces a timer of the same name.
+    """
 
     name: str
     delay_ns: int
@@ -62,7 +71,8 @@ class CancelTimer(NamedTuple):
 
 
 class Persist(NamedTuple):
-    """Write to stable storage before the next effect: named cells, and the log from index `log_from` (1-based) on.
+    """Write to stable storage before the next effect: named cells, and the log from index
+    `log_from` (1-based) on.
 
     If `log_from` is 0, the log is unchanged.
     """

@@ -1,12 +1,16 @@
-"""The faults that the environment can inject into a run. Each one is recorded as a row of the trace.
+"""The faults that the environment can inject into a run.
 
-A fault is data that says how it is drawn at random, how it starts and how it ends. A schedule (`schedule.py`) selects
-the faults of a run: either kinds by name, which then occur at random from the seed, or individual faults from a file.
+Each one is recorded as a row of the trace.
 
-Clients that are not at risk stay connected to every node, so a partitioned node still gets requests.
+A fault is data that says how it is drawn at random, how it starts and how it ends. A schedule
+(`schedule.py`) selects the faults of a run: either kinds by name, which then occur at random from
+the seed, or individual faults from a file.
 
-The number of faults does not grow with the length of a run; the pauses between them do. A restarted Raft server applies
-its log from the start, which would dominate a long run with many restarts.
+Clients that are not at risk stay connected to every node, so a partitioned node still gets
+requests.
+
+The number of faults does not grow with the length of a run; the pauses between them do. A restarted
+Raft server applies its log from the start, which would dominate a long run with many restarts.
 """
 
 from __future__ import annotations
@@ -21,13 +25,15 @@ from reference_impls.runtime.world import World
 
 @dataclass(frozen=True)
 class Ambush:
-    """Crashes a node right after it records a given event, to provoke interleavings that chance rarely produces.
+    """Crashes a node right after it records a given event, to provoke interleavings that chance
+    rarely produces.
 
     Attributes
     ----------
     chance, down_ns: the probability of triggering, and how long the node stays down.
     times: the maximum number of times that it triggers.
-    fault: ``crash``, or ``partition`` to cut the node off from all others while clients can still reach it.
+    fault: ``crash``, or ``partition`` to cut the node off from all others while clients can still
+        reach it.
     """
 
     event: str
@@ -44,10 +50,13 @@ class Step:
     Attributes
     ----------
     process: the affected process.
-    groups: the sides of a partition. A one-way partition cuts only the direction from the first to the second.
+    groups: the sides of a partition. A one-way partition cuts only the direction from the first to
+        the second.
     rate: a fraction of messages, or a clock's rate. None leaves the clock's rate unchanged.
-    time_ns: the size of a clock step, the time per step of a slow process, or the length of a pause.
-    drawn: whether it was drawn at random. Random faults never crash more than a minority of the nodes at once.
+    time_ns: the size of a clock step, the time per step of a slow process, or the length of a
+        pause.
+    drawn: whether it was drawn at random. Random faults never crash more than a minority of the
+        nodes at once.
     """
 
     process: str = ""
@@ -67,8 +76,8 @@ class Fault:
     needs: the fields of a `Step` that a schedule must provide.
     draw: draws random steps, which start together.
     begin: starts a step and returns whether that was possible. If not, `end` is not called.
-    pause, lasting: the ranges, in ms, of the time between two such faults and of their duration. Without a pause, the
-        fault lasts for the whole run.
+    pause, lasting: the ranges, in ms, of the time between two such faults and of their duration.
+        Without a pause, the fault lasts for the whole run.
     delays: whether messages may arrive later than the network promises.
     simulated: whether it needs the simulator, because real processes on one machine share a clock.
     """
@@ -90,8 +99,8 @@ class Nemesis:
 
     Attributes
     ----------
-    pace: scales the pauses between faults, with 1.0 for a run of a few seconds. The number of faults should not grow
-        with the length of the run, because every restart replays the log.
+    pace: scales the pauses between faults, with 1.0 for a run of a few seconds. The number of
+        faults should not grow with the length of the run, because every restart replays the log.
     happened: the names of the faults that actually started.
     most_down: the maximum number of nodes that were down at once.
     """
@@ -119,7 +128,9 @@ class Nemesis:
             self.world.later(for_ns, lambda: None if self.stopped else self._end(name, step))
 
     def stop(self) -> None:
-        """Ends all faults: the network heals, slow machines recover and crashed processes restart."""
+        """Ends all faults: the network heals, slow machines recover and crashed processes
+        restart.
+        """
         self.stopped = True
         self.active.clear()
         self.world.network.heal()
@@ -132,7 +143,10 @@ class Nemesis:
     # Actions
 
     def crash(self, name: str, keep: bool = True, within: int | None = None) -> bool:
-        """Crashes a process, unless it is down or `within` nodes are already down. None means no limit."""
+        """Crashes a process, unless it is down or `within` nodes are already down.
+
+        None means no limit.
+        """
         world = self.world
         down = sum(not world.is_up(node) for node in world.nodes)
         is_node = name in world.nodes
@@ -152,7 +166,9 @@ class Nemesis:
             self.world.restart(name)
 
     def block(self, name: str, groups: Sequence[Sequence[str]], one_way: bool = False) -> None:
-        """Blocks messages from each group to the later ones, and also back unless `one_way` is set."""
+        """Blocks messages from each group to the later ones, and also back unless `one_way` is
+        set.
+        """
         blocked = self.world.network.blocked
         for index, group in enumerate(groups):
             for other in groups[index + 1 :]:
@@ -274,7 +290,9 @@ def _partition(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
         nemesis.block(name, step.groups, one_way=name == "one-way-partition")
         return True
 
-    return Fault(meaning, ("groups",), draw, begin, lambda nemesis, step: nemesis.heal(), (300, 900), lasting)
+    return Fault(
+        meaning, ("groups",), draw, begin, lambda nemesis, step: nemesis.heal(), (300, 900), lasting
+    )
 
 
 FLAP_NS = 60 * MILLISECOND
@@ -345,7 +363,9 @@ def _clock(name: str) -> Callable[[Nemesis, Step], bool]:
     def begin(nemesis: Nemesis, step: Step) -> bool:
         nemesis.world.clock(step.process, step.rate, step.time_ns)
         rate = {} if step.rate is None else {"fault.rate": step.rate}
-        nemesis.note(name, **{"fault.process": step.process, **rate, "fault.offset_ns": step.time_ns})
+        nemesis.note(
+            name, **{"fault.process": step.process, **rate, "fault.offset_ns": step.time_ns}
+        )
         return True
 
     return begin
@@ -364,10 +384,14 @@ FAULTS: Mapping[str, Fault] = {
     "duplication": _message_fault("duplication", 0.05),
     "reordering": _message_fault("reordering", 0.05),
     "partition": _partition(
-        "partition", "the network splits the nodes into two groups that cannot reach each other", (200, 700)
+        "partition",
+        "the network splits the nodes into two groups that cannot reach each other",
+        (200, 700),
     ),
     "one-way-partition": _partition(
-        "one-way-partition", "messages between two groups of nodes get through in only one direction", (200, 600)
+        "one-way-partition",
+        "messages between two groups of nodes get through in only one direction",
+        (200, 600),
     ),
     "crash": Fault(
         "nodes crash, a minority at a time, and restart with their persisted state",
@@ -403,8 +427,12 @@ FAULTS: Mapping[str, Fault] = {
         (300, 900),
         (300, 900),
     ),
-    "send-omission": _omission_fault("send-omission", "a node temporarily drops 40% of its outgoing messages"),
-    "receive-omission": _omission_fault("receive-omission", "a node temporarily drops 40% of its incoming messages"),
+    "send-omission": _omission_fault(
+        "send-omission", "a node temporarily drops 40% of its outgoing messages"
+    ),
+    "receive-omission": _omission_fault(
+        "receive-omission", "a node temporarily drops 40% of its incoming messages"
+    ),
     "pause": Fault(
         "a node pauses for 50 to 400 ms, then resumes",
         ("process", "time"),
@@ -431,4 +459,5 @@ FAULTS: Mapping[str, Fault] = {
         (50, 600),
     ),
 }
-"""Every fault by name. Its event has the same name, except for crashes, which are events of the process."""
+"""Every fault by name. Its event has the same name, except for crashes, which are events of the
+process."""

@@ -1,8 +1,8 @@
 """Network models, which decide how long a message takes and whether it arrives at all.
 
-There are three timing models. A synchronous network has a known bound on delay, and an asynchronous one has none. In a
-partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a bound holds after an unknown global stabilization time,
-GST.
+There are three timing models. A synchronous network has a known bound on delay, and an asynchronous
+one has none. In a partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a bound holds after
+an unknown global stabilization time, GST.
 """
 
 from __future__ import annotations
@@ -21,13 +21,16 @@ HOLD_BACK = 100 * MILLISECOND
 
 
 class Network:
-    """An asynchronous network. Delays are unbounded: half are below 2 ms, and one in a thousand exceeds 100 ms.
+    """An asynchronous network.
+
+    Delays are unbounded: half are below 2 ms, and one in a thousand exceeds 100 ms.
 
     Attributes
     ----------
     loss, duplication, reordering: probabilities, which faults set.
     blocked: the pairs (sender, receiver) whose messages are dropped.
-    send_omission, receive_omission: by process, the fraction of its outgoing or incoming messages that it loses.
+    send_omission, receive_omission: by process, the fraction of its outgoing or incoming messages
+        that it loses.
     fifo: whether messages between the same sender and receiver keep their order.
     """
 
@@ -53,8 +56,11 @@ class Network:
         """The bounds that the model guarantees, as the trace declares them."""
         return {}
 
-    def arrivals(self, sender: str, receiver: str, now: int, message: object = None) -> Iterable[int]:
-        """The arrival times of a message sent now: usually one, none if it is lost, two if it is duplicated.
+    def arrivals(
+        self, sender: str, receiver: str, now: int, message: object = None
+    ) -> Iterable[int]:
+        """The arrival times of a message sent now: usually one, none if it is lost, two if it is
+        duplicated.
 
         Only adversarial schedulers look at `message`.
         """
@@ -72,15 +78,21 @@ class Network:
             return (arrival, now + self.delay(now))
         if self.fifo:
             # Messages that are due at the same time arrive in the order sent.
-            arrival = self._latest[sender, receiver] = max(arrival, self._latest.get((sender, receiver), 0))
+            arrival = self._latest[sender, receiver] = max(
+                arrival, self._latest.get((sender, receiver), 0)
+            )
         return (arrival,)
 
     def _omitted(self, sender: str, receiver: str) -> bool:
         chance = self.random.random
-        return chance() < self.send_omission.get(sender, 0.0) or chance() < self.receive_omission.get(receiver, 0.0)
+        return chance() < self.send_omission.get(
+            sender, 0.0
+        ) or chance() < self.receive_omission.get(receiver, 0.0)
 
     def delay(self, now: int) -> int:
-        """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms, which has an unbounded heavy tail."""
+        """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms, which has an unbounded
+        heavy tail.
+        """
         return int(MILLISECOND * (1.0 - self.random.random()) ** (-1 / 1.5))
 
     def held_back(self, now: int, arrival: int) -> int:
@@ -102,7 +114,10 @@ class Synchronous(Network):
 
 
 class PartiallySynchronous(Network):
-    """Synchronous after GST, and erratic before it. Earlier messages arrive by GST plus the bound."""
+    """Synchronous after GST, and erratic before it.
+
+    Earlier messages arrive by GST plus the bound.
+    """
 
     def __init__(self, random: Random) -> None:
         super().__init__(random)

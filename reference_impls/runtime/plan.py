@@ -19,21 +19,25 @@ Progress = Callable[[int, int], None]
 
 
 MakeNode = Callable[..., Process]
-"""Creates an incarnation of a node from its name, all node names, its random generator and any further arguments."""
+"""Creates an incarnation of a node from its name, all node names, its random generator and any
+further arguments."""
 
 
 @dataclass(frozen=True)
 class Bug:
-    """A mutant, its implementation, and the conditions that give it a chance to show. The bug is never forced.
+    """A mutant, its implementation, and the conditions that give it a chance to show.
+
+    The bug is never forced.
 
     Attributes
     ----------
     node: the buggy node, or None if the bug is not in the nodes.
     workload: the buggy workload, or None if the bug is not in the clients.
-    faults, ambushes: the run's faults, unless the caller names some. With None, they are drawn as for the correct
-        protocol.
+    faults, ambushes: the run's faults, unless the caller names some. With None, they are drawn as
+        for the correct protocol.
     fifo: whether channels keep their order. None means the same as in the correct protocol.
-    settings: the protocol settings under which the bug can show. The caller's settings override them.
+    settings: the protocol settings under which the bug can show. The caller's settings override
+        them.
     """
 
     mutant: Mutant
@@ -52,7 +56,9 @@ def by_name(*bugs: Bug) -> dict[str, Bug]:
 
 @dataclass(frozen=True)
 class Design:
-    """A protocol as its package declares it. `reference.py` turns it into a `tracekit.protocols.Protocol`.
+    """A protocol as its package declares it.
+
+    `reference.py` turns it into a `tracekit.protocols.Protocol`.
 
     Attributes
     ----------
@@ -65,18 +71,20 @@ class Design:
     tolerates: the names of the faults that a correct run must tolerate.
     not_tolerated: gives the faults that it does not tolerate under the given settings.
     f: gives how many of n nodes may be faulty.
-    strategies: the Byzantine strategies by name, if it tolerates Byzantine nodes. `settings` then includes
-        `byzantine.settings`.
+    strategies: the Byzantine strategies by name, if it tolerates Byzantine nodes. `settings` then
+        includes `byzantine.settings`.
     model: the sequential specification of the clients' operations, if there is one.
     arguments: gives the further arguments of `node`, from the simulation and the node's index.
     channels: the declared channel properties. ``fifo`` also makes the simulated network FIFO.
     quiescent: whether the run continues without clients or faults until it is idle.
     bounds: its assumptions about clocks, by name, as the trace declares them.
-    synchronised: whether it assumes that clocks never drift apart, as purely timer-driven rounds do.
+    synchronised: whether it assumes that clocks never drift apart, as purely timer-driven rounds
+        do.
     settings: its further settings, by name.
     transports: where it can run. A workload that signals its own end can run anywhere.
     scheduler: wraps the network to control when messages arrive. It applies to simulated runs only.
-    networks: the networks on which its claims hold, default first. Any other network breaks an assumption.
+    networks: the networks on which its claims hold, default first. Any other network breaks an
+        assumption.
     """
 
     name: str
@@ -106,8 +114,13 @@ class Design:
     minimum_nodes: int = 1
 
     def tolerated(self, settings: Mapping[str, str]) -> Sequence[str]:
-        """The faults that it tolerates under these settings. Missing settings take their defaults."""
-        chosen = {name: settings.get(name, setting.default) for name, setting in self.settings.items()}
+        """The faults that it tolerates under these settings.
+
+        Missing settings take their defaults.
+        """
+        chosen = {
+            name: settings.get(name, setting.default) for name, setting in self.settings.items()
+        }
         excepted = self.not_tolerated(chosen)
         return [fault for fault in self.tolerates if fault not in excepted]
 
@@ -144,11 +157,15 @@ class Plan:
         """The Byzantine nodes, each with the name of its strategy."""
         if not self.design.strategies:
             return {}
-        by_index = chosen(self.simulation, self.design.f(self.simulation.nodes), list(self.design.strategies))
+        by_index = chosen(
+            self.simulation, self.design.f(self.simulation.nodes), list(self.design.strategies)
+        )
         return {self.nodes[index]: strategy for index, strategy in by_index.items()}
 
     def random(self, purpose: str) -> Random:
-        """An independent random generator for each purpose, so that an extra draw in one affects no other."""
+        """An independent random generator for each purpose, so that an extra draw in one affects no
+        other.
+        """
         return Random(f"{self.simulation.seed}/{purpose}")
 
     def make_node(self, index: int, random: Random) -> Process:
@@ -160,10 +177,14 @@ class Plan:
         if name not in byzantine:
             return node
         partners = [other for other in byzantine if other != name]
-        return Byzantine(node, self.design.strategies[byzantine[name]](name, self.nodes, partners, random))
+        return Byzantine(
+            node, self.design.strategies[byzantine[name]](name, self.nodes, partners, random)
+        )
 
     def begin_faults(self, nemesis: Nemesis) -> None:
-        """Records the Byzantine nodes, and starts the other faults if the run has any operations."""
+        """Records the Byzantine nodes, and starts the other faults if the run has any
+        operations.
+        """
         for name, strategy in self.byzantine.items():
             nemesis.note("byzantine", **{"fault.process": name, "fault.strategy": strategy})
         if self.simulation.operations:

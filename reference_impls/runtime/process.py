@@ -1,4 +1,6 @@
-"""The interface between a protocol and its runtime, which is either the simulator or a real machine."""
+"""The interface between a protocol and its runtime, which is either the simulator or a real
+machine.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,10 @@ from reference_impls.runtime.effects import Effect
 
 @dataclass
 class Stable:
-    """The state that survives a crash. Only `Persist` writes it, and the next incarnation is given it."""
+    """The state that survives a crash.
+
+    Only `Persist` writes it, and the next incarnation is given it.
+    """
 
     cells: dict[str, Any] = field(default_factory=dict)
     log: list[Any] = field(default_factory=list)
@@ -24,13 +29,18 @@ class Stable:
 
 
 class Process(Protocol):
-    """A pure state machine. Its only inputs are its arguments and its random generator, and it only returns effects.
+    """A pure state machine.
+
+    Its only inputs are its arguments and its random generator, and it only returns effects.
 
     Every incarnation is a new object, so a crash loses volatile state automatically.
     """
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Handles the first start, or a restart after a crash. `stable` is what it had persisted."""
+        """Handles the first start, or a restart after a crash.
+
+        `stable` is what it had persisted.
+        """
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a message. `now_ns` is the process's own clock."""

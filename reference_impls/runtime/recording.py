@@ -21,7 +21,10 @@ from tracekit.trace.trace import Trace
 
 
 class Clocks:
-    """A process's Lamport clock (Lamport 1978) and vector clock (Fidge 1988, Mattern 1989). The first event is 1."""
+    """A process's Lamport clock (Lamport 1978) and vector clock (Fidge 1988, Mattern 1989).
+
+    The first event is 1.
+    """
 
     __slots__ = ("index", "lamport", "vector")
 
@@ -43,7 +46,8 @@ class Clocks:
         if len(own) < len(vector):  # processes that joined later: missing entries are zeros
             own.extend([0] * (len(vector) - len(own)))
         # max() would take twice as long, and this is the inner loop
-        self.vector = [a if a > b else b for a, b in zip(own, vector, strict=False)] + own[len(vector) :]  # noqa: FURB136
+        merged = [a if a > b else b for a, b in zip(own, vector, strict=False)]  # noqa: FURB136
+        self.vector = merged + own[len(vector) :]
 
 
 class StringColumn:
@@ -68,8 +72,8 @@ class StringColumn:
 class Recording:
     """The rows of one run.
 
-    Fields that every row has go into one array per column, which takes a third of the memory of a builder's lists. The
-    protocol's sparse fields go into the builder.
+    Fields that every row has go into one array per column, which takes a third of the memory of a
+    builder's lists. The protocol's sparse fields go into the builder.
     """
 
     def __init__(self) -> None:
@@ -114,7 +118,14 @@ class Recording:
         self.lamport.append(0)
         self.components.append(0)
 
-    def _row(self, process: str, kind: str, name: str | None, true_time_ns: int, fields: Mapping[str, Any]) -> None:
+    def _row(
+        self,
+        process: str,
+        kind: str,
+        name: str | None,
+        true_time_ns: int,
+        fields: Mapping[str, Any],
+    ) -> None:
         self.builder.add(fields)
         self.process.add(process)
         self.kind.append(KINDS[kind])

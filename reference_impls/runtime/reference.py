@@ -1,4 +1,6 @@
-"""Turns a protocol's design into what tracekit offers: a description, and a function that runs it."""
+"""Turns a protocol's design into what tracekit offers: a description, and a function that runs
+it.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,9 @@ def protocol_of(design: Design) -> Protocol:
         claims=design.claims,
         mutants=tuple(bug.mutant for bug in design.bugs.values()),
         faults={name: FAULTS[name].meaning for name in design.tolerates},
-        other_faults={name: fault.meaning for name, fault in FAULTS.items() if name not in design.tolerates},
+        other_faults={
+            name: fault.meaning for name, fault in FAULTS.items() if name not in design.tolerates
+        },
         simulate=lambda simulation, progress: simulate(design, simulation, progress),
         default_nodes=design.default_nodes,
         minimum_nodes=design.minimum_nodes,
@@ -43,7 +47,8 @@ def simulate(design: Design, simulation: Simulation, progress: Progress | None =
 
     Raises
     ------
-    TracekitError: TK401 to TK408 (see `validate` and `plan_of`), and over TCP TK409 and TK410 (see `run_processes`).
+    TracekitError: TK401 to TK408 (see `validate` and `plan_of`), and over TCP TK409 and TK410 (see
+        `run_processes`).
     """
     validate(design, simulation)
     plan = plan_of(design, simulation, progress)
@@ -58,14 +63,20 @@ def run_simulated(plan: Plan) -> Trace:
         replace(
             declared(plan),
             coverage=coverage(recording.processes),
-            bounds={**plan.design.bounds, **({} if plan.schedule.delays else cluster.network.bounds())},
+            bounds={
+                **plan.design.bounds,
+                **({} if plan.schedule.delays else cluster.network.bounds()),
+            },
             broken_assumptions=broken_assumptions(plan, cluster.nemesis),
         )
     )
 
 
 def run_over_tcp(plan: Plan) -> Trace:
-    """Runs a plan as real processes. No delay bound is declared, because the machine adds to the model's delays."""
+    """Runs a plan as real processes.
+
+    No delay bound is declared, because the machine adds to the model's delays.
+    """
     from reference_impls.runtime.tcp.run import run_processes
 
     trace, nemesis = run_processes(plan)
@@ -83,11 +94,14 @@ RUNTIMES: Mapping[str, Callable[[Plan], Trace]] = {"sim": run_simulated, "tcp": 
 
 
 def plan_of(design: Design, simulation: Simulation, progress: Progress | None = None) -> Plan:
-    """Resolves the settings and faults of a run. A mutant's own choices fill in what the caller left open.
+    """Resolves the settings and faults of a run.
+
+    A mutant's own choices fill in what the caller left open.
 
     Raises
     ------
-    TracekitError: TK403 and TK406 from `schedule_of`; TK408 for a fault that the transport cannot inject.
+    TracekitError: TK403 and TK406 from `schedule_of`; TK408 for a fault that the transport cannot
+        inject.
     """
     bug = design.bugs[simulation.mutant] if simulation.mutant else None
     defaults = {name: setting.default for name, setting in design.settings.items()}
@@ -96,7 +110,9 @@ def plan_of(design: Design, simulation: Simulation, progress: Progress | None = 
     schedule = (
         Schedule(bug.faults or (), ambushes=bug.ambushes)
         if bug and provoked
-        else schedule_of(simulation, possible_faults(simulation.transport, design.tolerated(settings)))
+        else schedule_of(
+            simulation, possible_faults(simulation.transport, design.tolerated(settings))
+        )
     )
     _refuse_impossible(simulation.transport, schedule)
     return Plan(design, replace(simulation, settings=settings), bug, schedule, progress)
@@ -125,14 +141,19 @@ def declared(plan: Plan) -> Run:
     design = plan.design
     simulation = plan.simulation
     return Run(
-        system=f"{design.name}, reference implementation{f', mutant {simulation.mutant}' if plan.bug else ''}",
+        system=(
+            f"{design.name}, reference "
+            f"implementation{f', mutant {simulation.mutant}' if plan.bug else ''}"
+        ),
         protocol=design.name,
         network=simulation.network,
         seed=simulation.seed,
         command=command(design, simulation, plan.bug),
         n=simulation.nodes,
         f=design.f(simulation.nodes),
-        claims=tuple(claim for claim in design.claims if claim not in design.not_claimed(simulation.settings)),
+        claims=tuple(
+            claim for claim in design.claims if claim not in design.not_claimed(simulation.settings)
+        ),
         model=design.model,
         channels=design.channels,
         quiescent=design.quiescent,
@@ -143,7 +164,11 @@ def declared(plan: Plan) -> Run:
     )
 
 
-NETWORK_NAMES = {"sync": "synchronous", "partial-sync": "partially synchronous", "async": "asynchronous"}
+NETWORK_NAMES = {
+    "sync": "synchronous",
+    "partial-sync": "partially synchronous",
+    "async": "asynchronous",
+}
 WHAT_HAPPENED = {
     "loss": "Messages were lost",
     "duplication": "Messages were duplicated",
@@ -168,7 +193,11 @@ def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
     name = plan.design.name
     f = plan.design.f(plan.simulation.nodes)
     tolerated = plan.tolerates
-    faults = [WHAT_HAPPENED.get(kind, f"A {kind} fault occurred") for kind in nemesis.happened if kind not in tolerated]
+    faults = [
+        WHAT_HAPPENED.get(kind, f"A {kind} fault occurred")
+        for kind in nemesis.happened
+        if kind not in tolerated
+    ]
     broken = [f"{fault}, which {name} does not tolerate." for fault in faults]
     network = plan.simulation.network
     described = f"The network was {NETWORK_NAMES[network]}"
@@ -180,6 +209,7 @@ def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
         broken.append(f"{described}; {name} needs a {needed} one.")
     if "crash" in tolerated and nemesis.most_down > max(f, 1):
         broken.append(
-            f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; {name} tolerates {f}."
+            f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; "
+            f"{name} tolerates {f}."
         )
     return tuple(broken)

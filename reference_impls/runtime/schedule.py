@@ -1,7 +1,8 @@
-"""Selects the faults of a run: kinds by name, kinds drawn from the seed, or individual faults from a file.
+"""Selects the faults of a run: kinds by name, kinds drawn from the seed, or individual faults from
+a file.
 
-A file is TOML with one table per fault, as in `SCHEDULE`. Without `for`, a fault lasts until the clients are done. A
-fault's `needs` lists its other keys.
+A file is TOML with one table per fault, as in `SCHEDULE`. Without `for`, a fault lasts until the
+clients are done. A fault's `needs` lists its other keys.
 """
 
 from __future__ import annotations
@@ -66,7 +67,9 @@ class Schedule:
     def kinds(self) -> tuple[str, ...]:
         """Every kind of fault in the schedule, in order of first mention."""
         ambushes = (ambush.fault for ambush in self.ambushes)
-        return tuple(dict.fromkeys([*self.names, *(entry.fault for entry in self.script), *ambushes]))
+        return tuple(
+            dict.fromkeys([*self.names, *(entry.fault for entry in self.script), *ambushes])
+        )
 
     @property
     def delays(self) -> bool:
@@ -90,7 +93,10 @@ class Schedule:
         TracekitError: TK406 if it names another.
         """
         for entry in self.script:
-            for name in (entry.step.process, *(name for group in entry.step.groups for name in group)):
+            for name in (
+                entry.step.process,
+                *(name for group in entry.step.groups for name in group),
+            ):
                 if name and name not in names:
                     raise TracekitError(
                         "TK406",
@@ -131,22 +137,34 @@ def from_file(path: Path) -> tuple[Scripted, ...]:
 
     Raises
     ------
-    TracekitError: TK406 if it is unreadable, not TOML or not a schedule; TK403 for an unknown fault.
+    TracekitError: TK406 if it is unreadable, not TOML or not a schedule; TK403 for an unknown
+        fault.
     """
     try:
         content = tomllib.loads(path.read_text(encoding="utf-8"))
     except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
-        raise TracekitError("TK406", "cannot read the fault schedule", at=str(path), found=str(error)) from None
+        raise TracekitError(
+            "TK406", "cannot read the fault schedule", at=str(path), found=str(error)
+        ) from None
     entries = content.get("fault")
-    if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries) or len(content) > 1:
+    if (
+        not isinstance(entries, list)
+        or not all(isinstance(entry, dict) for entry in entries)
+        or len(content) > 1
+    ):
         raise TracekitError(
             "TK406",
             "this file is not a fault schedule",
             at=str(path),
             found=f"keys {', '.join(content) or '(none)'}",
-            want='[[fault]] tables with keys such as at = "300ms", fault = "crash", process = "n1", for = "1s"',
+            want=(
+                '[[fault]] tables with keys such as at = "300ms", fault = "crash", process = "n1", '
+                'for = "1s"'
+            ),
         )
-    script = [_parse_entry(entry, f"{path}, fault {number}") for number, entry in enumerate(entries, 1)]
+    script = [
+        _parse_entry(entry, f"{path}, fault {number}") for number, entry in enumerate(entries, 1)
+    ]
     return tuple(sorted(script, key=lambda entry: entry.at_ns))
 
 
@@ -168,7 +186,9 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     if unknown or missing:
         raise TracekitError(
             "TK406",
-            f"the fault {name} does not take these keys" if unknown else f"the fault {name} needs more keys",
+            f"the fault {name} does not take these keys"
+            if unknown
+            else f"the fault {name} needs more keys",
             at=at,
             found=", ".join(sorted(unknown)) or f"no {', '.join(sorted(missing))}",
             want=", ".join(["at", *needs]) + ", and optionally for",
@@ -196,7 +216,9 @@ def _unknown(name: str, at: str) -> TracekitError:
 
 
 def _invalid(key: str, value: object, want: str, at: str) -> TracekitError:
-    return TracekitError("TK406", f"invalid value for {key}", at=at, found=repr(value)[:80], want=want)
+    return TracekitError(
+        "TK406", f"invalid value for {key}", at=at, found=repr(value)[:80], want=want
+    )
 
 
 def _text(value: object, key: str, at: str) -> str:
@@ -207,8 +229,12 @@ def _text(value: object, key: str, at: str) -> str:
 
 def _groups(value: object, at: str) -> tuple[tuple[str, ...], ...]:
     groups: list[Any] = value if isinstance(value, list) else [None]
-    if not all(isinstance(group, list) and all(isinstance(name, str) for name in group) for group in groups):
-        raise _invalid("groups", value, 'lists of process names, such as [["n1"], ["n2", "n3"]]', at)
+    if not all(
+        isinstance(group, list) and all(isinstance(name, str) for name in group) for group in groups
+    ):
+        raise _invalid(
+            "groups", value, 'lists of process names, such as [["n1"], ["n2", "n3"]]', at
+        )
     return tuple(tuple(group) for group in groups)
 
 
@@ -216,7 +242,9 @@ def _rate(value: object, at: str) -> float | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 100:
-        raise _invalid("rate", value, "a fraction of messages, such as 0.1, or a clock rate, such as 1.05", at)
+        raise _invalid(
+            "rate", value, "a fraction of messages, such as 0.1, or a clock rate, such as 1.05", at
+        )
     return float(value)
 
 

@@ -16,8 +16,9 @@ def validate(design: Design, simulation: Simulation) -> None:
 
     Raises
     ------
-    TracekitError: TK401 for too few nodes, TK402 for an unknown network or transport, TK404 for an unknown mutant,
-        TK405 for an invalid number of clients or operations, and TK407 for an unknown setting or value.
+    TracekitError: TK401 for too few nodes, TK402 for an unknown network or transport, TK404 for an
+        unknown mutant, TK405 for an invalid number of clients or operations, and TK407 for an
+        unknown setting or value.
     """
     if simulation.nodes < design.minimum_nodes:
         raise TracekitError(
@@ -28,9 +29,17 @@ def validate(design: Design, simulation: Simulation) -> None:
             want=f"{design.minimum_nodes} or more",
         )
     _require_known("TK402", "network", simulation.network, NETWORKS, "--network")
-    _require_known("TK402", f"transport of {design.name}", simulation.transport, design.transports, "--transport")
+    _require_known(
+        "TK402",
+        f"transport of {design.name}",
+        simulation.transport,
+        design.transports,
+        "--transport",
+    )
     if simulation.mutant is not None:
-        _require_known("TK404", f"mutant of {design.name}", simulation.mutant, design.bugs, "--mutant")
+        _require_known(
+            "TK404", f"mutant of {design.name}", simulation.mutant, design.bugs, "--mutant"
+        )
     if simulation.clients < 1 or simulation.operations < 0:
         raise TracekitError(
             "TK405",
@@ -41,7 +50,9 @@ def validate(design: Design, simulation: Simulation) -> None:
         )
     for name, value in simulation.settings.items():
         _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
-        _require_known("TK407", f"value of {name}", value, design.settings[name].values, f"--{name}")
+        _require_known(
+            "TK407", f"value of {name}", value, design.settings[name].values, f"--{name}"
+        )
 
 
 def _require_known(code: str, what: str, name: str, known: Collection[str], at: str) -> None:
@@ -62,12 +73,22 @@ def command(design: Design, simulation: Simulation, bug: Bug | None) -> str:
     options: Mapping[str, tuple[object, object]] = {
         "--network": (simulation.network, design.networks[0]),
         "--transport": (simulation.transport, "sim"),
-        "--faults": (None if simulation.faults is None else ",".join(simulation.faults) or "none", None),
+        "--faults": (
+            None if simulation.faults is None else ",".join(simulation.faults) or "none",
+            None,
+        ),
         "--mutant": (simulation.mutant, None),
         "--clients": (simulation.clients, 4),
         "--operations": (simulation.operations, 1000),
     }
-    words = ["simulate", design.name, "--nodes", str(simulation.nodes), "--seed", str(simulation.seed)]
+    words = [
+        "simulate",
+        design.name,
+        "--nodes",
+        str(simulation.nodes),
+        "--seed",
+        str(simulation.seed),
+    ]
     for option, (value, default) in options.items():
         if value != default:
             words += option, str(value)

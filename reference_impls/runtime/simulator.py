@@ -1,4 +1,6 @@
-"""A deterministic discrete-event simulator of processes, their network, their clocks and their crashes."""
+"""A deterministic discrete-event simulator of processes, their network, their clocks and their
+crashes.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +66,9 @@ class Envelope:
 
     __slots__ = ("fields", "id", "lamport", "message", "sender", "vector")
 
-    def __init__(self, id: int, sender: str, message: Message, lamport: int, vector: list[int]) -> None:
+    def __init__(
+        self, id: int, sender: str, message: Message, lamport: int, vector: list[int]
+    ) -> None:
         self.id = id
         self.sender = sender
         self.message = message
@@ -107,20 +111,28 @@ class Simulator:
         self.hosts[host.name] = host
         self.at(self.now, self.start, host)
 
-    def at(self, time: int, action: Callable[[Any, Any], None], first: Any = None, second: Any = None) -> None:
-        """Schedules `action(first, second)`. Actions that are due at the same time run in the order scheduled."""
+    def at(
+        self, time: int, action: Callable[[Any, Any], None], first: Any = None, second: Any = None
+    ) -> None:
+        """Schedules `action(first, second)`.
+
+        Actions that are due at the same time run in the order scheduled.
+        """
         self._pushed += 1
         heappush(self._heap, (time, self._pushed, action, first, second))
 
     def last_arrival(self) -> int:
         """When the last message in flight arrives, or the current time if there is none."""
-        return max((time for time, _, action, *_ in self._heap if action == self._deliver), default=self.now)
+        return max(
+            (time for time, _, action, *_ in self._heap if action == self._deliver),
+            default=self.now,
+        )
 
     def run(self) -> None:
         """Runs to the end.
 
-        The cyclic garbage collector is disabled meanwhile. Rows live for the whole run and contain no cycles, and
-        scanning them repeatedly would take a quarter of the time.
+        The cyclic garbage collector is disabled meanwhile. Rows live for the whole run and contain
+        no cycles, and scanning them repeatedly would take a quarter of the time.
         """
         heap = self._heap
         collecting = gc.isenabled()
@@ -134,22 +146,32 @@ class Simulator:
                 gc.enable()
 
     def start(self, host: Host, _: object = None) -> None:
-        """Starts or restarts a host. A restart creates a new process that knows only the stable state."""
+        """Starts or restarts a host.
+
+        A restart creates a new process that knows only the stable state.
+        """
         is_restart = host.started
         if is_restart:
             host.process = host.make()
         host.up = host.started = True
         host.busy_until = self.now
-        self._perform(host, "restart" if is_restart else "internal", host.process.on_start(host.stable), None)
+        self._perform(
+            host, "restart" if is_restart else "internal", host.process.on_start(host.stable), None
+        )
 
     def crash(self, host: Host) -> None:
-        """Crashes a host. It loses its volatile state, its timers and any message that arrives while it is down."""
+        """Crashes a host.
+
+        It loses its volatile state, its timers and any message that arrives while it is down.
+        """
         host.up = False
         host.deadlines.clear()
         self._record(host, "crash", f"{self.domain}.crash", {})
 
     def _deliver(self, host: Host, envelope: Envelope) -> None:
-        if not host.up or (self.network.blocked and (envelope.sender, host.name) in self.network.blocked):
+        if not host.up or (
+            self.network.blocked and (envelope.sender, host.name) in self.network.blocked
+        ):
             return
         if self._defer_if_busy(host, self._deliver, envelope):
             return
@@ -157,7 +179,10 @@ class Simulator:
         self._perform(host, "receive", effects, envelope)
 
     def _expire(self, host: Host, name: str) -> None:
-        """Handles a timer's heap entry. The timer may have been moved or canceled in the meantime."""
+        """Handles a timer's heap entry.
+
+        The timer may have been moved or canceled in the meantime.
+        """
         if host.pending.get(name) != self.now:
             return
         del host.pending[name]
@@ -173,7 +198,10 @@ class Simulator:
             self._perform(host, "internal", host.process.on_timer(host.clock(self.now), name), None)
 
     def _defer_if_busy(self, host: Host, action: Callable[[Any, Any], None], what: Any) -> bool:
-        """Defers the action and returns True if the host is busy. Otherwise the host starts working on it."""
+        """Defers the action and returns True if the host is busy.
+
+        Otherwise the host starts working on it.
+        """
         if host.busy_until > self.now:
             self._defer_until(host.busy_until, action, host, what)
             return True
@@ -182,8 +210,12 @@ class Simulator:
             host.busy_until = self.now + host.service_ns
         return False
 
-    def _defer_until(self, time: int, action: Callable[[Any, Any], None], host: Host, what: Any) -> None:
-        """An entry that is deferred again keeps its number, so it stays ahead of later ones at a paused, slow host."""
+    def _defer_until(
+        self, time: int, action: Callable[[Any, Any], None], host: Host, what: Any
+    ) -> None:
+        """An entry that is deferred again keeps its number, so it stays ahead of later ones at a
+        paused, slow host.
+        """
         number = self._entry
         if number not in self._deferred:
             self._pushed += 1
@@ -192,14 +224,19 @@ class Simulator:
         heappush(self._heap, (time, number, action, host, what))
 
     def _arm(self, host: Host, name: str, deadline: int) -> None:
-        """Sets a timer. It has one heap entry, so postponing it costs nothing until that entry is due."""
+        """Sets a timer.
+
+        It has one heap entry, so postponing it costs nothing until that entry is due.
+        """
         host.deadlines[name] = deadline
         due = host.pending.get(name)
         if due is None or due > deadline:
             host.pending[name] = deadline
             self.at(deadline, self._expire, host, name)
 
-    def _perform(self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None) -> None:
+    def _perform(
+        self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None
+    ) -> None:
         """Performs a step. `effects` explains how it becomes rows."""
         cause_recorded = False
         for effect in effects:
@@ -241,14 +278,18 @@ class Simulator:
         self._record(host, kind, envelope.message.event, fields)
 
     def _record(self, host: Host, kind: str, name: str | None, fields: Mapping[str, Any]) -> None:
-        self.recording.event(host.name, host.clocks, kind, name, host.clock(self.now), self.now, fields)
+        self.recording.event(
+            host.name, host.clocks, kind, name, host.clock(self.now), self.now, fields
+        )
         if kind != "send" and name in self.on_event:
             self.on_event[name](host)
 
     def _send(self, host: Host, to: str, message: Message) -> None:
         self._messages += 1
         envelope = Envelope(self._messages, host.name, message, 0, host.clocks.vector)
-        self._record(host, "send", message.event, {"message": envelope.id, "peer": to, **envelope.fields})
+        self._record(
+            host, "send", message.event, {"message": envelope.id, "peer": to, **envelope.fields}
+        )
         envelope.lamport = host.clocks.lamport
         envelope.vector = host.clocks.vector.copy()
         receiver = self.hosts[to]
@@ -257,9 +298,13 @@ class Simulator:
 
     def _record_operation(self, host: Host, operation: Operation) -> None:
         kind, op, f, key, value, server = operation
-        arguments = {"txn": value and json.loads(value)} if f == "txn" else {"key": key, "value": value}
+        arguments = (
+            {"txn": value and json.loads(value)} if f == "txn" else {"key": key, "value": value}
+        )
         fields = {"op": op, "f": f, **arguments}
-        self._record(host, kind, None, fields if server is None else {**fields, "replica.server": server})
+        self._record(
+            host, kind, None, fields if server is None else {**fields, "replica.server": server}
+        )
         if kind != "invoke":
             self.completed += 1
             self.on_completed(self.completed)

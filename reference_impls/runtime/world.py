@@ -1,6 +1,7 @@
 """The interfaces that faults act on (`World`) and that a workload acts on (`Stage`).
 
-Both the simulator and the TCP runtime implement them, so the same fault schedules and clients run in either.
+Both the simulator and the TCP runtime implement them, so the same fault schedules and clients run
+in either.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ class World(Protocol):
     Attributes
     ----------
     nodes: the processes that run the protocol.
-    at_risk: the processes that faults may hit: the nodes, and any clients whose failures the protocol must tolerate.
+    at_risk: the processes that faults may hit: the nodes, and any clients whose failures the
+        protocol must tolerate.
     network: decides delays and losses.
     """
 
@@ -41,13 +43,18 @@ class World(Protocol):
         """Restarts a crashed process."""
 
     def pause(self, name: str, for_ns: int) -> None:
-        """Suspends the process for a while. Messages and timers that fall due meanwhile wait for it."""
+        """Suspends the process for a while.
+
+        Messages and timers that fall due meanwhile wait for it.
+        """
 
     def slow(self, name: str, service_ns: int) -> None:
         """Makes every further step of the process take `service_ns`. 0 restores full speed."""
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Changes the rate of a process's clock, unless `rate` is None, and steps the clock by `by_ns`."""
+        """Changes the rate of a process's clock, unless `rate` is None, and steps the clock by
+        `by_ns`.
+        """
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:
         """Records a fault event."""
@@ -69,7 +76,9 @@ class Stage(Protocol):
     nodes: Sequence[str]
 
     def random(self, purpose: str) -> Random:
-        """An independent random generator for each purpose, so that an extra draw in one affects no other."""
+        """An independent random generator for each purpose, so that an extra draw in one affects no
+        other.
+        """
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
         """Starts a process in addition to the nodes. Faults hit it only if it is `at_risk`."""
@@ -97,7 +106,10 @@ class Stage(Protocol):
 
 
 class Workload(Protocol):
-    """Drives the nodes with clients, from the first request to a quiet end. Each run gets a new one."""
+    """Drives the nodes with clients, from the first request to a quiet end.
+
+    Each run gets a new one.
+    """
 
     def begin(self, stage: Stage) -> None:
         """Starts the clients. The nodes are already running."""

@@ -1,6 +1,9 @@
-"""A bank whose processes send each other money. The total, including money in flight, never changes.
+"""A bank whose processes send each other money.
 
-This is the textbook example for snapshots, because the total shows whether a recorded global state is possible.
+The total, including money in flight, never changes.
+
+This is the textbook example for snapshots, because the total shows whether a recorded global state
+is possible.
 """
 
 from __future__ import annotations
@@ -27,7 +30,10 @@ SNAPSHOTS = 4
 
 
 class Transfer(NamedTuple):
-    """Money in flight. `item` identifies the transfer, and `color` is set if the protocol colors messages."""
+    """Money in flight.
+
+    `item` identifies the transfer, and `color` is set if the protocol colors messages.
+    """
 
     item: str
     amount: int
@@ -38,7 +44,11 @@ class Transfer(NamedTuple):
         return "bank.transfer"
 
     def fields(self) -> Mapping[str, Any]:
-        return {"snapshot.item": self.item, "snapshot.value": self.amount, "snapshot.color": self.color}
+        return {
+            "snapshot.item": self.item,
+            "snapshot.value": self.amount,
+            "snapshot.color": self.color,
+        }
 
 
 class BankNode(ABC):
@@ -63,7 +73,9 @@ class BankNode(ABC):
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         """Opens the account."""
-        init = Note({"snapshot.outgoing": self.others, "snapshot.total": self.total}, "snapshot.init")
+        init = Note(
+            {"snapshot.outgoing": self.others, "snapshot.total": self.total}, "snapshot.init"
+        )
         return [init, *self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
@@ -103,7 +115,10 @@ class BankNode(ABC):
     def recorded(self, snapshot: int, **more: Any) -> Note:
         """A row that records the process's current state."""
         fields = {"snapshot.id": snapshot, "snapshot.value": self.balance}
-        return Note({**fields, **{f"snapshot.{name}": value for name, value in more.items()}}, "snapshot.record")
+        return Note(
+            {**fields, **{f"snapshot.{name}": value for name, value in more.items()}},
+            "snapshot.record",
+        )
 
     def channel_state(self, snapshot: int, sender: str, transfers: Sequence[Transfer]) -> Note:
         """A row that records the state of the channel from `sender`."""
@@ -122,7 +137,10 @@ class BankNode(ABC):
 
 
 class BankWorkload:
-    """Waits until every transfer has arrived. The nodes are their own clients, so the client count is ignored."""
+    """Waits until every transfer has arrived.
+
+    The nodes are their own clients, so the client count is ignored.
+    """
 
     def __init__(self, simulation: Simulation) -> None:
         self.total = simulation.operations

@@ -1,4 +1,7 @@
-"""Processes that are their own clients, such as those of a mutex. The run ends by itself after the last operation."""
+"""Processes that are their own clients, such as those of a mutex.
+
+The run ends by itself after the last operation.
+"""
 
 from __future__ import annotations
 
@@ -7,11 +10,15 @@ from reference_impls.runtime.world import Stage
 from tracekit.protocols import Simulation
 
 DEADLOCK_TIMEOUT = 5 * SECOND
-"""If no operation ends for this long, the processes are considered deadlocked, as with some mutants."""
+"""If no operation ends for this long, the processes are considered deadlocked, as with some
+mutants."""
 
 
 class CountedWorkload:
-    """Counts the events that end an operation, until all have happened. The client count is ignored."""
+    """Counts the events that end an operation, until all have happened.
+
+    The client count is ignored.
+    """
 
     def __init__(self, simulation: Simulation, event: str) -> None:
         self.event = event

@@ -1,7 +1,10 @@
-"""Closed-loop clients of a replicated store. Each has one operation in progress at a time, drawn from a mix.
+"""Closed-loop clients of a replicated store.
 
-As in Jepsen, an operation without a response ends as ``info``: it may or may not have happened. Its process then ends
-too, and a new one takes over (c1, c1.2, c1.3, ...), so that every process is sequential.
+Each has one operation in progress at a time, drawn from a mix.
+
+As in Jepsen, an operation without a response ends as ``info``: it may or may not have happened. Its
+process then ends too, and a new one takes over (c1, c1.2, c1.3, ...), so that every process is
+sequential.
 """
 
 from __future__ import annotations
@@ -68,7 +71,8 @@ class Quota:
     ----------
     left: how many operations it has yet to start. `mix` chooses each.
     keys: the number of registers.
-    number: how many operations it has started. It writes `number * clients + index`, so no value is written twice.
+    number: how many operations it has started. It writes `number * clients + index`, so no value is
+        written twice.
     seen: the value that it last saw at each key, which its next cas expects.
     """
 
@@ -92,8 +96,8 @@ class KvClient:
     Parameters
     ----------
     asks: how it chooses its server; see `Asks`.
-    request: builds the protocol's request from a command. Responses have `number`, `status` (ok, fail or redirect),
-        `value` and `leader`.
+    request: builds the protocol's request from a command. Responses have `number`, `status` (ok,
+        fail or redirect), `value` and `leader`.
     """
 
     def __init__(
@@ -108,7 +112,9 @@ class KvClient:
         self.name = name
         self.servers = servers
         self.asks = asks
-        self.server = servers[quota.index % len(servers)] if asks == "home" else random.choice(servers)
+        self.server = (
+            servers[quota.index % len(servers)] if asks == "home" else random.choice(servers)
+        )
         self.quota = quota
         self.request = request
         self.random = random
@@ -168,7 +174,14 @@ class KvClient:
             self._learn(command, value)
         shown = value if command.f in ("read", "txn") else command.value
         replica = None if self.asks == "leader" else self.server
-        end = Operation("ok" if status == "ok" else "fail", command.number, command.f, command.key, shown, replica)
+        end = Operation(
+            "ok" if status == "ok" else "fail",
+            command.number,
+            command.f,
+            command.key,
+            shown,
+            replica,
+        )
         return [CancelTimer("retry"), CancelTimer("give-up"), end, self._pause()]
 
     def _learn(self, command: Command, value: str | None) -> None:
@@ -191,7 +204,10 @@ class KvClient:
 
 
 def _with_cas(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Chooses 50% reads, 30% writes and 20% cas. A cas becomes a write if no value has been seen at its key."""
+    """Chooses 50% reads, 30% writes and 20% cas.
+
+    A cas becomes a write if no value has been seen at its key.
+    """
     key = f"k{random.randint(1, quota.keys)}"
     draw = random.random()
     if draw < 0.5:
@@ -212,7 +228,9 @@ PHASE_LENGTH = 100
 
 
 def _in_phases(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """A client alternates between phases of reading and of writing, while others do the opposite."""
+    """A client alternates between phases of reading and of writing, while others do the
+    opposite.
+    """
     key = f"k{random.randint(1, quota.keys)}"
     reads = (quota.number // PHASE_LENGTH + quota.index) % 2
     return ("read", key, None) if reads else ("write", key, quota.new)
@@ -224,7 +242,10 @@ HITS = "hits"
 
 
 def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Chooses half register operations. The rest use a counter, or add and remove a few elements of a set."""
+    """Chooses half register operations.
+
+    The rest use a counter, or add and remove a few elements of a set.
+    """
     if random.random() < 0.5:
         return _registers(quota, random)
     by = str(random.randint(1, 4))
@@ -259,7 +280,9 @@ def quotas(operations: int, clients: int, mix: Mix) -> dict[str, Quota]:
     """Divides the operations among the clients c1, c2, ..."""
     keys = registers(operations)
     return {
-        f"c{i + 1}": Quota(i, clients, operations // clients + (i < operations % clients), keys, mix)
+        f"c{i + 1}": Quota(
+            i, clients, operations // clients + (i < operations % clients), keys, mix
+        )
         for i in range(clients)
     }
 

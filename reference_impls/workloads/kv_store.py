@@ -1,7 +1,9 @@
-"""A key-value store as a deterministic state machine, with client sessions that make retries harmless.
+"""A key-value store as a deterministic state machine, with client sessions that make retries
+harmless.
 
-This follows Ongaro & Ousterhout 2014, section 8. The state machine keeps each client's latest serial number and result.
-A repeated request gets the stored result and is not executed again. A client has one request outstanding at a time.
+This follows Ongaro & Ousterhout 2014, section 8. The state machine keeps each client's latest
+serial number and result. A repeated request gets the stored result and is not executed again. A
+client has one request outstanding at a time.
 """
 
 from __future__ import annotations
@@ -12,7 +14,9 @@ from typing import NamedTuple
 
 
 class Command(NamedTuple):
-    """A client's request: the client, its serial number, and an operation with its value as JSON."""
+    """A client's request: the client, its serial number, and an operation with its value as
+    JSON.
+    """
 
     client: str
     number: int
@@ -41,23 +45,33 @@ class KvStore:
         self.values: dict[str, str] = {}
         self.sessions: dict[str, tuple[int, Result]] = {}
 
-    def state(self) -> tuple[tuple[tuple[str, str], ...], tuple[tuple[str, int, bool, str | None], ...]]:
-        """The whole state, for a snapshot: the values, and each session's client, number and result."""
+    def state(
+        self,
+    ) -> tuple[tuple[tuple[str, str], ...], tuple[tuple[str, int, bool, str | None], ...]]:
+        """The whole state, for a snapshot: the values, and each session's client, number and
+        result.
+        """
         sessions = ((client, number, *result) for client, (number, result) in self.sessions.items())
         return tuple(self.values.items()), tuple(sessions)
 
     def load(
-        self, values: tuple[tuple[str, str], ...], sessions: tuple[tuple[str, int, bool, str | None], ...]
+        self,
+        values: tuple[tuple[str, str], ...],
+        sessions: tuple[tuple[str, int, bool, str | None], ...],
     ) -> None:
         """Restores what `state` returned."""
         self.values = dict(values)
-        self.sessions = {client: (number, Result(ok, value)) for client, number, ok, value in sessions}
+        self.sessions = {
+            client: (number, Result(ok, value)) for client, number, ok, value in sessions
+        }
 
     @property
     def digest(self) -> str:
         """A hash that is equal for equal states."""
         values, sessions = self.state()
-        return blake2b(json.dumps([sorted(values), sorted(sessions)]).encode(), digest_size=6).hexdigest()
+        return blake2b(
+            json.dumps([sorted(values), sorted(sessions)]).encode(), digest_size=6
+        ).hexdigest()
 
     def known(self, command: Command) -> Result | None:
         """The stored result if the command has already been executed, or else None."""

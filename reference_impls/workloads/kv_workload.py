@@ -9,12 +9,21 @@ from functools import partial
 from reference_impls.runtime.effects import Message
 from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.world import Stage, Workload
-from reference_impls.workloads.kv import REGISTERS_WITH_CAS, Asks, KvClient, Mix, Quota, final_reads, quotas
+from reference_impls.workloads.kv import (
+    REGISTERS_WITH_CAS,
+    Asks,
+    KvClient,
+    Mix,
+    Quota,
+    final_reads,
+    quotas,
+)
 from reference_impls.workloads.kv_store import Command
 from tracekit.protocols import Simulation
 
 SETTLE = SECOND
-"""How long the run continues without faults or clients: before any final reads, and again at the end."""
+"""How long the run continues without faults or clients: before any final reads, and again at the
+end."""
 
 
 @dataclass(frozen=True)
@@ -71,7 +80,10 @@ class KvWorkload:
         self.stage.progress(operations, self.simulation.operations)
 
     def ended(self, name: str) -> None:
-        """Replaces a finished process if its client has work left. After the last one, winds the run down."""
+        """Replaces a finished process if its client has work left.
+
+        After the last one, winds the run down.
+        """
         client, incarnation = self.client_of[name]
         self.active -= 1
         if self.quotas[client].left:
@@ -84,13 +96,18 @@ class KvWorkload:
         asks = "home" if self.over else self.clients.asks
         quota = self.quotas[client]
         random = self.stage.random(name)
-        make = partial(self.clients.client, name, self.stage.nodes, asks, quota, self.clients.request, random)
+        make = partial(
+            self.clients.client, name, self.stage.nodes, asks, quota, self.clients.request, random
+        )
         self.client_of[name] = (client, incarnation)
         self.active += 1
         self.stage.start(name, make)
 
     def _wind_down(self) -> None:
-        """Heals all faults. Final reads wait for requests that are still in flight from clients that gave up."""
+        """Heals all faults.
+
+        Final reads wait for requests that are still in flight from clients that gave up.
+        """
         self.stage.heal()
         if self.over or not self.clients.final_reads:
             self.stage.end(SETTLE)

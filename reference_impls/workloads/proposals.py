@@ -1,7 +1,10 @@
-"""Consensus clients. Each proposes a value for instance 1, then for 2, and so on, and learns what was chosen.
+"""Consensus clients.
 
-All clients go through the same instances, so several proposers compete for each. A client that times out leaves its
-operation open (info). Its process ends, and a new one continues with the next instance.
+Each proposes a value for instance 1, then for 2, and so on, and learns what was chosen.
+
+All clients go through the same instances, so several proposers compete for each. A client that
+times out leaves its operation open (info). Its process ends, and a new one continues with the next
+instance.
 """
 
 from __future__ import annotations
@@ -12,7 +15,15 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from reference_impls.runtime.effects import CancelTimer, Done, Effect, Message, Operation, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Done,
+    Effect,
+    Message,
+    Operation,
+    Send,
+    SetTimer,
+)
 from reference_impls.runtime.network import MILLISECOND, SECOND
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.world import Stage, Workload
@@ -54,7 +65,8 @@ class ProposalClient:
 
     Parameters
     ----------
-    request: builds the protocol's message from an instance and a value. Responses have `instance` and `value`.
+    request: builds the protocol's message from an instance and a value. Responses have `instance`
+        and `value`.
     """
 
     def __init__(
@@ -82,7 +94,10 @@ class ProposalClient:
         if name == "retry":
             return self._ask()
         if name == "give-up":
-            return [Operation("info", share.instance, "propose", str(share.instance), share.value), Done()]
+            return [
+                Operation("info", share.instance, "propose", str(share.instance), share.value),
+                Done(),
+            ]
         if not share.left:
             return [Done()]
         share.left -= 1
@@ -92,7 +107,10 @@ class ProposalClient:
         return [invoke, SetTimer("give-up", GIVE_UP), *self._ask()]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """Learns the chosen value. Duplicate responses and those to earlier requests are ignored."""
+        """Learns the chosen value.
+
+        Duplicate responses and those to earlier requests are ignored.
+        """
         instance = self.share.instance
         if not self.waiting or message.instance != instance:
             return []
@@ -102,7 +120,10 @@ class ProposalClient:
 
     def _ask(self) -> Sequence[Effect]:
         server = self.random.choice(self.servers)
-        return [Send(server, self.request(self.share.instance, self.share.value)), SetTimer("retry", RETRY)]
+        return [
+            Send(server, self.request(self.share.instance, self.share.value)),
+            SetTimer("retry", RETRY),
+        ]
 
     def _pause(self) -> Effect:
         return SetTimer("next", self.random.randint(*THINK))
@@ -153,7 +174,10 @@ class ProposalWorkload:
         self.stage.progress(operations, self.simulation.operations)
 
     def ended(self, name: str) -> None:
-        """Replaces a finished process if its client has work left. After the last one, winds the run down."""
+        """Replaces a finished process if its client has work left.
+
+        After the last one, winds the run down.
+        """
         client, incarnation = self.client_of[name]
         self.active -= 1
         if self.shares[client].left:
@@ -165,7 +189,12 @@ class ProposalWorkload:
     def _start(self, client: str, incarnation: int) -> None:
         name = client if incarnation == 1 else f"{client}.{incarnation}"
         make = partial(
-            ProposalClient, name, self.stage.nodes, self.shares[client], self.request, self.stage.random(name)
+            ProposalClient,
+            name,
+            self.stage.nodes,
+            self.shares[client],
+            self.request,
+            self.stage.random(name),
         )
         self.client_of[name] = (client, incarnation)
         self.active += 1

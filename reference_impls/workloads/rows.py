@@ -8,7 +8,8 @@ from typing import Any
 
 from reference_impls.workloads.kv import Mix, Quota
 
-# Clients compete for `ROWS` rows. Each moves on to new rows after `TURNS` transactions, which phantoms need.
+# Clients compete for `ROWS` rows. Each moves on to new rows after `TURNS` transactions, which
+# phantoms need.
 ROWS = 5
 TURNS = 4
 

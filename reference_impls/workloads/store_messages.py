@@ -1,4 +1,6 @@
-"""The messages between the replicated stores and their clients, and a base class for messages without fields."""
+"""The messages between the replicated stores and their clients, and a base class for messages
+without fields.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +36,10 @@ class Request(Named):
 
 @dataclass(frozen=True, slots=True)
 class Response(Named):
-    """The operation was performed. `value` is what a read returned as canonical JSON, or None for nothing."""
+    """The operation was performed.
+
+    `value` is what a read returned as canonical JSON, or None for nothing.
+    """
 
     EVENT = "store.response"
     number: int

@@ -1,4 +1,7 @@
-"""Clients of distributed transactions. Each runs one at a time, and may ask any node to coordinate it."""
+"""Clients of distributed transactions.
+
+Each runs one at a time, and may ask any node to coordinate it.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,8 @@ KEYS_PER_NODE = 12
 MAX_KEYS = 4
 """The maximum number of keys that a transaction writes."""
 REST = 3 * SECOND
-"""The run continues for twice this long, without faults or clients, after all messages in flight have arrived."""
+"""The run continues for twice this long, without faults or clients, after all messages in flight
+have arrived."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +66,9 @@ class Outcome:
 
 
 class TransactionClient:
-    """One client. Its transactions have unique names that consist of its own name and a number, such as c1#7.
+    """One client.
+
+    Its transactions have unique names that consist of its own name and a number, such as c1#7.
 
     Parameters
     ----------
@@ -106,7 +112,10 @@ class TransactionClient:
 
 
 class TransactionWorkload:
-    """The clients of one run. After them, the healed run continues until every process can learn every decision."""
+    """The clients of one run.
+
+    After them, the healed run continues until every process can learn every decision.
+    """
 
     def __init__(self, simulation: Simulation) -> None:
         self.simulation = simulation
@@ -122,10 +131,14 @@ class TransactionWorkload:
         for i in range(clients):
             name = f"c{i + 1}"
             left = count // clients + (i < count % clients)
-            stage.start(name, partial(TransactionClient, name, stage.nodes, left, stage.random(name)))
+            stage.start(
+                name, partial(TransactionClient, name, stage.nodes, left, stage.random(name))
+            )
 
     def completed(self, operations: int) -> None:
-        """Never called: these transactions are not history operations, and their reads and writes are not recorded."""
+        """Never called: these transactions are not history operations, and their reads and writes
+        are not recorded.
+        """
 
     def ended(self, name: str) -> None:
         """Winds the run down after the last client has finished."""

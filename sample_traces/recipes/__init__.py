@@ -1,4 +1,7 @@
-"""The recipes for the sample traces, one module per topic. `SAMPLES` lists them in the order of the manifest."""
+"""The recipes for the sample traces, one module per topic.
+
+`SAMPLES` lists them in the order of the manifest.
+"""
 
 from __future__ import annotations
 

@@ -21,16 +21,27 @@ def site(process: str, name: str, kind: str = "internal", **fields: Any) -> Row:
 def exchange(
     sender: str, receiver: str, message: int, name: str, content: Row | None = None, **fields: Any
 ) -> list[Row]:
-    """A message about t7. `content` is its payload, and `fields` are what the receiver does in response."""
+    """A message about t7.
+
+    `content` is its payload, and `fields` are what the receiver does in response.
+    """
     content = {f"message_{k}": v for k, v in (content or {}).items()}
     sent = site(sender, name, "send", message=message, peer=receiver, **content)
-    return [sent, site(receiver, name, "receive", message=message, peer=sender, **content, **fields)]
+    return [
+        sent,
+        site(receiver, name, "receive", message=message, peer=sender, **content, **fields),
+    ]
 
 
 def earlier(rows: list[Row]) -> list[Row]:
     """The same rows for an earlier transaction t6, which shows that such events are recorded."""
     return [
-        {**row, "commit.txn": "t6", **({"message": row["message"] + 100} if "message" in row else {})} for row in rows
+        {
+            **row,
+            "commit.txn": "t6",
+            **({"message": row["message"] + 100} if "message" in row else {}),
+        }
+        for row in rows
     ]
 
 
@@ -39,7 +50,9 @@ def commitments() -> Iterator[Sample]:
     begin = site("n1", "begin", participants=["n1", "n2"], vote="yes", held=["k1"])
     asked = [begin, *exchange("n1", "n2", 1, "vote_request", vote="yes", held=["k2"])]
     voted = [*asked, *exchange("n2", "n1", 2, "vote", {"vote": "yes"})]
-    crash, restart = ({"process": "n1", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart"))
+    crash, restart = (
+        {"process": "n1", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart")
+    )
     commit = site("n1", "decide", decision="commit")
     abort = site("n1", "decide", decision="abort")
     taken = exchange("n1", "n2", 3, "decision", {"decision": "commit"}, decision="commit")
@@ -52,7 +65,11 @@ def commitments() -> Iterator[Sample]:
             "different-decisions",
             "agreement",
             "n1 commits, but n2 times out and aborts.",
-            [*voted, commit, site("n2", "decide", decision="abort", reason="it has waited too long")],
+            [
+                *voted,
+                commit,
+                site("n2", "decide", decision="abort", reason="it has waited too long"),
+            ],
         ),
         (
             "decision-reversed",
@@ -64,7 +81,10 @@ def commitments() -> Iterator[Sample]:
             "vote-changed",
             "one-vote",
             "n2 votes yes, is asked again and votes no.",
-            [*asked, *exchange("n1", "n2", 4, "vote_request", vote="no", reason="k2 is locked by t7")],
+            [
+                *asked,
+                *exchange("n1", "n2", 4, "vote_request", vote="no", reason="k2 is locked by t7"),
+            ],
         ),
         (
             "committed-despite-no",
@@ -81,13 +101,23 @@ def commitments() -> Iterator[Sample]:
             "committed-without-vote",
             "validity",
             "n1 commits without a vote from n2.",
-            [*earlier([*voted, commit, *taken]), begin, *exchange("n1", "n2", 1, "vote_request"), commit],
+            [
+                *earlier([*voted, commit, *taken]),
+                begin,
+                *exchange("n1", "n2", 1, "vote_request"),
+                commit,
+            ],
         ),
         (
             "committed-before-vote",
             "validity",
             "n1 commits before n2's yes vote arrives.",
-            [begin, commit, *exchange("n1", "n2", 1, "vote_request", vote="yes"), *exchange("n2", "n1", 2, "vote")],
+            [
+                begin,
+                commit,
+                *exchange("n1", "n2", 1, "vote_request", vote="yes"),
+                *exchange("n2", "n1", 2, "vote"),
+            ],
         ),
         (
             "aborted-without-reason",
@@ -105,7 +135,15 @@ def commitments() -> Iterator[Sample]:
             "committed-before-pre-commit",
             "pre-commit",
             "n1 commits before n2 has acknowledged its pre-commit.",
-            [*earlier([*voted, ready, *pre, *ack, commit, *decided]), *voted, ready, pre[0], commit, pre[1], *ack],
+            [
+                *earlier([*voted, ready, *pre, *ack, commit, *decided]),
+                *voted,
+                ready,
+                pre[0],
+                commit,
+                pre[1],
+                *ack,
+            ],
         ),
     ):
         check = f"atomic-commit.{rule}"
@@ -124,7 +162,8 @@ HEALTHY_COMMITMENTS = (
     ),
     simulated(
         "three-phase-commit",
-        "Three sites commit and abort transactions in three phases under crashes; everything holds.",
+        "Three sites commit and abort transactions in three phases under crashes; "
+        "everything holds.",
         "",
         "",
         Simulation(3, 8, "sync", operations=10, clients=2),
@@ -135,7 +174,9 @@ HEALTHY_COMMITMENTS = (
         "The coordinator crashes, and nobody can decide until it is back; everything holds.",
         "",
         "",
-        Simulation(3, 28, "sync", ("sample_traces/coordinator-crashes.toml",), operations=1, clients=1),
+        Simulation(
+            3, 28, "sync", ("sample_traces/coordinator-crashes.toml",), operations=1, clients=1
+        ),
         "two-phase-commit",
     ),
     simulated(
@@ -143,7 +184,9 @@ HEALTHY_COMMITMENTS = (
         "The coordinator crashes, and the others decide without it; everything holds.",
         "",
         "",
-        Simulation(3, 28, "sync", ("sample_traces/coordinator-crashes.toml",), operations=1, clients=1),
+        Simulation(
+            3, 28, "sync", ("sample_traces/coordinator-crashes.toml",), operations=1, clients=1
+        ),
         "three-phase-commit",
     ),
     simulated(

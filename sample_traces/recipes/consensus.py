@@ -48,7 +48,13 @@ PAXOS = tuple(
             "ballot-begun-twice",
             "A proposer restarts and begins the same ballot again.",
         ),
-        ("shared-numbers", 9, "paxos.unique-ballot", "ballot-of-two-proposers", "Two proposers use the same ballot."),
+        (
+            "shared-numbers",
+            9,
+            "paxos.unique-ballot",
+            "ballot-of-two-proposers",
+            "Two proposers use the same ballot.",
+        ),
         (
             "small-quorum",
             2,
@@ -56,7 +62,13 @@ PAXOS = tuple(
             "proposed-without-quorum",
             "A proposer proposes with only its own promise.",
         ),
-        ("invent-value", 0, "paxos.validity", "value-never-put-forward", "A value is chosen that nobody submitted."),
+        (
+            "invent-value",
+            0,
+            "paxos.validity",
+            "value-never-put-forward",
+            "A value is chosen that nobody submitted.",
+        ),
     )
 )
 
@@ -67,7 +79,13 @@ MULTI_PAXOS = tuple(
         about,
         check,
         anomaly,
-        Simulation(nodes=3, seed=seed, mutant=mutant, operations=operations, clients=3 if operations > 9 else 2),
+        Simulation(
+            nodes=3,
+            seed=seed,
+            mutant=mutant,
+            operations=operations,
+            clients=3 if operations > 9 else 2,
+        ),
         "multi-paxos",
     )
     for mutant, seed, operations, check, anomaly, about in (
@@ -96,7 +114,14 @@ MULTI_PAXOS = tuple(
             "executed-again",
             "A request is chosen for two slots and executed twice.",
         ),
-        ("non-deterministic", 12, 4, "smr.state", "states-differ", "The state machine is not deterministic."),
+        (
+            "non-deterministic",
+            12,
+            4,
+            "smr.state",
+            "states-differ",
+            "The state machine is not deterministic.",
+        ),
         (
             "ignore-reports",
             23,
@@ -135,8 +160,22 @@ PBFT = tuple(
         "pbft",
     )
     for name, seed, check, anomaly, settings, about in (
-        ("healthy", 0, "", "", {}, "Four replicas order two requests of a client; everything holds."),
-        ("byzantine-primary", 28, "", "", {}, "The primary lies about digests and is replaced; everything holds."),
+        (
+            "healthy",
+            0,
+            "",
+            "",
+            {},
+            "Four replicas order two requests of a client; everything holds.",
+        ),
+        (
+            "byzantine-primary",
+            28,
+            "",
+            "",
+            {},
+            "The primary lies about digests and is replaced; everything holds.",
+        ),
         (
             "too-many-byzantine",
             59,
@@ -235,21 +274,38 @@ GENERALS = tuple(
 def paxos() -> Iterator[Sample]:
     """Paxos violations that are clearest in a few events."""
     learn: Row = {"kind": "internal", "name": "paxos.learn", "paxos.instance": 1}
-    rows = [{"process": f"n{i}", **learn, "paxos.value": value} for i, value in ((1, "x"), (2, "y"))]
+    rows = [
+        {"process": f"n{i}", **learn, "paxos.value": value} for i, value in ((1, "x"), (2, "y"))
+    ]
     check = "paxos.agreement"
     anomaly = "two-values-chosen"
     make = partial(trace, rows, protocol="paxos", claims=(check,))
-    yield Sample(f"paxos-{anomaly}", "Two processes learn different values for one instance.", check, anomaly, make)
+    yield Sample(
+        f"paxos-{anomaly}",
+        "Two processes learn different values for one instance.",
+        check,
+        anomaly,
+        make,
+    )
 
 
 def pbft() -> Iterator[Sample]:
     """A PBFT violation that a simulated run would need many requests to show."""
     checkpoint = {"kind": "internal", "name": "pbft.checkpoint", "pbft.sequence": 10}
-    rows = [{"process": name, **checkpoint, "pbft.state": state} for name, state in (("n2", "s1"), ("n3", "s2"))]
+    rows = [
+        {"process": name, **checkpoint, "pbft.state": state}
+        for name, state in (("n2", "s1"), ("n3", "s2"))
+    ]
     check = "pbft.checkpoint"
     anomaly = "checkpoints-differ"
     make = partial(trace, rows, protocol="pbft", n=4, f=1, claims=(check,))
-    yield Sample(f"pbft-{anomaly}", "Two replicas have different states at a checkpoint.", check, anomaly, make)
+    yield Sample(
+        f"pbft-{anomaly}",
+        "Two replicas have different states at a checkpoint.",
+        check,
+        anomaly,
+        make,
+    )
 
 
 CONSENSUS = tuple(
@@ -258,11 +314,23 @@ CONSENSUS = tuple(
         about,
         check,
         anomaly,
-        Simulation(3, seed, faults=faults, mutant=mutant, operations=rounds, clients=1, settings=settings),
+        Simulation(
+            3, seed, faults=faults, mutant=mutant, operations=rounds, clients=1, settings=settings
+        ),
         "ben-or",
     )
     for name, seed, rounds, faults, mutant, settings, check, anomaly, about in (
-        ("ben-or", 1, 3, (), None, {}, "", "", "Three processes agree by flipping coins; everything holds."),
+        (
+            "ben-or",
+            1,
+            3,
+            (),
+            None,
+            {},
+            "",
+            "",
+            "Three processes agree by flipping coins; everything holds.",
+        ),
         (
             "flp-undecided",
             1,
@@ -272,7 +340,10 @@ CONSENSUS = tuple(
             {"coin": "coordinator", "scheduler": "undecided"},
             "",
             "",
-            "Every message arrives, one process crashes, and nobody ever decides; no rule is broken.",
+            (
+                "Every message arrives, one process crashes, and nobody ever decides; "
+                "no rule is broken."
+            ),
         ),
         (
             "flp-zero",

@@ -14,13 +14,24 @@ def hash_tables() -> Iterator[Sample]:
     """Rings of three hosts, each with one node, that lose nodes and keys."""
 
     def rows(text: str) -> list[Row]:
-        """Parses ``n1 state node=10 successor=25, n2 store key=k7`` into events in one recorder's order."""
+        """Parses ``n1 state node=10 successor=25, n2 store key=k7`` into events in one recorder's
+        order.
+        """
         events: list[Row] = []
         for index, (process, name, *pairs) in enumerate(map(str.split, text.split(", "))):
             fields = {
-                f"dht.{field}": int(v) if v.isdigit() else v for field, _, v in (word.partition("=") for word in pairs)
+                f"dht.{field}": int(v) if v.isdigit() else v
+                for field, _, v in (word.partition("=") for word in pairs)
             }
-            events.append({"process": process, "kind": "internal", "name": f"dht.{name}", "index": index, **fields})
+            events.append(
+                {
+                    "process": process,
+                    "kind": "internal",
+                    "name": f"dht.{name}",
+                    "index": index,
+                    **fields,
+                }
+            )
         return events
 
     one, two, three = (
@@ -42,7 +53,10 @@ def hash_tables() -> Iterator[Sample]:
             "absent-node-found",
             "lookup",
             "n1 finds node 25 for position 20, although node 25 has left.",
-            f"{ring}, {gone}, n1 lookup call=7 position=20, n1 found call=7 position=20 owner=25, n2 lookup call=8",
+            (
+                f"{ring}, {gone}, n1 lookup call=7 position=20, n1 found call=7 position=20 "
+                "owner=25, n2 lookup call=8"
+            ),
         ),
         (
             "node-skipped",
@@ -66,13 +80,19 @@ def hash_tables() -> Iterator[Sample]:
             "acknowledged-key-lost",
             "durability",
             "n2 leaves with the only copy of k7.",
-            f"{ring}, {copies[:-6]}key=k9, n1 put key=k7 replicas=1, n2 drop key=k7, {gone}, {late}, {three}",
+            (
+                f"{ring}, {copies[:-6]}key=k9, n1 put key=k7 replicas=1, n2 drop key=k7, {gone}, "
+                f"{late}, {three}"
+            ),
         ),
         (
             "moved-to-wrong-host",
             "movement",
             "n1 moves k7 to n3, though it belongs to n2.",
-            f"{ring}, n1 put key=k7 replicas=1, n1 rebalance call=7, n3 store call=7 key=k7 position=20, {two}",
+            (
+                f"{ring}, n1 put key=k7 replicas=1, n1 rebalance call=7, n3 store call=7 key=k7 "
+                f"position=20, {two}"
+            ),
         ),
     ):
         make = partial(trace, rows(text), quiescent=True, claims=(f"dht.{check}",))
@@ -86,7 +106,13 @@ HASH_TABLES = (
         "",
         "",
         Simulation(
-            3, 23, "sync", ("crash",), operations=8, clients=1, settings={"replicas": "2", "virtual": "1", "bits": "6"}
+            3,
+            23,
+            "sync",
+            ("crash",),
+            operations=8,
+            clients=1,
+            settings={"replicas": "2", "virtual": "1", "bits": "6"},
         ),
         "dht",
     ),

@@ -76,7 +76,11 @@ def locks() -> Iterator[Sample]:
             "released-by-other",
             "lock.owner-release",
             "c1, whose lease has expired, releases the lock that c2 holds.",
-            [*expired, lock_row("server", "grant", **second), lock_row("server", "release", by="c1", **second)],
+            [
+                *expired,
+                lock_row("server", "grant", **second),
+                lock_row("server", "release", by="c1", **second),
+            ],
         ),
         (
             "granted-out-of-order",
@@ -90,7 +94,9 @@ def locks() -> Iterator[Sample]:
             ],
         ),
     ):
-        yield Sample(f"lock-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,)))
+        yield Sample(
+            f"lock-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,))
+        )
 
 
 LOCKS = (

@@ -9,11 +9,28 @@ from .sample import Row, Sample, trace
 
 
 def ping(**changed: Row) -> list[Row]:
-    """a sends a message to b, which receives it and continues. The clocks are correct except for `changed`."""
+    """a sends a message to b, which receives it and continues.
+
+    The clocks are correct except for `changed`.
+    """
     rows = {
         "first": {"process": "a", "kind": "internal", "lamport": 1, "vclock": [1, 0]},
-        "send": {"process": "a", "kind": "send", "message": 7, "peer": "b", "lamport": 2, "vclock": [2, 0]},
-        "receive": {"process": "b", "kind": "receive", "message": 7, "peer": "a", "lamport": 3, "vclock": [2, 1]},
+        "send": {
+            "process": "a",
+            "kind": "send",
+            "message": 7,
+            "peer": "b",
+            "lamport": 2,
+            "vclock": [2, 0],
+        },
+        "receive": {
+            "process": "b",
+            "kind": "receive",
+            "message": 7,
+            "peer": "a",
+            "lamport": 3,
+            "vclock": [2, 1],
+        },
         "last": {"process": "b", "kind": "internal", "lamport": 4, "vclock": [2, 2]},
     }
     return [{**row, **changed.get(name, {})} for name, row in rows.items()]
@@ -69,7 +86,11 @@ def clocks() -> Iterator[Sample]:
             "b's clock is reset when b restarts.",
             lamport,
             "restart-reset-clock",
-            [*ping(), {"process": "b", "kind": "crash"}, {"process": "b", "kind": "restart", "lamport": 1}],
+            [
+                *ping(),
+                {"process": "b", "kind": "crash"},
+                {"process": "b", "kind": "restart", "lamport": 1},
+            ],
             {},
         ),
         (
@@ -77,7 +98,11 @@ def clocks() -> Iterator[Sample]:
             "b's clock is reset when b restarts.",
             vector,
             "restart-reset-clock",
-            [*ping(), {"process": "b", "kind": "crash"}, {"process": "b", "kind": "restart", "vclock": [0, 1]}],
+            [
+                *ping(),
+                {"process": "b", "kind": "crash"},
+                {"process": "b", "kind": "restart", "vclock": [0, 1]},
+            ],
             {},
         ),
         (
@@ -103,7 +128,9 @@ def clocks() -> Iterator[Sample]:
             "duplicate-event",
             [
                 {**row, "seq": seq}
-                for row, seq in zip([*ping(), {**ping()[-1], "name": "timeout"}], (0, 1, 0, 1, 1), strict=True)
+                for row, seq in zip(
+                    [*ping(), {**ping()[-1], "name": "timeout"}], (0, 1, 0, 1, 1), strict=True
+                )
             ],
             {},
         ),
@@ -112,7 +139,10 @@ def clocks() -> Iterator[Sample]:
             "Event 1 of b is missing, although b's log is declared complete.",
             vector,
             "missing-event",
-            [{**row, "seq": seq} for row, seq in zip(ping(last={"vclock": [2, 3]}), (0, 1, 0, 2), strict=True)],
+            [
+                {**row, "seq": seq}
+                for row, seq in zip(ping(last={"vclock": [2, 3]}), (0, 1, 0, 2), strict=True)
+            ],
             whole,
         ),
     ):
@@ -120,10 +150,15 @@ def clocks() -> Iterator[Sample]:
 
 
 def hybrid_clocks() -> Iterator[Sample]:
-    """An error in hybrid clocks: b's physical clock is behind a's, and b ignores the message's timestamp."""
+    """An error in hybrid clocks: b's physical clock is behind a's, and b ignores the message's
+    timestamp.
+    """
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
     stamps = ((1000, 0), (1000, 1), (990, 0), (991, 0))
-    rows = [{**row, "hlc.physical_ns": at, "hlc.logical": c} for row, (at, c) in zip(plain, stamps, strict=True)]
+    rows = [
+        {**row, "hlc.physical_ns": at, "hlc.logical": c}
+        for row, (at, c) in zip(plain, stamps, strict=True)
+    ]
     yield Sample(
         "hybrid-receive-not-after-send",
         "b did not merge the hybrid clock in a's message.",
@@ -147,8 +182,18 @@ def channels() -> Iterator[Sample]:
     named = [{**row, "name": "ping"} for row in ({**send, "message": 6}, send, receive)]
     whole = {"coverage": {process: {"start": True, "end": True} for process in "ab"}}
     for anomaly, about, rows, run in (
-        ("received-but-never-sent", "b receives a message that nobody sent.", [named[0], named[2]], whole),
-        ("wrong-receiver", "A message for b arrives at c.", [send, {**receive, "process": "c"}], {}),
+        (
+            "received-but-never-sent",
+            "b receives a message that nobody sent.",
+            [named[0], named[2]],
+            whole,
+        ),
+        (
+            "wrong-receiver",
+            "A message for b arrives at c.",
+            [send, {**receive, "process": "c"}],
+            {},
+        ),
         ("wrong-sender", "b attributes a's message to c.", [send, {**receive, "peer": "c"}], {}),
         (
             "received-before-sent",
@@ -167,7 +212,12 @@ def channels() -> Iterator[Sample]:
             [{**send, "raft.message_term": 3}, {**receive, "raft.message_term": 4}],
             {"claims": ("channel.delivery",)},
         ),
-        ("delivered-twice", "A message arrives twice on a reliable channel.", [send, receive, receive], reliable),
+        (
+            "delivered-twice",
+            "A message arrives twice on a reliable channel.",
+            [send, receive, receive],
+            reliable,
+        ),
         (
             "never-delivered",
             "A message never arrives on a channel declared reliable, although the run ended idle.",
@@ -175,7 +225,9 @@ def channels() -> Iterator[Sample]:
             {**whole, **reliable, "quiescent": True},
         ),
     ):
-        yield Sample(f"channel-{anomaly}", about, "channel.delivery", anomaly, partial(trace, rows, **run))
+        yield Sample(
+            f"channel-{anomaly}", about, "channel.delivery", anomaly, partial(trace, rows, **run)
+        )
 
 
 def declared_bounds() -> Iterator[Sample]:

@@ -20,7 +20,8 @@ SIMULATED_RAFT = (
     ),
     simulated(
         "raft-figure8",
-        "A leader commits an entry of an older term by counting replicas (Figure 8 of the Raft paper).",
+        "A leader commits an entry of an older term by counting replicas (Figure 8 of the Raft "
+        "paper).",
         "raft.commit-current-term",
         "older-term-committed-by-counting",
         Simulation(nodes=3, seed=10, mutant="commit-older-term", operations=6, clients=1),
@@ -66,7 +67,14 @@ SIMULATED_RAFT = (
         "A node votes twice, and a term gets two leaders.",
         "raft.election-safety",
         "two-leaders-in-term",
-        Simulation(nodes=3, seed=3794, mutant="vote-twice", operations=5, clients=1, settings={"membership": "none"}),
+        Simulation(
+            nodes=3,
+            seed=3794,
+            mutant="vote-twice",
+            operations=5,
+            clients=1,
+            settings={"membership": "none"},
+        ),
     ),
     simulated(
         "raft-forget-vote",
@@ -152,7 +160,10 @@ def node(process: str, name: str, **fields: Any) -> Row:
 
 
 def log(start: int, *terms: int, digests: str | None = None) -> Row:
-    """A log change that writes entries of these terms from an index on. Commands are named by position by default."""
+    """A log change that writes entries of these terms from an index on.
+
+    Commands are named by position by default.
+    """
     commands = [f"x{start + i}" for i in range(len(terms))] if digests is None else list(digests)
     return {"log_from": start, "entry_terms": list(terms), "entry_digests": commands}
 
@@ -164,7 +175,10 @@ def raft() -> Iterator[Sample]:
             "two-leaders-in-term",
             "raft.election-safety",
             "n1 and n2 both lead term 4.",
-            [node("n1", "become_leader", term=4, role="leader"), node("n2", "become_leader", term=4, role="leader")],
+            [
+                node("n1", "become_leader", term=4, role="leader"),
+                node("n2", "become_leader", term=4, role="leader"),
+            ],
         ),
         (
             "leader-rewrote-log",
@@ -236,7 +250,11 @@ def raft() -> Iterator[Sample]:
             "commit-index-decreased",
             "raft.commit-index-monotonic",
             "n1's commit index falls from 5 to 4.",
-            [node("n1", "init", term=1, commit=0), node("n1", "state", commit=5), node("n1", "state", commit=4)],
+            [
+                node("n1", "init", term=1, commit=0),
+                node("n1", "state", commit=5),
+                node("n1", "state", commit=4),
+            ],
         ),
         (
             "leader-without-quorum",
@@ -247,9 +265,27 @@ def raft() -> Iterator[Sample]:
                 node("n3", "state", term=0, role="follower", vote=""),
                 node("n1", "become_candidate", term=1, role="candidate", vote="n1"),
                 node("n1", "become_leader", term=1, role="leader", vote="n1"),
-                {"process": "n1", "kind": "send", "message": 1, "peer": "n2", "name": "raft.append_entries"},
-                {"process": "n2", "kind": "receive", "message": 1, "peer": "n1", "name": "raft.append_entries"},
-                {"process": "n2", "kind": "send", "message": 2, "peer": "n1", "name": "raft.append_entries_response"},
+                {
+                    "process": "n1",
+                    "kind": "send",
+                    "message": 1,
+                    "peer": "n2",
+                    "name": "raft.append_entries",
+                },
+                {
+                    "process": "n2",
+                    "kind": "receive",
+                    "message": 1,
+                    "peer": "n1",
+                    "name": "raft.append_entries",
+                },
+                {
+                    "process": "n2",
+                    "kind": "send",
+                    "message": 2,
+                    "peer": "n1",
+                    "name": "raft.append_entries_response",
+                },
                 {
                     "process": "n1",
                     "kind": "receive",
@@ -292,7 +328,11 @@ def raft() -> Iterator[Sample]:
                     entry_configurations=["n1 n2"],
                 ),
                 node(
-                    "n1", "change_configuration", voters=["n1"], **log(3, 2, digests="d"), entry_configurations=["n1"]
+                    "n1",
+                    "change_configuration",
+                    voters=["n1"],
+                    **log(3, 2, digests="d"),
+                    entry_configurations=["n1"],
                 ),
             ],
         ),
@@ -310,8 +350,22 @@ def raft() -> Iterator[Sample]:
             "raft.snapshot-safety",
             "Two snapshots at the same index have different states.",
             [
-                node("n1", "take_snapshot", commit=1, snapshot_index=1, snapshot_term=1, snapshot_digest="a"),
-                node("n2", "take_snapshot", commit=1, snapshot_index=1, snapshot_term=1, snapshot_digest="b"),
+                node(
+                    "n1",
+                    "take_snapshot",
+                    commit=1,
+                    snapshot_index=1,
+                    snapshot_term=1,
+                    snapshot_digest="a",
+                ),
+                node(
+                    "n2",
+                    "take_snapshot",
+                    commit=1,
+                    snapshot_index=1,
+                    snapshot_term=1,
+                    snapshot_digest="b",
+                ),
             ],
         ),
         (
@@ -338,7 +392,10 @@ def ensembles() -> Iterator[Sample]:
         return {"process": process, "kind": "internal", "name": f"zab.{name}", **named}
 
     def disk(process: str, *zxids: int, digest: int = 17) -> list[Row]:
-        return [row(process, "snapshot", zxid=0), *(row(process, "log", zxid=zxid, digest=digest) for zxid in zxids)]
+        return [
+            row(process, "snapshot", zxid=0),
+            *(row(process, "log", zxid=zxid, digest=digest) for zxid in zxids),
+        ]
 
     first = 0x100000001
     second = 0x100000002
@@ -356,7 +413,12 @@ def ensembles() -> Iterator[Sample]:
             "zk1 and zk2 log different first transactions.",
             disk("zk1", first) + disk("zk2", first, digest=52),
         ),
-        ("zxid-out-of-order", "log-order", "zk1 logs a proposal of epoch 1 in epoch 2.", disk("zk1", later, second)),
+        (
+            "zxid-out-of-order",
+            "log-order",
+            "zk1 logs a proposal of epoch 1 in epoch 2.",
+            disk("zk1", later, second),
+        ),
         (
             "histories-diverge",
             "same-history",

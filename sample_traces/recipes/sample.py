@@ -1,4 +1,6 @@
-"""The definition of a sample, and the two ways to make one: by simulation, or by listing its events."""
+"""The definition of a sample, and the two ways to make one: by simulation, or by listing its
+events.
+"""
 
 from __future__ import annotations
 
@@ -31,14 +33,32 @@ class Sample:
     seed: int | None = None
 
 
-def simulated(name: str, about: str, check: str, anomaly: str, settings: Simulation, protocol: str = "raft") -> Sample:
+def simulated(
+    name: str, about: str, check: str, anomaly: str, settings: Simulation, protocol: str = "raft"
+) -> Sample:
     """A run of a reference protocol. The recorded command writes to the sample's file name."""
-    words = ["tracekit", "simulate", protocol, "--nodes", str(settings.nodes), "--seed", str(settings.seed)]
-    words += ["--network", settings.network] if settings.network != protocols()[protocol].networks[0] else []
+    words = [
+        "tracekit",
+        "simulate",
+        protocol,
+        "--nodes",
+        str(settings.nodes),
+        "--seed",
+        str(settings.seed),
+    ]
+    words += (
+        ["--network", settings.network]
+        if settings.network != protocols()[protocol].networks[0]
+        else []
+    )
     words += ["--mutant", settings.mutant] if settings.mutant else []
-    words += ["--faults", ",".join(settings.faults) or "none"] if settings.faults is not None else []
+    words += (
+        ["--faults", ",".join(settings.faults) or "none"] if settings.faults is not None else []
+    )
     words += ["--clients", str(settings.clients), "--operations", str(settings.operations)]
-    words += [word for setting, value in settings.settings.items() for word in (f"--{setting}", value)]
+    words += [
+        word for setting, value in settings.settings.items() for word in (f"--{setting}", value)
+    ]
     words += ["-o", f"{name}.parquet"]
 
     def make() -> Trace:
@@ -50,7 +70,9 @@ def simulated(name: str, about: str, check: str, anomaly: str, settings: Simulat
 
 def trace(rows: list[Row], processes: Sequence[str] = (), **run: Any) -> Trace:
     """Builds a trace from rows. By default its processes are those that occur in them."""
-    builder = TraceBuilder(processes or list(dict.fromkeys(row["process"] for row in rows)), Run(**run))
+    builder = TraceBuilder(
+        processes or list(dict.fromkeys(row["process"] for row in rows)), Run(**run)
+    )
     for row in rows:
         builder.add(row)
     return builder.build()

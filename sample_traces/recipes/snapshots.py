@@ -27,7 +27,9 @@ def message_rows(
 
 
 def steps() -> dict[str, Row]:
-    """The possible events while a, with 20 of 100, and b take a snapshot. 10 are in flight from b to a."""
+    """The possible events while a, with 20 of 100, and b take a snapshot. 10 are in flight from b
+    to a.
+    """
     start = {"kind": "internal", "name": "snapshot.init"}
     rows: dict[str, Row] = {
         "init-a": {"process": "a", **start, "snapshot.outgoing": ["b"], "snapshot.total": 100},
@@ -61,14 +63,22 @@ def snapshots() -> Iterator[Sample]:
         {**steps()[step], **({"snapshot.id": 0} if "snapshot.id" in steps()[step] else {})}
         for step in f"{begin} {end}".split()
     ]
-    earlier = [{**row, "message": 20 + row["message"]} if "message" in row else row for row in earlier]
-    earlier = [{**row, "snapshot.messages": [27]} if row.get("snapshot.messages") == [7] else row for row in earlier]
+    earlier = [
+        {**row, "message": 20 + row["message"]} if "message" in row else row for row in earlier
+    ]
+    earlier = [
+        {**row, "snapshot.messages": [27]} if row.get("snapshot.messages") == [7] else row
+        for row in earlier
+    ]
     for anomaly, about, order, changed in (
         ("recorded-twice", "a records its state twice.", f"{begin} record-a {end}", {}),
         (
             "marker-before-recording",
             "a sends its marker before it records its state.",
-            f"send-money-ba send-marker-ab record-a take-marker-ab record-b state-b send-marker-ba {end}",
+            (
+                "send-money-ba send-marker-ab record-a take-marker-ab record-b state-b "
+                f"send-marker-ba {end}"
+            ),
             {},
         ),
         ("two-markers", "a sends two markers.", f"{begin} send-again-ab take-again-ab {end}", {}),
@@ -111,8 +121,14 @@ def snapshots() -> Iterator[Sample]:
         (
             "message-lost",
             "Money sent before the marker never arrives.",
-            f"send-other-ab take-other-ab send-money-ab record-a send-marker-ab take-marker-ab {answer} state-a",
-            {"record-a": {"snapshot.value": 30}, "state-a": {"snapshot.messages": [], "snapshot.value": 0}},
+            (
+                "send-other-ab take-other-ab send-money-ab record-a send-marker-ab take-marker-ab "
+                f"{answer} state-a"
+            ),
+            {
+                "record-a": {"snapshot.value": 30},
+                "state-a": {"snapshot.messages": [], "snapshot.value": 0},
+            },
         ),
         (
             "marker-overtook-message",
@@ -138,7 +154,12 @@ def snapshots() -> Iterator[Sample]:
             f"{begin} take-money-ba take-marker-ba",
             {},
         ),
-        ("channel-recorded-twice", "a records the state of its channel twice.", f"{begin} {end} state-a", {}),
+        (
+            "channel-recorded-twice",
+            "a records the state of its channel twice.",
+            f"{begin} {end} state-a",
+            {},
+        ),
         (
             "channel-closed-early",
             "a records the state of its channel before the marker arrives.",
@@ -160,7 +181,10 @@ def snapshots() -> Iterator[Sample]:
         (
             "channel-out-of-order",
             "A channel's messages are recorded in a different order than they arrived.",
-            f"send-money-ba send-more-ba {begin.removeprefix('send-money-ba ')} take-money-ba take-more-ba {more}",
+            (
+                f"send-money-ba send-more-ba {begin.removeprefix('send-money-ba ')} take-money-ba "
+                f"take-more-ba {more}"
+            ),
             {"state-a": {"snapshot.messages": [8, 7]}},
         ),
         (
@@ -172,11 +196,21 @@ def snapshots() -> Iterator[Sample]:
     ):
         check = "snapshot.chandy-lamport"
         rows = [{**steps()[step], **changed.get(step, {})} for step in order.split()]
-        if anomaly in ("marker-not-sent", "never-recorded", "marker-lost", "message-lost", "channel-not-recorded"):
+        if anomaly in (
+            "marker-not-sent",
+            "never-recorded",
+            "marker-lost",
+            "message-lost",
+            "channel-not-recorded",
+        ):
             rows = [*earlier, *rows]
         rows = [steps()["init-a"], steps()["init-b"], *rows]
         yield Sample(
-            f"snapshot-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,), quiescent=True)
+            f"snapshot-{anomaly}",
+            about,
+            check,
+            anomaly,
+            partial(trace, rows, claims=(check,), quiescent=True),
         )
 
 
@@ -188,16 +222,32 @@ def colored_snapshots() -> Iterator[Sample]:
     white = message_rows("a", "b", 7, color=0)
     red = message_rows("a", "b", 7, color=1)
     for anomaly, about, rows in (
-        ("white-after-recording", "a has recorded its state and sends a white message.", [a, *white, b]),
-        ("red-before-recording", "a has not recorded its state and sends a red message.", [red[0], a, b, red[1]]),
+        (
+            "white-after-recording",
+            "a has recorded its state and sends a white message.",
+            [a, *white, b],
+        ),
+        (
+            "red-before-recording",
+            "a has not recorded its state and sends a red message.",
+            [red[0], a, b, red[1]],
+        ),
         (
             "red-message-taken-white",
             "b receives a red message before it records its state.",
             [a, *red, {**b, "snapshot.before_receive": False}],
         ),
     ):
-        states = [snapshot_row(q, "channel_state", channel_from=p, messages=[]) for p, q in ("ab", "ba")]
-        yield Sample(f"snapshot-{anomaly}", about, check, anomaly, partial(trace, [*rows, *states], claims=(check,)))
+        states = [
+            snapshot_row(q, "channel_state", channel_from=p, messages=[]) for p, q in ("ab", "ba")
+        ]
+        yield Sample(
+            f"snapshot-{anomaly}",
+            about,
+            check,
+            anomaly,
+            partial(trace, [*rows, *states], claims=(check,)),
+        )
 
 
 def snapshot_results() -> Iterator[Sample]:
@@ -210,7 +260,9 @@ def snapshot_results() -> Iterator[Sample]:
         snapshot_row("b", "channel_state", channel_from="a", value=0),
     ]
     about = "No markers are logged, but the states and channels add up to 95 instead of 100."
-    yield Sample("snapshot-results-do-not-add-up", about, check, "total-not-conserved", partial(trace, rows))
+    yield Sample(
+        "snapshot-results-do-not-add-up", about, check, "total-not-conserved", partial(trace, rows)
+    )
 
 
 HEALTHY_SNAPSHOTS = tuple(

@@ -25,7 +25,10 @@ CHECKOUT = (
 
 
 def checkouts() -> Trace:
-    """Three checkouts, written as Zipkin does and read again. In the second, the bank takes 220 ms longer."""
+    """Three checkouts, written as Zipkin does and read again.
+
+    In the second, the bank takes 220 ms longer.
+    """
     spans = []
     for request, delay in enumerate((0, 220, 6), 1):
         for number, parent, service, kind, name, *ends in CHECKOUT:
@@ -47,10 +50,27 @@ def checkouts() -> Trace:
         path.write_text(json.dumps(spans, indent=1))
         (read,) = zipkin.read(path)
     rows = [
-        {"process": read.processes[read.process[row]], "kind": Kind(read.kind[row]).label, **read.fields(row)}
+        {
+            "process": read.processes[read.process[row]],
+            "kind": Kind(read.kind[row]).label,
+            **read.fields(row),
+        }
         for row in range(len(read))
     ]
-    return trace([{name: value for name, value in row.items() if name not in ("source", "line")} for row in rows])
+    return trace(
+        [
+            {name: value for name, value in row.items() if name not in ("source", "line")}
+            for row in rows
+        ]
+    )
 
 
-SPANS = (Sample("spans-slow-checkout", "Three checkouts as spans; the slowest waits for the bank.", "", "", checkouts),)
+SPANS = (
+    Sample(
+        "spans-slow-checkout",
+        "Three checkouts as spans; the slowest waits for the bank.",
+        "",
+        "",
+        checkouts,
+    ),
+)

@@ -12,7 +12,10 @@ from .sample import Row, Sample, simulated, trace
 
 
 def history(*operations: tuple[str, str, Any, int, int]) -> list[Row]:
-    """Turns (process, f, value, start, end) into invoke and ok events. A read's value is what it returned."""
+    """Turns (process, f, value, start, end) into invoke and ok events.
+
+    A read's value is what it returned.
+    """
     rows: list[Row] = []
     for process, f, value, start, end in operations:
         asked = {
@@ -34,13 +37,22 @@ def histories() -> Iterator[Sample]:
             "stale-read",
             "stale-read",
             "A read returns 1 after the write of 2 had completed.",
-            [("c1", "write", "1", 0, 10), ("c1", "write", "2", 20, 30), ("c2", "read", "1", 40, 50)],
+            [
+                ("c1", "write", "1", 0, 10),
+                ("c1", "write", "2", 20, 30),
+                ("c2", "read", "1", 40, 50),
+            ],
         ),
         (
             "read-goes-back",
             "stale-read",
             "A client reads 1, then 2, then 1 again, but each was written once.",
-            [*both, ("c3", "read", "1", 10, 20), ("c3", "read", "2", 30, 40), ("c3", "read", "1", 50, 60)],
+            [
+                *both,
+                ("c3", "read", "1", 10, 20),
+                ("c3", "read", "2", 30, 40),
+                ("c3", "read", "1", 50, 60),
+            ],
         ),
         (
             "unwritten-value",
@@ -58,7 +70,11 @@ def histories() -> Iterator[Sample]:
             "two-cas",
             "no-linearization",
             "Two compare-and-set operations from 1 both succeed.",
-            [("c1", "write", "1", 0, 10), ("c1", "cas", "[1,2]", 20, 40), ("c2", "cas", "[1,2]", 25, 45)],
+            [
+                ("c1", "write", "1", 0, 10),
+                ("c1", "cas", "[1,2]", 20, 40),
+                ("c2", "cas", "[1,2]", 25, 45),
+            ],
         ),
     ):
         rows = history(*operations)
@@ -83,7 +99,10 @@ def session_rows(text: str) -> list[Row]:
         process, f, key, value = step.split()
         common = {"process": process, "f": {"w": "write", "r": "read"}[f], "key": key}
         answer = {} if value == "nil" else {"value": int(value)}
-        rows += [{**common, "kind": "invoke", **(answer if f == "w" else {})}, {**common, "kind": "ok", **answer}]
+        rows += [
+            {**common, "kind": "invoke", **(answer if f == "w" else {})},
+            {**common, "kind": "ok", **answer},
+        ]
     return rows
 
 
@@ -96,7 +115,12 @@ def sessions() -> Iterator[Sample]:
             "Two clients each read a value that the other writes only later.",
             "s1 r x 1, s1 w y 1, s2 r y 1, s2 w x 1",
         ),
-        ("consistency.causal", "ThinAirRead", "s2 reads 9, which nobody wrote.", "s1 w x 1, s2 r x 9"),
+        (
+            "consistency.causal",
+            "ThinAirRead",
+            "s2 reads 9, which nobody wrote.",
+            "s1 w x 1, s2 r x 9",
+        ),
         (
             "consistency.causal",
             "WriteCOInitRead",
@@ -145,14 +169,24 @@ def sessions() -> Iterator[Sample]:
             "Both clients write, and neither sees the other's write.",
             "s1 w x 1, s2 w y 1, s1 r y nil, s2 r x nil",
         ),
-        ("session.read-your-writes", "own-write-not-seen", "s1 does not see its own write.", "s1 w x 1, s1 r x nil"),
+        (
+            "session.read-your-writes",
+            "own-write-not-seen",
+            "s1 does not see its own write.",
+            "s1 w x 1, s1 r x nil",
+        ),
         (
             "session.read-your-writes",
             "write-order-cycle",
             "s1 reads its first write after it saw its second one.",
             "s1 w x 1, s1 w x 2, s1 r x 2, s1 r x 1",
         ),
-        ("session.monotonic-reads", "value-lost", "s2 reads 1, and then nothing.", "s1 w x 1, s2 r x 1, s2 r x nil"),
+        (
+            "session.monotonic-reads",
+            "value-lost",
+            "s2 reads 1, and then nothing.",
+            "s1 w x 1, s2 r x 1, s2 r x nil",
+        ),
         (
             "session.monotonic-reads",
             "write-order-cycle",
@@ -193,16 +227,28 @@ def sessions() -> Iterator[Sample]:
         bounds = {"staleness_versions": 1} if check == "consistency.bounded-staleness" else {}
         run = {"claims": (check,), "quiescent": True, "model": "kv:initial=nil", "bounds": bounds}
         name = f"{check.partition('.')[2]}-{anomaly.lower()}"
-        yield Sample(f"sessions-{name}", about, check, anomaly, partial(trace, session_rows(text), **run))
+        yield Sample(
+            f"sessions-{name}", about, check, anomaly, partial(trace, session_rows(text), **run)
+        )
     replica: Row = {"kind": "internal", "name": "replica.deliver"}
     orders = {"n1": ("u1", "u2"), "n2": ("u2", "u1")}
-    rows = [{"process": n, **replica, "replica.update": update} for n, order in orders.items() for update in order]
-    rows += [{"process": n, **replica, "name": "replica.state", "replica.digest": n} for n in orders]
+    rows = [
+        {"process": n, **replica, "replica.update": update}
+        for n, order in orders.items()
+        for update in order
+    ]
+    rows += [
+        {"process": n, **replica, "name": "replica.state", "replica.digest": n} for n in orders
+    ]
     check = "consistency.strong-eventual"
     anomaly = "states-differ"
     make = partial(trace, rows, claims=(check,))
     yield Sample(
-        f"sessions-{anomaly}", "Two replicas have the same updates but different states.", check, anomaly, make
+        f"sessions-{anomaly}",
+        "Two replicas have the same updates but different states.",
+        check,
+        anomaly,
+        make,
     )
 
 
@@ -216,13 +262,55 @@ TRANSACTIONAL_STORES = tuple(
         "txn-store",
     )
     for mutant, seed, level, anomaly, about in (
-        (None, 1, "", "", "Transactions over three shards under two-phase locking; everything holds."),
-        ("lost-update", 0, "snapshot", "lost-update", "Two transactions overwrite the same version, and both commit."),
-        ("write-skew", 2, "serializable", "G2-item", "Two transactions miss each other's writes, and both commit."),
-        ("read-uncommitted", 7, "read-committed", "G1a", "A transaction reads a prepared write that is then aborted."),
-        ("fractured-read", 1, "read-atomic", "fractured-read", "A commit is seen at one shard and missed at another."),
-        ("stale-snapshot", 1, "strong-snapshot", "G-single-realtime", "A snapshot lacks an acknowledged commit."),
-        ("phantom", 2, "serializable", "G2", "A row is inserted into a range that another transaction has scanned."),
+        (
+            None,
+            1,
+            "",
+            "",
+            "Transactions over three shards under two-phase locking; everything holds.",
+        ),
+        (
+            "lost-update",
+            0,
+            "snapshot",
+            "lost-update",
+            "Two transactions overwrite the same version, and both commit.",
+        ),
+        (
+            "write-skew",
+            2,
+            "serializable",
+            "G2-item",
+            "Two transactions miss each other's writes, and both commit.",
+        ),
+        (
+            "read-uncommitted",
+            7,
+            "read-committed",
+            "G1a",
+            "A transaction reads a prepared write that is then aborted.",
+        ),
+        (
+            "fractured-read",
+            1,
+            "read-atomic",
+            "fractured-read",
+            "A commit is seen at one shard and missed at another.",
+        ),
+        (
+            "stale-snapshot",
+            1,
+            "strong-snapshot",
+            "G-single-realtime",
+            "A snapshot lacks an acknowledged commit.",
+        ),
+        (
+            "phantom",
+            2,
+            "serializable",
+            "G2",
+            "A row is inserted into a range that another transaction has scanned.",
+        ),
     )
 )
 

@@ -25,10 +25,24 @@ def broadcasts() -> Iterator[Sample]:
         fields = {"name": f"broadcast.{name}", "broadcast.message": message, "index": index}
         return {"process": process, "kind": "internal", **fields}
 
-    sent = [row("a", "broadcast", "m1", 0), row("a", "deliver", "m1", 1), row("b", "deliver", "m1", 2)]
-    both = [*sent, row("b", "broadcast", "m2", 3), row("b", "deliver", "m2", 4), row("c", "deliver", "m2", 5)]
+    sent = [
+        row("a", "broadcast", "m1", 0),
+        row("a", "deliver", "m1", 1),
+        row("b", "deliver", "m1", 2),
+    ]
+    both = [
+        *sent,
+        row("b", "broadcast", "m2", 3),
+        row("b", "deliver", "m2", 4),
+        row("c", "deliver", "m2", 5),
+    ]
     for anomaly, check, about, rows in (
-        ("delivered-again", "broadcast.integrity", "b delivers m1 twice.", [*sent, row("b", "deliver", "m1", 3)]),
+        (
+            "delivered-again",
+            "broadcast.integrity",
+            "b delivers m1 twice.",
+            [*sent, row("b", "deliver", "m1", 3)],
+        ),
         (
             "delivered-in-another-order",
             "broadcast.total-order",
@@ -42,7 +56,9 @@ def broadcasts() -> Iterator[Sample]:
             [*both, row("c", "deliver", "m1", 6)],
         ),
     ):
-        yield Sample(f"broadcast-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,)))
+        yield Sample(
+            f"broadcast-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,))
+        )
 
 
 def watches() -> Iterator[Sample]:
@@ -50,15 +66,33 @@ def watches() -> Iterator[Sample]:
 
     def watch(process: str, *revisions: int) -> list[Row]:
         common = {"process": process, "kind": "internal", "watch.key": "x"}
-        events = [{**common, "name": "watch.event", "watch.revision": revision} for revision in revisions]
+        events = [
+            {**common, "name": "watch.event", "watch.revision": revision} for revision in revisions
+        ]
         return [{**common, "name": "watch.create"}, *events]
 
     for anomaly, check, about, seen in (
         ("watch-event-repeated", "watch.unique", "c2 sees revision 6 twice.", (4, 6, 6, 7)),
-        ("watch-event-out-of-order", "watch.ordered", "c2 sees revision 6 after revision 7.", (4, 7, 6)),
-        ("watch-event-missing", "watch.complete", "c2 never sees revision 6, which c1 sees.", (4, 7)),
+        (
+            "watch-event-out-of-order",
+            "watch.ordered",
+            "c2 sees revision 6 after revision 7.",
+            (4, 7, 6),
+        ),
+        (
+            "watch-event-missing",
+            "watch.complete",
+            "c2 never sees revision 6, which c1 sees.",
+            (4, 7),
+        ),
     ):
-        yield Sample(anomaly, about, check, anomaly, partial(trace, watch("c1", 4, 6, 7) + watch("c2", *seen)))
+        yield Sample(
+            anomaly,
+            about,
+            check,
+            anomaly,
+            partial(trace, watch("c1", 4, 6, 7) + watch("c2", *seen)),
+        )
 
     first = {"watch.type": "put", "watch.value": 1, "watch.response": 1}
     for anomaly, check, about, last in (
@@ -68,7 +102,12 @@ def watches() -> Iterator[Sample]:
             "c2 gets revision 6 in two responses.",
             {"watch.key": "xy", "watch.response": 2},
         ),
-        ("watch-event-unwatched", "watch.filter", "c2 sees a change to y, an unwatched key.", {"watch.key": "y"}),
+        (
+            "watch-event-unwatched",
+            "watch.filter",
+            "c2 sees a change to y, an unwatched key.",
+            {"watch.key": "y"},
+        ),
         (
             "watch-event-wrong",
             "watch.content",
@@ -83,7 +122,12 @@ def watches() -> Iterator[Sample]:
         ),
     ):
         (create, *events), (again, *seen_too) = watch("c1", 4, 6, 7), watch("c2", 4, 6, 6)
-        rows = [create, *(event | first for event in events), again, *(event | first for event in seen_too)]
+        rows = [
+            create,
+            *(event | first for event in events),
+            again,
+            *(event | first for event in seen_too),
+        ]
         rows[-1] |= last
         yield Sample(anomaly, about, check, anomaly, partial(trace, rows))
 
@@ -92,11 +136,20 @@ def partitions() -> Iterator[Sample]:
     """Append-only logs that lose records, and consumers that read outside their partitions."""
 
     def rows(text: str) -> list[Row]:
-        """Parses ``w append 3 73, c1 assign`` into events of the partition orders/0, in one recorder's order."""
+        """Parses ``w append 3 73, c1 assign`` into events of the partition orders/0, in one
+        recorder's order.
+        """
         events: list[Row] = []
         for index, (process, name, *numbers) in enumerate(map(str.split, text.split(", "))):
-            fields = dict(zip(("partition.offset", "partition.record"), map(int, numbers), strict=False))
-            common = {"process": process, "kind": "internal", "name": f"partition.{name}", "index": index}
+            fields = dict(
+                zip(("partition.offset", "partition.record"), map(int, numbers), strict=False)
+            )
+            common = {
+                "process": process,
+                "kind": "internal",
+                "name": f"partition.{name}",
+                "index": index,
+            }
             events.append({**common, "partition.name": "orders/0", **fields})
         return events
 
@@ -114,7 +167,12 @@ def partitions() -> Iterator[Sample]:
             "c1 skips from offset 1 to 3, and nobody reads 2.",
             f"{sent}, c1 deliver 3 73",
         ),
-        ("went-back", "order", "c1 reads offset 1 again after offset 2.", f"{sent}, c1 deliver 2 72, c1 deliver 1 71"),
+        (
+            "went-back",
+            "order",
+            "c1 reads offset 1 again after offset 2.",
+            f"{sent}, c1 deliver 2 72, c1 deliver 1 71",
+        ),
         (
             "work-after-revocation",
             "ownership",
@@ -122,4 +180,6 @@ def partitions() -> Iterator[Sample]:
             f"{sent}, c1 revoke, c2 assign, c2 deliver 2 72, c1 deliver 2 72",
         ),
     ):
-        yield Sample(f"partition-{anomaly}", about, f"partition.{check}", anomaly, partial(trace, rows(text)))
+        yield Sample(
+            f"partition-{anomaly}", about, f"partition.{check}", anomaly, partial(trace, rows(text))
+        )

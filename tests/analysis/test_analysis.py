@@ -34,7 +34,10 @@ def built(rows: list[dict[str, Any]], run: Run | None = None) -> Trace:
     return builder.build()
 
 
-CLOCKED = [{"process": "a", "kind": "internal", "lamport": 1}, {"process": "a", "kind": "internal", "lamport": 2}]
+CLOCKED = [
+    {"process": "a", "kind": "internal", "lamport": 1},
+    {"process": "a", "kind": "internal", "lamport": 2},
+]
 BROKEN = [CLOCKED[0], {**CLOCKED[1], "lamport": 0}]
 
 
@@ -46,8 +49,14 @@ class TestVerdictOfACheck:
     def test_is_derived(self) -> None:
         assert CheckResult(examined={"x": 1}).verdict is Verdict.HOLDS
         assert CheckResult(examined={"x": 1}, reasons=("why",)).verdict is Verdict.UNKNOWN
-        assert CheckResult(examined={"x": 1}, reasons=("why",), violations_total=1).verdict is Verdict.VIOLATED
-        assert CheckResult(examined={"x": 1}, violations=(Violation("a", "b"),)).verdict is Verdict.VIOLATED
+        assert (
+            CheckResult(examined={"x": 1}, reasons=("why",), violations_total=1).verdict
+            is Verdict.VIOLATED
+        )
+        assert (
+            CheckResult(examined={"x": 1}, violations=(Violation("a", "b"),)).verdict
+            is Verdict.VIOLATED
+        )
         assert CheckResult(examined={"x": 0}).verdict is Verdict.UNKNOWN
         assert CheckResult(applicable=False).verdict is Verdict.NOT_APPLICABLE
 
@@ -75,7 +84,9 @@ class TestVerdictOfARun:
             (((False, "holds"),), "unknown", 3),
         ],
     )
-    def test_required_checks_decide(self, checks: tuple[tuple[bool, str], ...], verdict: str, code: int) -> None:
+    def test_required_checks_decide(
+        self, checks: tuple[tuple[bool, str], ...], verdict: str, code: int
+    ) -> None:
         made = {
             "holds": CheckResult(examined={"x": 1}),
             "violated": CheckResult(violations_total=1),
@@ -102,8 +113,12 @@ class TestWhichAreRequired:
     def test_claims_replace_the_defaults(self) -> None:
         result = analyze(built(BROKEN, Run(claims=("clock.vector",))))
         assert required(result) == set()
-        assert next(c for c in result.checks if c.check == "clock.lamport").verdict is Verdict.VIOLATED
-        assert result.exit_code == 3, "measured breaches never fail, but nothing required was examined"
+        assert (
+            next(c for c in result.checks if c.check == "clock.lamport").verdict is Verdict.VIOLATED
+        )
+        assert result.exit_code == 3, (
+            "measured breaches never fail, but nothing required was examined"
+        )
 
     def test_a_claim_that_names_no_check_is_no_pass(self) -> None:
         result = analyze(built(CLOCKED, Run(claims=("clock.lamport", "clock.lamprot"))))
@@ -126,7 +141,10 @@ class TestWhichAreRequired:
         assert [c.check for c in result.checks] == ["clock.vector"] and result
         assert "other check" in result.not_checked[0]
         everything = analyze(built(rows), check="clock.vector", everything=True)
-        assert {c.check for c in everything.checks} == {"clock.vector", "clock.lamport"} and everything
+        assert {c.check for c in everything.checks} == {
+            "clock.vector",
+            "clock.lamport",
+        } and everything
 
     def test_a_named_check_without_events_is_no_pass(self) -> None:
         assert analyze(built(CLOCKED), check=["raft.*"]).exit_code == 3
@@ -141,13 +159,17 @@ class TestWhichAreRequired:
         assert select_checks("clock") == select_checks("clock.*")
 
 
-def test_a_check_that_is_interrupted_is_unknown_and_the_rest_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_check_that_is_interrupted_is_unknown_and_the_rest_is_kept(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     def interrupted(execution: Execution, options: Options) -> CheckResult:
         raise KeyboardInterrupt
 
     real = dict(checks())
     broken = registry.Check("clock.vector", interrupted, applies=lambda e: True)
-    monkeypatch.setattr("tracekit.analysis.request.checks_about", lambda topics: {**real, "clock.vector": broken})
+    monkeypatch.setattr(
+        "tracekit.analysis.request.checks_about", lambda topics: {**real, "clock.vector": broken}
+    )
     result = analyze(built(CLOCKED))
     verdicts = {c.check: c.verdict for c in result.checks}
     assert verdicts["clock.lamport"] is Verdict.HOLDS
@@ -156,7 +178,15 @@ def test_a_check_that_is_interrupted_is_unknown_and_the_rest_is_kept(monkeypatch
 
 
 def test_a_column_of_a_wrong_type_is_a_reason_and_no_traceback() -> None:
-    rows = [{"process": "a", "kind": "internal", "name": "raft.state", "raft.term": "four", "raft.role": "leader"}]
+    rows = [
+        {
+            "process": "a",
+            "kind": "internal",
+            "name": "raft.state",
+            "raft.term": "four",
+            "raft.role": "leader",
+        }
+    ]
     result = analyze(built(rows))
     assert result.exit_code in (1, 3)
     assert any("raft.term" in reason for c in result.checks for reason in c.reasons)
@@ -164,7 +194,10 @@ def test_a_column_of_a_wrong_type_is_a_reason_and_no_traceback() -> None:
 
 def test_events_that_share_a_place_are_told() -> None:
     twice = [{**row, "seq": 4} for row in CLOCKED]
-    assert any("1 event has the same process and seq" in phrase for phrase in analyze(built(twice)).rests_on)
+    assert any(
+        "1 event has the same process and seq" in phrase
+        for phrase in analyze(built(twice)).rests_on
+    )
     assert not any("have the place" in phrase for phrase in analyze(built(CLOCKED)).rests_on)
 
 
@@ -174,7 +207,10 @@ class TestPages:
     def test_every_check_has_a_complete_page(self, name: str) -> None:
         page = checks()[name].page
         assert tuple(page) == HEADINGS
-        assert all(len(text) > (8 if heading in ("Cost", "Reference") else 30) for heading, text in page.items())
+        assert all(
+            len(text) > (8 if heading in ("Cost", "Reference") else 30)
+            for heading, text in page.items()
+        )
 
     @pytest.mark.sweep(quick=20)
     def test_the_summary_is_one_line(self, name: str) -> None:

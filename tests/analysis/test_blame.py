@@ -1,4 +1,6 @@
-"""Which violation comes first, what follows from it, and that findings say only what the recording shows."""
+"""Which violation comes first, what follows from it, and that findings say only what the recording
+shows.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +22,9 @@ from tracekit.trace.trace import Trace
 
 SAMPLES = Path(__file__).parents[2] / "sample_traces"
 TERM_FALLS = "{0} raft.state raft.term=3 time_ns={1}\n{0} raft.state raft.term=2 time_ns={2}\n"
-TWO_LEADERS = "n2 raft.become_leader raft.term=5 time_ns=50\nn3 raft.become_leader raft.term=5 time_ns=60\n"
+TWO_LEADERS = (
+    "n2 raft.become_leader raft.term=5 time_ns=50\nn3 raft.become_leader raft.term=5 time_ns=60\n"
+)
 
 
 def sample(name: str) -> Trace:
@@ -28,7 +32,11 @@ def sample(name: str) -> Trace:
 
 
 def order(result: Result) -> list[tuple[str, str | None]]:
-    return [(check.check, check.consequence_of) for check in causes_first(result.required) if check.violations]
+    return [
+        (check.check, check.consequence_of)
+        for check in causes_first(result.required)
+        if check.violations
+    ]
 
 
 def first(result: Result) -> Violation:
@@ -51,21 +59,34 @@ class TestOrder:
         forgets_term_5 = TERM_FALLS.format("n1", 10, 20).replace("term=3", "term=5")
         message = "{} send message=1 time_ns=30\nn3 receive message=1 time_ns=40\n"
         for sender, cause in (("n4", None), ("n1", checks[0])):
-            result = analyze(recording(forgets_term_5 + message.format(sender) + TWO_LEADERS), check=checks)
+            result = analyze(
+                recording(forgets_term_5 + message.format(sender) + TWO_LEADERS), check=checks
+            )
             assert order(result) == [(checks[0], None), (checks[1], cause)]
 
     def test_messages_outweigh_clocks(self) -> None:
-        text = TERM_FALLS.format("n1", 910, 920) + "n1 send message=1 time_ns=930\nn3 receive message=1 time_ns=40\n"
-        result = analyze(recording(text + TWO_LEADERS), check=["raft.term-monotonic", "raft.election-safety"])
+        text = (
+            TERM_FALLS.format("n1", 910, 920)
+            + "n1 send message=1 time_ns=930\nn3 receive message=1 time_ns=40\n"
+        )
+        result = analyze(
+            recording(text + TWO_LEADERS), check=["raft.term-monotonic", "raft.election-safety"]
+        )
         assert order(result)[0] == ("raft.term-monotonic", None)
 
     def test_the_earliest_violation_of_a_check_is_first_however_many_there_are(self) -> None:
         text = "".join(TERM_FALLS.format(f"n{k}", 1000 - 10 * k, 1001 - 10 * k) for k in range(30))
         result = analyze(recording(text), check="raft.term-monotonic")["raft.term-monotonic"]
-        assert (result.violations[0].culprit, result.violations_total, len(result.violations)) == ("n29:1", 30, 20)
+        assert (result.violations[0].culprit, result.violations_total, len(result.violations)) == (
+            "n29:1",
+            30,
+            20,
+        )
 
     def test_a_followed_run_prints_the_cause_first(self) -> None:
-        violations = sorted(analyze(sample("raft-two-leaders")).violations, key=lambda violation: violation.check)
+        violations = sorted(
+            analyze(sample("raft-two-leaders")).violations, key=lambda violation: violation.check
+        )
         assert (violations[0].check, in_causal_order(violations)[0].check) == (
             "raft.election-safety",
             "raft.one-vote-per-term",
@@ -77,12 +98,16 @@ class TestOrder:
         assert {cause for _, cause in others} == {weakest}
 
     @pytest.mark.sweep(quick=1)
-    @pytest.mark.parametrize("name", ["paxos-ignore-accepted", "raft-two-leaders", "raft-vote-without-log-check"])
+    @pytest.mark.parametrize(
+        "name", ["paxos-ignore-accepted", "raft-two-leaders", "raft-vote-without-log-check"]
+    )
     def test_a_run_in_parts_opens_with_the_same_rule(self, name: str) -> None:
         whole = order(analyze(sample(name)))
         parts = order(in_parts(sample(name), 300))
         assert parts[0] == whole[0]
-        assert {check for check, cause in parts if cause} <= {check for check, cause in whole if cause}
+        assert {check for check, cause in parts if cause} <= {
+            check for check, cause in whole if cause
+        }
 
 
 @pytest.mark.sweep(quick=3)
@@ -109,8 +134,14 @@ def test_the_culprit_is_the_event_that_was_wrong(name: str, text: str) -> None:
     ("name", "sentence"),
     [
         ("pbft-too-many-byzantine", "2 of 4 replicas are Byzantine, but PBFT tolerates 1."),
-        ("generals-two-of-six", "2 of 6 generals are traitors, but the oral-message algorithm tolerates 1."),
-        ("three-phase-commit-split", "The network was partitioned, which three-phase-commit does not tolerate."),
+        (
+            "generals-two-of-six",
+            "2 of 6 generals are traitors, but the oral-message algorithm tolerates 1.",
+        ),
+        (
+            "three-phase-commit-split",
+            "The network was partitioned, which three-phase-commit does not tolerate.",
+        ),
         ("pbft-execute-early", ""),
     ],
 )
@@ -121,7 +152,9 @@ def test_a_broken_assumption_is_part_of_the_finding(name: str, sentence: str) ->
 @pytest.mark.parametrize("name", ["incr", "INCR"])
 def test_a_finding_uses_the_recorded_name_of_a_call(name: str) -> None:
     violation = first(analyze(recording(history(f"c1 {name} null 1", f"c2 {name} null 1"))))
-    words = " ".join([violation.summary, *(event.text for event in violation.events), str(violation.moment)])
+    words = " ".join(
+        [violation.summary, *(event.text for event in violation.events), str(violation.moment)]
+    )
     assert f"{name}()" in violation.summary
     assert "increment" not in words
 
@@ -131,12 +164,17 @@ class TestNoFalseStatements:
         ("fault", "end"),
         [
             ("b crash", "b restart"),
-            ("nemesis fault fault.kill fault.process=b", "nemesis fault fault.kill-end fault.process=b"),
+            (
+                "nemesis fault fault.kill fault.process=b",
+                "nemesis fault fault.kill-end fault.process=b",
+            ),
             ('nemesis fault fault.partition fault.groups=["a","b"]', "nemesis fault fault.heal"),
             ("nemesis fault fault.drop message=2", "b idle"),
         ],
     )
-    def test_a_message_that_a_recorded_fault_explains_was_not_missed(self, fault: str, end: str) -> None:
+    def test_a_message_that_a_recorded_fault_explains_was_not_missed(
+        self, fault: str, end: str
+    ) -> None:
         text = f"""
         a send message=1 peer=b time_ns=0
         b receive message=1 time_ns=5
@@ -150,7 +188,10 @@ class TestNoFalseStatements:
         assert hints == ["b may have missed 1 message sent to it while it was up"]
 
     def test_a_message_in_flight_at_the_end_suggests_no_crash(self) -> None:
-        text = "a send message=1 peer=b time_ns=0\nb receive message=1 time_ns=5\na send message=2 peer=b time_ns=9"
+        text = (
+            "a send message=1 peer=b time_ns=0\nb receive message=1 time_ns=5\n"
+            "a send message=2 peer=b time_ns=9"
+        )
         assert not analyze(recording(text))["timing.synchrony"].facts["hints"]
         assert analyze(recording(f"{text}\na idle time_ns=50"))["timing.synchrony"].facts["hints"]
 
@@ -159,14 +200,20 @@ class TestNoFalseStatements:
 
     def test_no_stale_reads_is_said_only_where_none_is_possible(self) -> None:
         def remark(text: str, skew_ns: int = 0) -> str:
-            return analyze(recording(text), options=Options(skew_ns=skew_ns))["consistency.bounded-staleness"].remark
+            return analyze(recording(text), options=Options(skew_ns=skew_ns))[
+                "consistency.bounded-staleness"
+            ].remark
 
         assert remark(history("c1 write 1 1", "c1 write 2 2", "c2 read null 2")) == "no stale reads"
         stale = history("c1 write 1 1", "c1 write 2 2", "c2 read null 1")
-        written_twice = history("c1 write 1 1", "c1 write 1 1", "c1 write 2 2", "c2 read null 2", "c2 read null 1")
+        written_twice = history(
+            "c1 write 1 1", "c1 write 1 1", "c1 write 2 2", "c2 read null 2", "c2 read null 1"
+        )
         only_responses = "\n".join(line for line in stale.splitlines() if " ok " in line)
         assert analyze(recording(written_twice))["consistency.linearizable"].violations
-        assert "no stale" not in remark(written_twice) + remark(only_responses) + remark(stale, skew_ns=1000)
+        assert "no stale" not in remark(written_twice) + remark(only_responses) + remark(
+            stale, skew_ns=1000
+        )
 
     def test_a_model_that_a_reader_chose_is_not_declared(self, tmp_path: Path) -> None:
         path = tmp_path / "history.txt"
@@ -174,13 +221,18 @@ class TestNoFalseStatements:
         trace = recording(history("c1 write 1 1", "c2 read null 1"))
         inferred = analyze(replace(trace, run=trace.run.inferring("kv"))).rests_on
         assert "model: kv (inferred from the recording)" in inferred
-        assert "model: kv (declared)" in analyze(replace(trace, run=replace(trace.run, model="kv"))).rests_on
+        assert (
+            "model: kv (declared)"
+            in analyze(replace(trace, run=replace(trace.run, model="kv"))).rests_on
+        )
         assert not [phrase for phrase in tracekit.analyze(path).rests_on if "(declared)" in phrase]
 
     @pytest.mark.parametrize("calls", [["c2 read 9 9"], ["c2 read 9 9", "c3 read 9 9"]])
     def test_a_read_is_no_write(self, calls: list[str]) -> None:
         violation = first(analyze(recording(history("c1 write 1 1", *calls))))
-        assert violation.summary == "c2 read 9 from the register, but no recorded operation wrote it."
+        assert (
+            violation.summary == "c2 read 9 from the register, but no recorded operation wrote it."
+        )
 
     def test_a_value_that_a_later_cas_stores_was_written(self) -> None:
         calls = history('c1 write "1" "1"', 'c2 read null "9"', 'c1 cas "[1,9]" "[1,9]"')

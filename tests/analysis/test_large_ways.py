@@ -1,4 +1,7 @@
-"""What is done for speed changes no result. The samples are small, so here they are sent the ways of large traces."""
+"""What is done for speed changes no result.
+
+The samples are small, so here they are sent the ways of large traces.
+"""
 
 import os
 from typing import Any
@@ -15,7 +18,9 @@ from tracekit.trace import packed, row_groups
 
 
 def findings(result: tracekit.Result) -> list[Any]:
-    return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in result.checks]
+    return [
+        (c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in result.checks
+    ]
 
 
 @pytest.mark.sweep(quick=1)

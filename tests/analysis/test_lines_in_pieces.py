@@ -1,4 +1,6 @@
-"""Logs that templates describe get the same events and verdicts in pieces, in parts and while they are followed."""
+"""Logs that templates describe get the same events and verdicts in pieces, in parts and while they
+are followed.
+"""
 
 import json
 import random
@@ -63,7 +65,10 @@ def lock(k, a, b, bug):
 def commit(k, a, b, bug):
     for node in (1, 2, 3):
         yield f"n{node}.log", f"{clock(k * 10)} prepared t{k}"
-        yield f"n{node}.log", f"{clock(k * 10 + 5)} {'aborted' if bug and node == a else 'committed'} t{k}"
+        yield (
+            f"n{node}.log",
+            f"{clock(k * 10 + 5)} {'aborted' if bug and node == a else 'committed'} t{k}",
+        )
 
 
 def lamport(k, a, b, bug):
@@ -116,8 +121,15 @@ IN_PIECES = {
     counted: ["{process} applied {command...} => apply index={#}"],
     headers: ["== server {process} => header", LEADER],
     lock: ["{process} enters => grant", "{process} leaves => release"],
-    commit: ["prepared {txn} => prepared", "committed {txn} => committed", "aborted {txn} => aborted?"],
-    lamport: ["sent {message} to {peer} at {lamport} => send", "got {message} ... at {lamport} => receive"],
+    commit: [
+        "prepared {txn} => prepared",
+        "committed {txn} => committed",
+        "aborted {txn} => aborted?",
+    ],
+    lamport: [
+        "sent {message} to {peer} at {lamport} => send",
+        "got {message} ... at {lamport} => receive",
+    ],
     whole_calls: [
         "{process} put {key} {value} in {took_ms} ms => write",
         "{process} get {key} {value} in {took_ms} ms => read",
@@ -225,14 +237,20 @@ def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
 
 def test_a_template_may_match_late_but_must_match_by_the_end():
     first = [b"leads term 1\nvoted for 2 in 1\n", b"idle\n" * 50]
-    scripts = {"n1.log": Script([*first, b"votes for 2 in 2\n"]), "n2.log": Script([b"leads term 2\n"])}
+    scripts = {
+        "n1.log": Script([*first, b"votes for 2 in 2\n"]),
+        "n2.log": Script([b"leads term 2\n"]),
+    }
     assert follow_lines(scripts, [LEADER, VOTE])[0].exit_code == 0
     with pytest.raises(TracekitError, match=r"TK212(.|\n)*n1\.log:2  voted"):
         follow_lines({"n1.log": Script(first, closes=False)}, [LEADER, VOTE])
 
 
 def test_a_candidate_may_log_its_first_line_later():
-    scripts = {"ann.log": Script([b"votes for bob in 1\n"]), "bob.log": Script([b"", b"", b"leads term 1\n"])}
+    scripts = {
+        "ann.log": Script([b"votes for bob in 1\n"]),
+        "bob.log": Script([b"", b"", b"leads term 1\n"]),
+    }
     assert follow_lines(scripts, [LEADER, VOTE])[0].exit_code == 0
 
 
@@ -264,5 +282,8 @@ def test_several_runs_cannot_be_followed(second):
 
 def test_a_log_in_a_known_format_is_not_ignored():
     event = {"process": "n2", "kind": "internal", "name": "raft.become_leader", "raft.term": 1}
-    scripts = {"n1.log": Script([b"leads term 1\n"]), "n2.jsonl": Script([f"{json.dumps(event)}\n".encode()])}
+    scripts = {
+        "n1.log": Script([b"leads term 1\n"]),
+        "n2.jsonl": Script([f"{json.dumps(event)}\n".encode()]),
+    }
     assert follow_lines(scripts, [LEADER])[0].exit_code == 1

@@ -1,4 +1,7 @@
-"""A violation is a consequence only where the protocol links it to another. Otherwise it is at most later."""
+"""A violation is a consequence only where the protocol links it to another.
+
+Otherwise it is at most later.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +31,18 @@ OF_MESSAGES = ("message", "vclock", "lamport", "peer")
 
 def double_vote(term: int, other: str, time: int) -> str:
     votes = ((time - 1, "n2"), (time, other))
-    return "".join(f"n1 raft.state raft.term={term} raft.vote={name} time_ns={at}\n" for at, name in votes)
+    return "".join(
+        f"n1 raft.state raft.term={term} raft.vote={name} time_ns={at}\n" for at, name in votes
+    )
 
 
 def judge(text: str) -> Result:
     return analyze(recording(text), check=[TERM, VOTE, LEADERS])
 
 
-@pytest.mark.parametrize("time", [20, 53, 900], ids=["before both", "between the elections", "its clock is ahead"])
+@pytest.mark.parametrize(
+    "time", [20, 53, 900], ids=["before both", "between the elections", "its clock is ahead"]
+)
 def test_a_double_vote_is_the_cause_of_the_election_that_it_decided(time: int) -> None:
     assert order(judge(TWO_LEADERS + double_vote(5, "n3", time))) == [(VOTE, None), (LEADERS, VOTE)]
 
@@ -43,7 +50,11 @@ def test_a_double_vote_is_the_cause_of_the_election_that_it_decided(time: int) -
 @pytest.mark.parametrize("message", ["", MESSAGE])
 @pytest.mark.parametrize(
     ("bug", "check"),
-    [(double_vote(4, "n3", 20), VOTE), (double_vote(5, "n4", 20), VOTE), (TERM_FALLS.format("n1", 10, 20), TERM)],
+    [
+        (double_vote(4, "n3", 20), VOTE),
+        (double_vote(5, "n4", 20), VOTE),
+        (TERM_FALLS.format("n1", 10, 20), TERM),
+    ],
     ids=["another term", "another candidate", "another rule"],
 )
 def test_an_independent_bug_is_only_later(bug: str, check: str, message: str) -> None:
@@ -71,7 +82,13 @@ def test_nothing_is_later_if_nothing_orders_the_bugs() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    "name", ["raft-vote-without-log-check", "raft-forget-vote", "raft-lost-entry", "multi-paxos-ignore-reports"]
+    "name",
+    [
+        "raft-vote-without-log-check",
+        "raft-forget-vote",
+        "raft-lost-entry",
+        "multi-paxos-ignore-reports",
+    ],
 )
 def test_a_run_without_message_ids_has_the_same_cause(name: str) -> None:
     (cause, _), *effects = order(analyze(without_columns(sample(name), OF_MESSAGES)))
@@ -87,7 +104,9 @@ def test_a_run_in_parts_links_a_vote_to_its_election() -> None:
 
 
 def violated(check: str, **facts: object) -> CheckResult:
-    return replace(CheckResult(violations=(Violation("some-anomaly", "", (), facts=facts),)), check=check)
+    return replace(
+        CheckResult(violations=(Violation("some-anomaly", "", (), facts=facts),)), check=check
+    )
 
 
 @pytest.mark.parametrize(
@@ -96,17 +115,39 @@ def violated(check: str, **facts: object) -> CheckResult:
         (violated("paxos.quorum", slot=1), violated("paxos.agreement", slot=1), Link.IF_EARLIER),
         (violated("paxos.quorum", slot=1), violated("paxos.agreement", slot=2), Link.NONE),
         (violated("paxos.agreement"), violated("paxos.unique-ballot"), Link.NONE),
-        (violated("lock.owner-release", lock="l"), violated("lock.timestamp-order", lock="l"), Link.NONE),
+        (
+            violated("lock.owner-release", lock="l"),
+            violated("lock.timestamp-order", lock="l"),
+            Link.NONE,
+        ),
         (violated("channel.fifo"), violated("snapshot.chandy-lamport"), Link.IF_EARLIER),
         (violated("channel.fifo"), violated(LEADERS), Link.NONE),
-        (violated("raft.state-machine-safety"), violated("consistency.linearizable"), Link.IF_EARLIER),
+        (
+            violated("raft.state-machine-safety"),
+            violated("consistency.linearizable"),
+            Link.IF_EARLIER,
+        ),
         (violated(VOTE), violated("consistency.linearizable"), Link.NONE),
-        (violated("raft.leader-quorum", term=5, group="a"), violated(LEADERS, term=5, group="a"), Link.DIRECT),
-        (violated("raft.leader-quorum", term=5, group="a"), violated(LEADERS, term=5, group="b"), Link.NONE),
-        (violated("raft.leader-quorum", term=5, cluster="a"), violated(LEADERS, term=5, cluster="b"), Link.NONE),
+        (
+            violated("raft.leader-quorum", term=5, group="a"),
+            violated(LEADERS, term=5, group="a"),
+            Link.DIRECT,
+        ),
+        (
+            violated("raft.leader-quorum", term=5, group="a"),
+            violated(LEADERS, term=5, group="b"),
+            Link.NONE,
+        ),
+        (
+            violated("raft.leader-quorum", term=5, cluster="a"),
+            violated(LEADERS, term=5, cluster="b"),
+            Link.NONE,
+        ),
     ],
 )
-def test_only_rules_that_rest_on_each_other_are_linked(cause: CheckResult, effect: CheckResult, expected: Link) -> None:
+def test_only_rules_that_rest_on_each_other_are_linked(
+    cause: CheckResult, effect: CheckResult, expected: Link
+) -> None:
     assert link(cause, effect) is expected
 
 

@@ -12,7 +12,9 @@ CLOCKS = "n1 step lamport=1\nn1 step lamport=2\n"
 LEADER = "n1 raft.become_leader raft.term=1\n"
 
 
-@pytest.mark.parametrize("name", ["raft", "raft.*", "raft.election-safety", "clock.vector", "consistency.linearizable"])
+@pytest.mark.parametrize(
+    "name", ["raft", "raft.*", "raft.election-safety", "clock.vector", "consistency.linearizable"]
+)
 def test_a_named_check_without_events_is_unknown(name):
     result = tracekit.analyze(recording(CLOCKS), check=[name, "clock.lamport"])
     assert (result.exit_code, result["clock.lamport"].verdict) == (3, "holds")
@@ -20,8 +22,18 @@ def test_a_named_check_without_events_is_unknown(name):
 
 
 def test_a_rule_without_a_case_does_not_block_the_pass_of_its_protocol():
-    assert tracekit.analyze(recording(LEADER), check=["raft.election-safety", "raft.term-monotonic"]).exit_code == 0
-    assert tracekit.analyze(recording(LEADER + CLOCKS), check=["clock.lamport", "raft.term-monotonic"]).exit_code == 3
+    assert (
+        tracekit.analyze(
+            recording(LEADER), check=["raft.election-safety", "raft.term-monotonic"]
+        ).exit_code
+        == 0
+    )
+    assert (
+        tracekit.analyze(
+            recording(LEADER + CLOCKS), check=["clock.lamport", "raft.term-monotonic"]
+        ).exit_code
+        == 3
+    )
 
 
 def test_a_claim_without_events_of_its_family_is_unknown():
@@ -58,7 +70,10 @@ def calls(*steps, invoked=True):
     for number, (client, f, value) in enumerate(steps, 1):
         call = f"f={f} key=x op={number}"
         if invoked:
-            lines.append(f"{client} invoke {call} time_ns={10 * number}" + (f" value={value}" if f != "read" else ""))
+            lines.append(
+                f"{client} invoke {call} time_ns={10 * number}"
+                + (f" value={value}" if f != "read" else "")
+            )
         lines.append(f"{client} ok {call} time_ns={10 * number + 5} value={value}")
     return "\n".join(lines)
 
@@ -115,7 +130,9 @@ def test_a_claim_or_glob_of_only_undeclared_checks_is_unknown(declared, checks, 
 
 
 def test_a_rule_without_events_does_not_deny_those_of_its_protocol():
-    (reason,) = tracekit.analyze("raft-healthy", check="raft.snapshot-safety")["raft.snapshot-safety"].reasons
+    (reason,) = tracekit.analyze("raft-healthy", check="raft.snapshot-safety")[
+        "raft.snapshot-safety"
+    ].reasons
     assert reason == "the run has no events of the kind that this check examines"
 
 
@@ -124,4 +141,6 @@ def test_a_setting_without_effect_is_noted(tmp_path, monkeypatch, capsys):
     (tmp_path / "tracekit.toml").write_text("assume.initial = 5\n")
     with pytest.raises(SystemExit):
         main(["analyze", "raft-healthy"])
-    assert 'assume.initial has no effect; write model = "kv:initial=VALUE"' in capsys.readouterr().err
+    assert (
+        'assume.initial has no effect; write model = "kv:initial=VALUE"' in capsys.readouterr().err
+    )

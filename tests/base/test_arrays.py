@@ -24,7 +24,9 @@ def test_against_sets(one: list[int], other: list[int]) -> None:
     assert difference(first, second).tolist() == sorted({*one} - {*other})
 
 
-@given(st.lists(st.tuples(*[st.integers(-3, 3) | st.sampled_from([-(2**63), 2**40, 2**63 - 1])] * 3)))
+@given(
+    st.lists(st.tuples(*[st.integers(-3, 3) | st.sampled_from([-(2**63), 2**40, 2**63 - 1])] * 3))
+)
 def test_combined_codes_compare_like_their_rows(rows: list[tuple[int, int, int]]) -> None:
     codes = sets.combine_codes(*np.array(rows, np.int64).reshape(-1, 3).T)
     assert (codes >= 0).all()
@@ -33,7 +35,12 @@ def test_combined_codes_compare_like_their_rows(rows: list[tuple[int, int, int]]
 
 def columns(n: int) -> st.SearchStrategy[Any]:
     """Of every width, and with ranges on both sides of what can be packed."""
-    ranges = [st.integers(-3, 3), st.integers(0, 2**29), st.integers(0, 2**60), st.integers(2**63 - 4, 2**63 - 1)]
+    ranges = [
+        st.integers(-3, 3),
+        st.integers(0, 2**29),
+        st.integers(0, 2**60),
+        st.integers(2**63 - 4, 2**63 - 1),
+    ]
     ranges += [st.integers(-(2**63), 4 - 2**63), st.sampled_from([-(2**63), 0, 2**63 - 1])]
     return st.one_of(
         *(arrays("i8", n, elements=numbers, fill=st.nothing()) for numbers in ranges),

@@ -1,4 +1,6 @@
-"""`immutable` classes behave as the standard library's frozen dataclasses do: each test runs with both."""
+"""`immutable` classes behave as the standard library's frozen dataclasses do: each test runs with
+both.
+"""
 
 from dataclasses import FrozenInstanceError, asdict, dataclass, field, replace
 from functools import cached_property
@@ -27,14 +29,19 @@ def votes(decorator: Any) -> Any:
 
 
 ALL = pytest.mark.parametrize(
-    "vote", [votes(made) for made in (immutable, immutable_value, public_value, dataclass(frozen=True))]
+    "vote",
+    [votes(made) for made in (immutable, immutable_value, public_value, dataclass(frozen=True))],
 )
 
 
 @ALL
 def test_fields(vote: Any) -> None:
-    assert asdict(vote(4)) == {"at": 4, "term": 1, "notes": []} and vote(4).notes is not vote(4).notes
-    assert replace(vote(term=2, at=4), at=5).later == 3 and repr(vote(4, 2)).endswith("Vote(at=4, term=2)")
+    assert (
+        asdict(vote(4)) == {"at": 4, "term": 1, "notes": []} and vote(4).notes is not vote(4).notes
+    )
+    assert replace(vote(term=2, at=4), at=5).later == 3 and repr(vote(4, 2)).endswith(
+        "Vote(at=4, term=2)"
+    )
     with pytest.raises(FrozenInstanceError):
         vote(4).at = 5
     with pytest.raises(FrozenInstanceError):
@@ -48,15 +55,20 @@ def test_amending_equals_replacing(vote: Any) -> None:
 
 
 @ALL
-@pytest.mark.parametrize(("positional", "named"), [((), {}), ((1, 2, 3, 4), {}), ((1,), {"at": 1}), ((1,), {"x": 1})])
+@pytest.mark.parametrize(
+    ("positional", "named"), [((), {}), ((1, 2, 3, 4), {}), ((1,), {"at": 1}), ((1,), {"x": 1})]
+)
 def test_wrong_arguments(vote: Any, positional: tuple[int, ...], named: dict[str, int]) -> None:
     with pytest.raises(TypeError):
         vote(*positional, **named)
 
 
 @pytest.mark.parametrize(
-    ("decorator", "distinct"), [(immutable, 3), (immutable_value, 2), (public_value, 2), (dataclass(frozen=True), 2)]
+    ("decorator", "distinct"),
+    [(immutable, 3), (immutable_value, 2), (public_value, 2), (dataclass(frozen=True), 2)],
 )
 def test_equality(decorator: Any, distinct: int) -> None:
     vote = votes(decorator)
-    assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(1) != votes(decorator)(1)
+    assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(
+        1
+    ) != votes(decorator)(1)

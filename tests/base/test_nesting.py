@@ -1,4 +1,6 @@
-"""Deep nesting in what tracekit stores or is configured with is a clear error, never an internal one."""
+"""Deep nesting in what tracekit stores or is configured with is a clear error, never an internal
+one.
+"""
 
 from __future__ import annotations
 

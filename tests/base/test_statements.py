@@ -12,7 +12,9 @@ from tracekit.base.statements import Statement, Why
 GAP = Statement(Why.EVENTS_MISSING, "n1 has a gap", process="n1")
 
 
-@pytest.mark.parametrize("same", [pickle.loads(pickle.dumps(GAP)), copy.deepcopy(GAP), GAP.reworded("n1 has a gap")])
+@pytest.mark.parametrize(
+    "same", [pickle.loads(pickle.dumps(GAP)), copy.deepcopy(GAP), GAP.reworded("n1 has a gap")]
+)
 def test_copies_keep_code_and_facts(same):
     assert (same, same.code, same.facts) == ("n1 has a gap", Why.EVENTS_MISSING, {"process": "n1"})
 

@@ -70,7 +70,10 @@ def test_so_may_a_client(folder_with):
 
 
 def test_each_file_gets_its_own_sibling(folder_with):
-    verdicts = [tracekit.analyze(DRAW, model=f"{folder_with(first)}/m.py:Tickets").verdict for first in (1, 2)]
+    verdicts = [
+        tracekit.analyze(DRAW, model=f"{folder_with(first)}/m.py:Tickets").verdict
+        for first in (1, 2)
+    ]
     assert verdicts == ["holds", "violated"]
 
 
@@ -85,7 +88,9 @@ def test_a_file_runs_once_and_again_after_a_change(folder_with):
 def test_an_error_in_a_model_names_its_line(folder_with):
     file = folder_with(1) / "m.py"
     file.write_text("x = 1\ny = x / 0\n")
-    with pytest.raises(tracekit.TracekitError, match=r"(?s)ZeroDivisionError.*m\.py, line 2:  y = x / 0"):
+    with pytest.raises(
+        tracekit.TracekitError, match=r"(?s)ZeroDivisionError.*m\.py, line 2:  y = x / 0"
+    ):
         tracekit.analyze(DRAW, model=f"{file}:Tickets")
 
 

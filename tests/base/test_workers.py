@@ -1,4 +1,7 @@
-"""Workers give the results of a plain loop. Each test has a process of its own, since pytest's may have threads."""
+"""Workers give the results of a plain loop.
+
+Each test has a process of its own, since pytest's may have threads.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,9 @@ except ChildProcessError:  # No worker is left.
 
 def computed_by_parent(trouble: str = "", setup: str = "", asked: int = 40) -> Any:
     program = PROGRAM.format(trouble=trouble, setup=setup, asked=asked)
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, check=False
+    )
     assert (done.returncode, done.stderr) == (0, "")
     return json.loads(done.stdout)
 
@@ -55,7 +60,9 @@ def test_a_task_that_is_not_delivered_is_run_again(failure: str) -> None:
     assert computed_by_parent(f"if in_worker and number % 10 == 5: {failure}") == [0, 5, 15, 25, 35]
 
 
-@pytest.mark.parametrize("failure", ["raise MemoryError", "os.kill(os.getpid(), 9)", "raise SystemExit"])
+@pytest.mark.parametrize(
+    "failure", ["raise MemoryError", "os.kill(os.getpid(), 9)", "raise SystemExit"]
+)
 def test_the_parent_finishes_the_work_if_a_worker_dies(failure: str) -> None:
     assert {20, 39} <= set(computed_by_parent(f"if in_worker and number == 20: {failure}"))
 
@@ -71,5 +78,8 @@ def test_a_process_with_threads_is_not_forked() -> None:
 
 @pytest.mark.slow
 def test_a_library_users_process_is_not_forked() -> None:
-    program = "import tracekit.api, tracekit.base.workers as workers; assert not workers.available_workers()"
+    program = (
+        "import tracekit.api, tracekit.base.workers as workers; "
+        "assert not workers.available_workers()"
+    )
     subprocess.run([sys.executable, "-c", program], check=True)

@@ -1,4 +1,6 @@
-"""theory.cap against its definition, on small runs of clients and servers whose answers are a matter of chance."""
+"""theory.cap against its definition, on small runs of clients and servers whose answers are a
+matter of chance.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,9 @@ Row = dict[str, Any]
 
 
 def run(seed: int) -> list[Row]:
-    """Clients write and read two keys; servers get requests, lose them, answer from what they like, or never."""
+    """Clients write and read two keys; servers get requests, lose them, answer from what they like,
+    or never.
+    """
     draw = Random(seed)
     now = 0
     rows: list[Row] = []
@@ -64,7 +68,11 @@ def run(seed: int) -> list[Row]:
             send(client, draw.choice(SERVERS))
         else:
             call = open_.pop(client)
-            written = [row["value"] for row in rows if row.get("f") == "write" and row["key"] == call["key"]]
+            written = [
+                row["value"]
+                for row in rows
+                if row.get("f") == "write" and row["key"] == call["key"]
+            ]
             kind = draw.choice(["ok", "ok", "info", "fail" if call["f"] == "read" else "ok"])
             if call["f"] == "write":
                 value = call["value"]
@@ -72,7 +80,13 @@ def run(seed: int) -> list[Row]:
                 value = draw.choice([None, *written])
             else:
                 value = None
-            add(client, kind, f=call["f"], key=call["key"], **({} if value is None else {"value": value}))
+            add(
+                client,
+                kind,
+                f=call["f"],
+                key=call["key"],
+                **({} if value is None else {"value": value}),
+            )
     return rows
 
 
@@ -97,7 +111,10 @@ def test_definition(seed: int) -> None:
         return
     requests = oracle.requests(rows)
     assert facts["requests"] == len(requests)
-    assert (facts["unanswered"], facts["waiting"]) == (requests.count("unanswered"), requests.count("waiting"))
+    assert (facts["unanswered"], facts["waiting"]) == (
+        requests.count("unanswered"),
+        requests.count("waiting"),
+    )
     if facts["stale_reads"] is not None:
         assert (facts["stale_reads"], facts["stale_reads_without_partition"]) == oracle.stale(rows)
 
@@ -111,13 +128,16 @@ def test_the_runs_have_everything_that_is_measured() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    ("name", "given_up"), [("raft", "availability"), ("abd", "availability"), ("eventual-kv", "consistency")]
+    ("name", "given_up"),
+    [("raft", "availability"), ("abd", "availability"), ("eventual-kv", "consistency")],
 )
 def test_stores_give_up_what_they_say(name: str, given_up: str) -> None:
     found = set()
     for seed in range(4):
         simulation = Simulation(nodes=3, seed=seed, faults=("partition",), operations=300)
-        found.update(measure(protocols()[name].simulate(simulation, None)).facts.get("given_up", ()))
+        found.update(
+            measure(protocols()[name].simulate(simulation, None)).facts.get("given_up", ())
+        )
     assert found == {given_up}
 
 
@@ -133,7 +153,8 @@ def test_clients_without_messages_may_have_asked_any_side() -> None:
     """
     result = measure(recording(text))
     assert result.remark == (
-        "during 1 partition, 1 of 1 request got no response (first: c1:2), so the system gave up availability"
+        "during 1 partition, 1 of 1 request got no response (first: c1:2), "
+        "so the system gave up availability"
     )
     assert result.facts["longest"][0]["sides"][0]["processes"] is None
 

@@ -34,13 +34,29 @@ def built(rows: list[Row], **declared: Any) -> Trace:
 
 def message(**receive: Any) -> list[Row]:
     return [
-        {"process": "a", "kind": "send", "name": "m", "message": 7, "peer": "b", "raft.message_term": 3},
-        {"process": "b", "kind": "receive", "name": "m", "message": 7, "peer": "a", "raft.message_term": 3, **receive},
+        {
+            "process": "a",
+            "kind": "send",
+            "name": "m",
+            "message": 7,
+            "peer": "b",
+            "raft.message_term": 3,
+        },
+        {
+            "process": "b",
+            "kind": "receive",
+            "name": "m",
+            "message": 7,
+            "peer": "a",
+            "raft.message_term": 3,
+            **receive,
+        },
     ]
 
 
 def oracle(rows: list[Row], whole: bool) -> Verdict:
-    """Whether something happened that no channel may do, by the words of the page; unknown where ids do not tell.
+    """Whether something happened that no channel may do, by the words of the page; unknown where
+    ids do not tell.
 
     whole: whether all processes are declared recorded from start to end.
     """
@@ -49,7 +65,11 @@ def oracle(rows: list[Row], whole: bool) -> Verdict:
     nameless = [r for r in rows if r["kind"] in ("send", "receive") and r.get("message") is None]
     named = [r for r in rows if r["kind"] in ("send", "receive") and r.get("message") is not None]
     for receive in (r for r in named if r["kind"] == "receive"):
-        senders = {s["process"] for s in named if s["kind"] == "send" and s["message"] == receive["message"]}
+        senders = {
+            s["process"]
+            for s in named
+            if s["kind"] == "send" and s["message"] == receive["message"]
+        }
         if len(senders) != 1:
             return Verdict.UNKNOWN
     if not named or any(r["kind"] == "receive" for r in nameless):
@@ -85,7 +105,9 @@ def wrong(rows: list[Row], whole: bool) -> bool:
 def test_against_the_definition(rows: list[Row], whole: bool) -> None:
     if not any(r["kind"] in ("send", "receive") for r in rows):
         return
-    trace = trace_of([{**row, "name": "m"} for row in rows], run=Run(coverage=WHOLE if whole else {}))
+    trace = trace_of(
+        [{**row, "name": "m"} for row in rows], run=Run(coverage=WHOLE if whole else {})
+    )
     assert run(trace).verdict is oracle(rows, whole)
 
 
@@ -97,7 +119,9 @@ def test_loss_duplication_multicast_and_reordering_are_facts(rows: list[Row]) ->
         found = run(trace)
         received = {row["message"] for row in rows if row["kind"] == "receive"}
         assert found.verdict is (Verdict.HOLDS if received else Verdict.NOT_APPLICABLE)
-        assert found.facts["undelivered"] == sum(r["kind"] == "send" and r["message"] not in received for r in rows)
+        assert found.facts["undelivered"] == sum(
+            r["kind"] == "send" and r["message"] not in received for r in rows
+        )
 
 
 def test_what_carries_no_id_excuses_and_is_not_passed() -> None:
@@ -109,7 +133,9 @@ def test_what_carries_no_id_excuses_and_is_not_passed() -> None:
         ([*message(), {**received, "message": None}], {}, "it carries no message id"),
     ):
         found = run(built(rows, **declared))
-        assert found.verdict is Verdict.UNKNOWN and any(why in reason for reason in found.reasons), found.reasons
+        assert found.verdict is Verdict.UNKNOWN and any(
+            why in reason for reason in found.reasons
+        ), found.reasons
 
 
 def test_a_correct_message() -> None:
@@ -123,7 +149,9 @@ def test_wrong_receiver_wrong_sender_other_contents_never_sent() -> None:
         ({"raft.message_term": 4}, "contents-changed"),
         ({"message": 8}, "received-but-never-sent"),
     ):
-        assert [v.anomaly for v in run(built(message(**receive), coverage=WHOLE)).violations] == [anomaly]
+        assert [v.anomaly for v in run(built(message(**receive), coverage=WHOLE)).violations] == [
+            anomaly
+        ]
 
 
 def test_contents_that_are_lists_or_no_numbers() -> None:
@@ -136,7 +164,9 @@ def test_contents_that_are_lists_or_no_numbers() -> None:
         rows = [{**first, "x.message_v": sent}, {**second, "x.message_v": came}]
         found = run(built([*rows, {"process": "c", "kind": "internal", "x.message_v": sent}]))
         assert found.verdict is (Verdict.VIOLATED if changed else Verdict.HOLDS), (sent, came)
-    again = [{**message()[0], "x.message_v": [n]} for n in (1, 2)] + [{**message()[1], "x.message_v": [2]}]
+    again = [{**message()[0], "x.message_v": [n]} for n in (1, 2)] + [
+        {**message()[1], "x.message_v": [2]}
+    ]
     assert run(built(again)).verdict is Verdict.HOLDS, "the second copy may have arrived"
 
 
@@ -151,7 +181,11 @@ def test_a_cycle_is_told_with_its_messages() -> None:
     found = run(built(rows))
     assert [v.anomaly for v in found.violations] == ["received-before-sent"]
     assert {e.event for e in found.violations[0].events} == {"a:0", "a:1", "b:0", "b:1"}
-    assert {e.reason for e in found.violations[0].edges} == {"message 1", "message 2", "same process"}
+    assert {e.reason for e in found.violations[0].edges} == {
+        "message 1",
+        "message 2",
+        "same process",
+    }
 
 
 def test_a_receive_without_send_is_excused_where_the_send_may_be_missing() -> None:
@@ -160,10 +194,18 @@ def test_a_receive_without_send_is_excused_where_the_send_may_be_missing() -> No
     assert run(built(orphan, coverage=WHOLE)).verdict is Verdict.VIOLATED
     for rows, coverage, why in (
         (orphan, {}, "the start or end of a may not be recorded"),
-        (orphan, WHOLE | {"a": {"start": False, "end": True}}, "the start or end of a may not be recorded"),
+        (
+            orphan,
+            WHOLE | {"a": {"start": False, "end": True}},
+            "the start or end of a may not be recorded",
+        ),
         (orphan[1:], WHOLE, "the other process has no recorded events"),
         ([{**other[0], "kind": "internal"}, orphan[1]], WHOLE, "a records no send of m"),
-        ([{**other[0], "name": "ping"}, {**orphan[1], "name": "pong"}], WHOLE, "a records no send of pong"),
+        (
+            [{**other[0], "name": "ping"}, {**orphan[1], "name": "pong"}],
+            WHOLE,
+            "a records no send of pong",
+        ),
         ([other[0], {**orphan[1], "name": None}], WHOLE, "a may leave out some kinds of messages"),
         ([*orphan, {"process": "", "kind": "send"}], WHOLE, "1 row or field was skipped"),
         (
@@ -171,7 +213,11 @@ def test_a_receive_without_send_is_excused_where_the_send_may_be_missing() -> No
             WHOLE,
             "events before a:2 are not recorded",
         ),
-        ([{**orphan[0], "vclock": [2, 0, 0]}, orphan[1]], WHOLE, "the vector clock of a counts events"),
+        (
+            [{**orphan[0], "vclock": [2, 0, 0]}, orphan[1]],
+            WHOLE,
+            "the vector clock of a counts events",
+        ),
     ):
         found = run(built(rows, coverage=coverage))
         assert found.verdict is Verdict.UNKNOWN and why in found.reasons[0], (why, found)
@@ -185,13 +231,18 @@ def test_reliable_channels_must_deliver_once() -> None:
     assert run(built(lost)).verdict is Verdict.HOLDS
     assert run(built(lost, channels={"reliable": True})).verdict is Verdict.UNKNOWN
     settled: dict[str, Any] = {"channels": {"reliable": True}, "quiescent": True}
-    assert run(built(lost, **settled)).verdict is Verdict.UNKNOWN, "the end of b may not be recorded"
+    assert run(built(lost, **settled)).verdict is Verdict.UNKNOWN, (
+        "the end of b may not be recorded"
+    )
     assert run(built(lost, coverage=WHOLE, **settled)).violations[0].anomaly == "never-delivered"
 
 
 def test_recorded_drops_tell_what_was_lost() -> None:
     sends = [{"process": "a", "kind": "send", "message": i, "peer": "b"} for i in range(3)]
-    drops = [{"process": "nemesis", "kind": "fault", "name": "fault.drop", "message": i} for i in (1, 1, 9)]
+    drops = [
+        {"process": "nemesis", "kind": "fault", "name": "fault.drop", "message": i}
+        for i in (1, 1, 9)
+    ]
     found = run(built([*sends, *drops]))
     assert found.facts["undelivered"] == 3 and found.facts["of these, recorded as lost"] == 1
     assert found.remark == "1 message lost, 2 messages lost or in flight"
@@ -211,18 +262,35 @@ def test_without_ids_declared_channels_cannot_deliver_more_than_was_sent() -> No
     assert [v.anomaly for v in found.violations] == ["received-but-never-sent"]
     assert [e.event for e in found.violations[0].events] == ["b:1"]
     assert run(built([send, receive], **declared)).verdict is Verdict.UNKNOWN
-    for rows in ([{**send, "seq": 1}, receive, receive], [{**send, "peer": None}, send, receive, receive]):
-        assert run(built(rows, **declared)).verdict is Verdict.UNKNOWN, "another send may be missing"
+    for rows in (
+        [{**send, "seq": 1}, receive, receive],
+        [{**send, "peer": None}, send, receive, receive],
+    ):
+        assert run(built(rows, **declared)).verdict is Verdict.UNKNOWN, (
+            "another send may be missing"
+        )
     unended = run(built([send, receive, receive], **{**declared, "coverage": {}}))
     assert unended.verdict is Verdict.UNKNOWN
-    back = [{**receive, "process": "a", "peer": "b"}, send, receive, {**send, "process": "b", "peer": "a"}]
+    back = [
+        {**receive, "process": "a", "peer": "b"},
+        send,
+        receive,
+        {**send, "process": "b", "peer": "a"},
+    ]
     assert [v.anomaly for v in run(built(back, **declared)).violations] == ["received-before-sent"]
-    itself = [{"process": "a", "kind": "receive", "message": 1}, {"process": "a", "kind": "send", "message": 1}]
+    itself = [
+        {"process": "a", "kind": "receive", "message": 1},
+        {"process": "a", "kind": "send", "message": 1},
+    ]
     assert "Message 1 was received before it was sent" in run(built(itself)).violations[0].summary
 
 
 def test_many_violations_are_counted_and_few_are_shown() -> None:
-    rows = [{"process": p, "kind": k, "message": i, "peer": "a"} for i in range(100) for p, k in ("as", "br")]
+    rows = [
+        {"process": p, "kind": k, "message": i, "peer": "a"}
+        for i in range(100)
+        for p, k in ("as", "br")
+    ]
     rows = [{**row, "kind": {"s": "send", "r": "receive"}[row["kind"]]} for row in rows]
     found = run(built(rows))
     assert (found.violations_total, len(found.violations)) == (100, 20)

@@ -36,13 +36,17 @@ def built(rows: list[Row], **channels: bool) -> Trace:
 
 def run(rows: list[Row], **channels: bool) -> CheckResult:
     result = analyze(Execution(built(rows, **channels)), check=["channel.fifo"])
-    return next((c for c in result.checks if c.check == "channel.fifo"), CheckResult(applicable=False))
+    return next(
+        (c for c in result.checks if c.check == "channel.fifo"), CheckResult(applicable=False)
+    )
 
 
 def overtaken(rows: list[Row]) -> set[int]:
-    """Rows of first receipts of m1 that follow, at the same process, one of m2, where m1 was sent before m2 there.
+    """Rows of first receipts of m1 that follow, at the same process, one of m2, where m1 was sent
+    before m2 there.
 
-    Only ids that one process sent once to the receiver, or once to nobody in particular, are looked at.
+    Only ids that one process sent once to the receiver, or once to nobody in particular, are looked
+    at.
     """
     found = []
     seen = set()
@@ -116,9 +120,12 @@ def test_the_example_of_the_page() -> None:
     assert violation.anomaly == "overtaken"
     assert [e.event for e in violation.events] == ["a:0", "a:1", "b:0", "b:1"]
     assert "b received message 8 before message 7" in violation.summary
-    assert [e.reason for e in violation.edges] == ["same process", "message 8", "same process", "message 7"], (
-        "causes first"
-    )
+    assert [e.reason for e in violation.edges] == [
+        "same process",
+        "message 8",
+        "same process",
+        "message 7",
+    ], "causes first"
 
 
 def test_undeclared_it_is_measured() -> None:
@@ -136,7 +143,9 @@ def test_copies_and_losses() -> None:
     lost = [row for row in pair(7, 8) if not (row["kind"] == "receive" and row["message"] == 7)]
     found = run(lost, fifo=True)
     assert found.verdict is Verdict.HOLDS and found.facts["lost"] == 1
-    in_flight = [row for row in pair(7, 8) if not (row["kind"] == "receive" and row["message"] == 8)]
+    in_flight = [
+        row for row in pair(7, 8) if not (row["kind"] == "receive" and row["message"] == 8)
+    ]
     assert run(in_flight, fifo=True).facts["lost"] == 0
 
 
@@ -164,5 +173,7 @@ def test_a_message_sent_again_is_left_out() -> None:
 def test_without_ids() -> None:
     rows = [{k: v for k, v in row.items() if k != "message"} for row in pair(7, 8)]
     assert run(rows, fifo=True).verdict is Verdict.UNKNOWN
-    assert run(rows, fifo=True, reliable=True).verdict is Verdict.UNKNOWN, "matched by the order that is to be judged"
+    assert run(rows, fifo=True, reliable=True).verdict is Verdict.UNKNOWN, (
+        "matched by the order that is to be judged"
+    )
     assert run(rows).verdict is Verdict.NOT_APPLICABLE

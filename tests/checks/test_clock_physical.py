@@ -37,11 +37,15 @@ def built(rows: list[Row], **declared: Any) -> Trace:
 
 def run(rows: list[Row], **declared: Any) -> CheckResult:
     result = analyze(Execution(built(rows, **declared)), check=["clock.physical"])
-    return next((c for c in result.checks if c.check == "clock.physical"), CheckResult(applicable=False))
+    return next(
+        (c for c in result.checks if c.check == "clock.physical"), CheckResult(applicable=False)
+    )
 
 
 def contradictions(rows: list[Row], skew: int) -> set[int]:
-    """Receives stamped earlier, by more than the skew, than some event of another process that comes before them."""
+    """Receives stamped earlier, by more than the skew, than some event of another process that
+    comes before them.
+    """
     edges = order.message_edges(rows)
     before = order.happens_before(rows, edges)
     return {
@@ -82,7 +86,8 @@ def test_against_the_definition(rows: list[Row], data: st.DataObject, skew: int)
 @given(executions(), st.lists(st.integers(-5, 5), min_size=4, max_size=4))
 def test_clocks_within_the_bound_are_silent(rows: list[Row], offsets: list[int]) -> None:
     stamped = [
-        {**row, "time_ns": 100 + at + offsets[PROCESSES.index(row["process"])]} for at, row in enumerate(with_seq(rows))
+        {**row, "time_ns": 100 + at + offsets[PROCESSES.index(row["process"])]}
+        for at, row in enumerate(with_seq(rows))
     ]
     assert run(stamped, bounds={"skew_ns": 10}).verdict is not Verdict.VIOLATED if stamped else True
 
@@ -90,17 +95,25 @@ def test_clocks_within_the_bound_are_silent(rows: list[Row], offsets: list[int])
 def chain(*times: int) -> list[Row]:
     """a sends to b, b sends to c; four readings."""
     shape = [("a", "send", 1), ("b", "receive", 1), ("b", "send", 2), ("c", "receive", 2)]
-    return [{"process": p, "kind": k, "message": m, "time_ns": t} for (p, k, m), t in zip(shape, times, strict=True)]
+    return [
+        {"process": p, "kind": k, "message": m, "time_ns": t}
+        for (p, k, m), t in zip(shape, times, strict=True)
+    ]
 
 
 def test_a_message_and_a_chain_of_messages() -> None:
     one = run(chain(20, 13, 30, 31), bounds={"skew_ns": 5})
     assert (one.violations_total, one.violations[0].anomaly) == (1, "skew-beyond-bound")
     assert [e.event for e in one.violations[0].events] == ["a:0", "b:0"]
-    assert "stamped 7 ns later" in one.violations[0].summary and "at most 5 ns" in one.violations[0].summary
+    assert (
+        "stamped 7 ns later" in one.violations[0].summary
+        and "at most 5 ns" in one.violations[0].summary
+    )
     assert one.violations[0].edges[0].reason == "message 1"
     two = run(chain(20, 16, 16, 12), bounds={"skew_ns": 5})
-    assert [e.event for e in two.violations[0].events] == ["a:0", "c:0"], "each hop alone is within the bound"
+    assert [e.event for e in two.violations[0].events] == ["a:0", "c:0"], (
+        "each hop alone is within the bound"
+    )
     assert two.violations[0].edges[0].reason == "messages 1, 2"
     assert run(chain(20, 15, 16, 15), bounds={"skew_ns": 5}).verdict is Verdict.HOLDS
 
@@ -122,11 +135,16 @@ def test_a_bound_makes_the_check_count() -> None:
 
 
 def test_what_may_be_declared() -> None:
-    trace = built(chain(0, 0, 0, 0), clocks={"a": "host1", "b": "host1", "c": {"skew_ns": 7}, "d": {"skew_ns": 9}})
+    trace = built(
+        chain(0, 0, 0, 0),
+        clocks={"a": "host1", "b": "host1", "c": {"skew_ns": 7}, "d": {"skew_ns": 9}},
+    )
     skew = Skew.declared(trace)
     assert skew[0, 1] == 0 and skew[2, 3] == skew[3, 2] == 9 and skew[0, 2] == UNDECLARED
     assert run(chain(20, 19, 30, 31), clocks={"a": "h", "b": "h"}).verdict is Verdict.VIOLATED
-    assert run(chain(20, 20, 30, 1), clocks={"a": "h", "b": "h"}).verdict is Verdict.HOLDS, "c's clock is its own"
+    assert run(chain(20, 20, 30, 1), clocks={"a": "h", "b": "h"}).verdict is Verdict.HOLDS, (
+        "c's clock is its own"
+    )
 
 
 def test_clocks_that_were_stepped_are_located() -> None:
@@ -146,12 +164,17 @@ def test_clocks_that_were_stepped_are_located() -> None:
     assert "the clocks of a and b jumped or changed rate between" in found.remark
     begin, end = facts["bounds"][0]["not linear from, to, ns"]
     assert 9_500 <= begin <= 10_000 <= end <= 10_500, "and when"
-    first, last = (int(event.split(":")[1]) // 2 for event in facts["bounds"][0]["not linear between"])
+    first, last = (
+        int(event.split(":")[1]) // 2 for event in facts["bounds"][0]["not linear between"]
+    )
     assert 95 <= first <= 100 <= last <= 105
 
 
 def test_readings_are_compared_though_no_message_has_both() -> None:
     for last, expected in ((4, Verdict.HOLDS), (1, Verdict.VIOLATED), (None, Verdict.UNKNOWN)):
-        rows = [{**row, "time_ns": time} for row, time in zip(chain(0, 0, 0, 0), (None, 7, None, last), strict=True)]
+        rows = [
+            {**row, "time_ns": time}
+            for row, time in zip(chain(0, 0, 0, 0), (None, 7, None, last), strict=True)
+        ]
         assert run(rows).verdict is Verdict.NOT_APPLICABLE
         assert run(rows, bounds={"skew_ns": 5}).verdict is expected

@@ -1,4 +1,6 @@
-"""Consensus: its two rules against their definitions, the adversary who wants no decision, and where two runs part."""
+"""Consensus: its two rules against their definitions, the adversary who wants no decision, and
+where two runs part.
+"""
 
 from __future__ import annotations
 
@@ -47,15 +49,30 @@ def test_definitions(seed: int) -> None:
         for name in ("begin", "decide"):
             for process in NAMES:
                 if name == "begin" or draw.random() < 0.6:
-                    said = {"consensus.instance": instance, "consensus.value": int(draw.random() < 0.2)}
-                    rows.append({"process": process, "kind": "internal", "name": f"consensus.{name}", **said})
+                    said = {
+                        "consensus.instance": instance,
+                        "consensus.value": int(draw.random() < 0.2),
+                    }
+                    rows.append(
+                        {
+                            "process": process,
+                            "kind": "internal",
+                            "name": f"consensus.{name}",
+                            **said,
+                        }
+                    )
     assert check(trace(rows), "consensus.agreement").violations_total == oracle.disagreeing(rows)
     assert check(trace(rows), "consensus.validity").violations_total == oracle.never_proposed(rows)
 
 
 def test_an_input_that_is_not_recorded_may_have_been_anything() -> None:
     rows = [
-        {"process": process, "kind": "internal", "name": f"consensus.{name}", "consensus.value": value}
+        {
+            "process": process,
+            "kind": "internal",
+            "name": f"consensus.{name}",
+            "consensus.value": value,
+        }
         for process, name, value in (("n1", "begin", 0), ("n2", "begin", 0), ("n1", "decide", 1))
     ]
     assert check(trace(rows), "consensus.validity").verdict == "unknown"
@@ -68,7 +85,12 @@ def test_an_input_that_is_not_recorded_may_have_been_anything() -> None:
 
 def test_decisions_of_an_instance_that_is_not_recorded_may_be_of_different_ones() -> None:
     rows = [
-        {"process": process, "kind": "internal", "name": "consensus.decide", "consensus.value": value}
+        {
+            "process": process,
+            "kind": "internal",
+            "name": "consensus.decide",
+            "consensus.value": value,
+        }
         for process, value in (("n1", 0), ("n2", 1))
     ]
     assert check(trace(rows), "consensus.agreement").verdict == "violated"
@@ -76,12 +98,18 @@ def test_decisions_of_an_instance_that_is_not_recorded_may_be_of_different_ones(
     assert check(trace([*rows, named]), "consensus.agreement").verdict == "unknown"
 
 
-def decisions(rounds: int, nodes: int = 3, network: str = "async", **settings: str) -> dict[str, Any]:
+def decisions(
+    rounds: int, nodes: int = 3, network: str = "async", **settings: str
+) -> dict[str, Any]:
     """What theory.flp measures in a run that is as safe as any."""
     simulation = Simulation(nodes, 1, network, faults=(), operations=rounds, settings=settings)
-    result = analyze(protocols()["ben-or"].simulate(simulation, None), check=("consensus.*", "theory.flp"))
+    result = analyze(
+        protocols()["ben-or"].simulate(simulation, None), check=("consensus.*", "theory.flp")
+    )
     facts = dict(result["theory.flp"].facts)
-    assert result.exit_code == (0 if facts["decided"] else 3), "without a decision, no rule of consensus was tested"
+    assert result.exit_code == (0 if facts["decided"] else 3), (
+        "without a decision, no rule of consensus was tested"
+    )
     return facts
 
 
@@ -95,17 +123,24 @@ def test_the_adversary_prevents_a_decision_for_as_long_as_asked(nodes: int) -> N
 def test_a_bound_on_delays_or_a_coin_brings_a_decision() -> None:
     bound = {"coin": "coordinator", "scheduler": "undecided"}
     assert decisions(60, network="partial-sync", **bound)["decided"] > 0
-    assert max(map(int, decisions(60, network="partial-sync", **bound)["rounds"])) > 5, "only when the network settles"
+    assert max(map(int, decisions(60, network="partial-sync", **bound)["rounds"])) > 5, (
+        "only when the network settles"
+    )
     assert decisions(10, network="sync", **bound)["rounds"].keys() == {"1"}
     assert decisions(60, scheduler="undecided")["decided"] > 10
 
 
 @examples(100)
 @given(executions(), st.integers(0, 20), st.integers(0, 3))
-def test_the_common_beginning_of_two_runs(rows: list[dict[str, Any]], at: int, process: int) -> None:
+def test_the_common_beginning_of_two_runs(
+    rows: list[dict[str, Any]], at: int, process: int
+) -> None:
     rows = [{"process": name, "kind": "internal"} for name in "abcd"] + rows
     other = [dict(row) for row in rows]
-    other.insert(min(at, len(rows)), {"process": "abcd"[process], "kind": "internal", "name": "something else"})
+    other.insert(
+        min(at, len(rows)),
+        {"process": "abcd"[process], "kind": "internal", "name": "something else"},
+    )
     one, two = (Execution(trace(run, Run())).happens_before for run in (rows, other))
     assert common_beginning(one, two) == oracle.same_beginning(rows, other)
 

@@ -22,10 +22,17 @@ n1 raft.become_candidate raft.term=2 raft.vote=n1 raft.last_index=4 raft.last_te
 n1 send raft.request_vote peer=n2 raft.message_term=2 raft.message_index=4 raft.message_log_term=1
 n1 send raft.request_vote peer=n3 raft.message_term=2 raft.message_index=4 raft.message_log_term=1
 """
-RECEIVES = "receive raft.request_vote peer=n1 raft.message_term=2 raft.message_index=4 raft.message_log_term=1"
-REFUSED = "n1 receive raft.request_vote_response peer=n2 raft.message_term=2 raft.message_reject=true\n"
+RECEIVES = (
+    "receive raft.request_vote peer=n1 raft.message_term=2 raft.message_index=4 "
+    "raft.message_log_term=1"
+)
+REFUSED = (
+    "n1 receive raft.request_vote_response peer=n2 raft.message_term=2 raft.message_reject=true\n"
+)
 AGAIN = "n1 raft.become_candidate raft.term=3 raft.vote=n1\n"
-LATER_VOTE = "n1 receive raft.request_vote_response peer=n2 raft.message_term=3 raft.message_reject=false\n"
+LATER_VOTE = (
+    "n1 receive raft.request_vote_response peer=n2 raft.message_term=3 raft.message_reject=false\n"
+)
 
 
 def measure(text: str) -> CheckResult:
@@ -39,8 +46,17 @@ def reigns(facts: Mapping[str, Any]) -> list[tuple[str, int | None]]:
 @pytest.mark.parametrize(
     ("rest", "reason"),
     [
-        (f"n2 {RECEIVES} raft.term=2 raft.last_index=5 raft.last_term=1\n{REFUSED}{AGAIN}", "stale log"),
-        (f"n2 {RECEIVES} raft.term=2 raft.vote=n3 raft.last_index=4 raft.last_term=1\n{REFUSED}{AGAIN}", "split vote"),
+        (
+            f"n2 {RECEIVES} raft.term=2 raft.last_index=5 raft.last_term=1\n{REFUSED}{AGAIN}",
+            "stale log",
+        ),
+        (
+            (
+                f"n2 {RECEIVES} raft.term=2 raft.vote=n3 raft.last_index=4 raft.last_term=1\n"
+                f"{REFUSED}{AGAIN}"
+            ),
+            "split vote",
+        ),
         (AGAIN + LATER_VOTE, "unreachable peers"),
         ("n1 crash\n", "candidate crashed"),
         ("n1 raft.become_follower raft.term=3\n", "outbid"),
@@ -50,9 +66,9 @@ def reigns(facts: Mapping[str, Any]) -> list[tuple[str, int | None]]:
 )
 def test_a_failed_election_has_only_its_recorded_reason(rest: str, reason: str | None) -> None:
     result = measure(ASKS + rest)
-    assert [(e["term"], e["candidates"], e["reason"]) for e in result.facts["failed elections"]] == [
-        (2, ["n1"], reason)
-    ]
+    assert [
+        (e["term"], e["candidates"], e["reason"]) for e in result.facts["failed elections"]
+    ] == [(2, ["n1"], reason)]
     assert result.remarkable
 
 
@@ -63,7 +79,9 @@ def test_losing_to_another_candidate_or_still_waiting_is_no_failed_election() ->
 
 
 def test_repeated_pre_votes_are_one_failed_election() -> None:
-    result = measure("n2 raft.become_leader raft.term=1\n" + "n1 raft.become_pre_candidate raft.term=1\n" * 3)
+    result = measure(
+        "n2 raft.become_leader raft.term=1\n" + "n1 raft.become_pre_candidate raft.term=1\n" * 3
+    )
     assert [(e["attempts"], e["pre-vote"]) for e in result.facts["failed elections"]] == [(2, True)]
 
 
@@ -76,13 +94,22 @@ def test_repeated_pre_votes_are_one_failed_election() -> None:
         ("n1 raft.commit raft.commit=1 time_ns=12000", ""),
     ],
 )
-def test_a_period_without_a_leader_begins_where_the_recording_shows(between: str, remark: str) -> None:
-    text = f"n1 raft.become_leader raft.term=1 time_ns=0\n{between}\nn2 raft.become_leader raft.term=2 time_ns=10000"
-    assert measure(text).remark == "; ".join(filter(None, ["led by n1 (term 1), then n2 (term 2)", remark]))
+def test_a_period_without_a_leader_begins_where_the_recording_shows(
+    between: str, remark: str
+) -> None:
+    text = (
+        f"n1 raft.become_leader raft.term=1 time_ns=0\n{between}\n"
+        "n2 raft.become_leader raft.term=2 time_ns=10000"
+    )
+    assert measure(text).remark == "; ".join(
+        filter(None, ["led by n1 (term 1), then n2 (term 2)", remark])
+    )
 
 
 def test_a_leader_whose_log_ends_while_elections_fail_is_not_said_to_lead() -> None:
-    elections = "".join(f"n2 raft.become_candidate raft.term={term} time_ns={term * 1000}\n" for term in (2, 3, 4))
+    elections = "".join(
+        f"n2 raft.become_candidate raft.term={term} time_ns={term * 1000}\n" for term in (2, 3, 4)
+    )
     result = measure("n1 raft.become_leader raft.term=1 time_ns=0\n" + elections)
     assert result.facts["leaders"][0]["ended"] == "unknown"
     assert result.remark == "led by n1 (term 1); no known leader for 2 µs; 2 elections failed"
@@ -93,8 +120,14 @@ def test_a_leader_without_a_log_is_known_from_its_followers() -> None:
 
 
 def test_each_group_has_its_own_leaders() -> None:
-    result = measure("n1 raft.become_leader raft.term=1 raft.group=a\nn2 raft.become_leader raft.term=1 raft.group=b")
-    assert [(e["group"], e["leader"]) for e in result.facts["leaders"]] == [("a", "n1"), ("b", "n2")]
+    result = measure(
+        "n1 raft.become_leader raft.term=1 raft.group=a\n"
+        "n2 raft.become_leader raft.term=1 raft.group=b"
+    )
+    assert [(e["group"], e["leader"]) for e in result.facts["leaders"]] == [
+        ("a", "n1"),
+        ("b", "n2"),
+    ]
     assert not result.remarkable
 
 
@@ -107,7 +140,10 @@ def test_each_group_has_its_own_leaders() -> None:
         ("tests/mappings/systems/zookeeper", [("zk3", 1), ("zk2", 2)]),
         ("tests/mappings/systems/consul", [("127.0.0.1:18303", 2), ("127.0.0.1:18302", 5)]),
         ("sample_traces/pbft-byzantine-primary.parquet", [("n1", 0), ("n2", 1)]),
-        ("sample_traces/multi-paxos-ignore-reports.parquet", [("n3", 5), ("n1", 6), ("n2", 10), ("n3", 14)]),
+        (
+            "sample_traces/multi-paxos-ignore-reports.parquet",
+            [("n3", 5), ("n1", 6), ("n2", 10), ("n3", 14)],
+        ),
     ],
 )
 def test_the_leaders_of_other_systems(path: str, expected: list[tuple[str, int | None]]) -> None:
@@ -121,10 +157,16 @@ def test_an_ordinary_lock_has_no_leader() -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"])
+@pytest.mark.parametrize(
+    "sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"]
+)
 def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
     trace = read_parquet(ROOT / "sample_traces" / f"{sample}.parquet")
     whole = analyze(trace, check=NAME)[NAME]
     parts = in_parts(trace, 200, check=(NAME,))[NAME]
-    assert (reigns(parts.facts), parts.remark, parts.remarkable) == (reigns(whole.facts), whole.remark, True)
+    assert (reigns(parts.facts), parts.remark, parts.remarkable) == (
+        reigns(whole.facts),
+        whole.remark,
+        True,
+    )
     assert parts.facts["failed elections"] == whole.facts["failed elections"]

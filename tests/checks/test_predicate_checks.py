@@ -1,4 +1,6 @@
-"""--never and --inevitable as checks; what `possibly` and `definitely` answer is compared elsewhere."""
+"""--never and --inevitable as checks; what `possibly` and `definitely` answer is compared
+elsewhere.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +49,9 @@ def test_a_state_that_messages_exclude_does_not() -> None:
 
 @pytest.mark.parametrize("never", [True, False])
 def test_a_message_that_is_not_known_as_one_excuses(never: bool) -> None:
-    """Without ids nobody knows that n2 was told: an order that would avoid the state, or one in which it may be."""
+    """Without ids nobody knows that n2 was told: an order that would avoid the state, or one in
+    which it may be.
+    """
     told = two_leaders(told=True)
     nameless = replace(told, columns={k: v for k, v in told.columns.items() if k != "message"})
     if never:
@@ -71,7 +75,9 @@ def test_receives_of_others_excuse_nothing() -> None:
     builder.add({"process": "n1", "kind": "send", "message": 1})
     builder.add({"process": "n3", "kind": "receive", "message": 1})
     result = analyze(builder.build(), check=["predicate"], options=Options(never=(TWO,)))
-    assert next(c for c in result.required if c.check == "predicate.never").verdict is Verdict.VIOLATED
+    assert (
+        next(c for c in result.required if c.check == "predicate.never").verdict is Verdict.VIOLATED
+    )
 
 
 def test_events_left_out_excuse_where_they_lie_within_the_cut() -> None:
@@ -107,7 +113,9 @@ def test_a_later_copy_that_may_have_arrived_excuses() -> None:
     ],
 )
 def test_inevitable(expression: str, verdict: Verdict) -> None:
-    result = analyze(two_leaders(told=False), check=["clock"], options=Options(inevitable=(expression,)))
+    result = analyze(
+        two_leaders(told=False), check=["clock"], options=Options(inevitable=(expression,))
+    )
     assert next(c for c in result.required if c.check == "predicate.inevitable").verdict is verdict
 
 
@@ -139,7 +147,9 @@ def test_a_mistake_points_at_its_column() -> None:
 def test_what_was_set_aside_or_not_recorded_decides_nothing() -> None:
     bad_row = SetAside("row 9", "the row has no known kind", "x")
     bad_field = SetAside("row 9", "raft.role is no text", "x", "raft.role")
-    other_field = SetAside("row 9", "a Lamport timestamp is negative or at least 2^63", "x", "lamport")
+    other_field = SetAside(
+        "row 9", "a Lamport timestamp is negative or at least 2^63", "x", "lamport"
+    )
     started = {"n1": {"start": True, "end": False}}
     never = Options(never=(TWO,))
     inevitable = Options(inevitable=(TWO,))
@@ -155,7 +165,13 @@ def test_what_was_set_aside_or_not_recorded_decides_nothing() -> None:
         (False, inevitable, bad_row, {}, Verdict.UNKNOWN),
         (False, inevitable, None, {}, Verdict.VIOLATED),
     ):
-        trace = replace(two_leaders(told), run=Run(coverage=coverage), set_aside=SetAsides.of([aside] if aside else []))
-        found = next(c for c in analyze(trace, options=options).required if c.check.startswith("predicate."))
+        trace = replace(
+            two_leaders(told),
+            run=Run(coverage=coverage),
+            set_aside=SetAsides.of([aside] if aside else []),
+        )
+        found = next(
+            c for c in analyze(trace, options=options).required if c.check.startswith("predicate.")
+        )
         assert found.verdict is verdict, (told, aside, coverage)
         assert verdict is not Verdict.UNKNOWN or "as far as recorded" in found.reasons[0]

@@ -38,4 +38,7 @@ def test_crashes_of_a_simulated_run_are_counted_as_its_events_do() -> None:
     trace = protocols()["raft"].simulate(Simulation(5, 2, faults=("crash",), operations=400), None)
     facts = checks()["theory.system-model"].run(Execution(trace), Options()).facts
     crashed = {trace.processes[code] for code in trace.process[trace.is_kind(Kind.CRASH)]}
-    assert set(facts["failed"]["crashed"]) == crashed and 1 <= facts["most_down"] <= facts["tolerated"] == 2
+    assert (
+        set(facts["failed"]["crashed"]) == crashed
+        and 1 <= facts["most_down"] <= facts["tolerated"] == 2
+    )

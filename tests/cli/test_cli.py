@@ -25,7 +25,9 @@ SCHEMA = json.loads(files("tracekit").joinpath("result.schema.json").read_text()
 def make(path: Path, stamps: tuple[int, ...], run: Declared | None = None) -> None:
     builder = TraceBuilder(["a"], run)
     for stamp in stamps:
-        builder.add({"process": "a", "kind": "internal", "lamport": stamp, "name": "\x1b[31mred\u202e"})
+        builder.add(
+            {"process": "a", "kind": "internal", "lamport": stamp, "name": "\x1b[31mred\u202e"}
+        )
     write_parquet(builder.build(), path)
 
 
@@ -95,7 +97,11 @@ class TestOutput:
 
     @pytest.mark.slow
     def test_text_of_traces_cannot_drive_the_terminal(self, tracekit: Run) -> None:
-        for arguments in (["bad.parquet"], ["bad.parquet", "-v"], ["bad.parquet", "--format", "json"]):
+        for arguments in (
+            ["bad.parquet"],
+            ["bad.parquet", "-v"],
+            ["bad.parquet", "--format", "json"],
+        ):
             out = tracekit("analyze", *arguments).stdout
             assert "\x1b" not in out
             assert "\u202e" not in out
@@ -110,7 +116,11 @@ class TestOutput:
 
     @pytest.mark.slow
     def test_a_hostile_claim_is_shown_and_inert(self, tracekit: Run, traces: Path) -> None:
-        make(traces / "claims.parquet", (1, 2), Declared(claims=("clock.*", "\x1b[2Jno\nHOLDS  such check")))
+        make(
+            traces / "claims.parquet",
+            (1, 2),
+            Declared(claims=("clock.*", "\x1b[2Jno\nHOLDS  such check")),
+        )
         done = tracekit("analyze", "claims.parquet", "--report", "claims.html")
         assert done.returncode == 3
         assert "\x1b" not in done.stdout and "such check" in done.stdout
@@ -130,19 +140,29 @@ class TestOutput:
         done = tracekit("analyze", "good.parquet", "bad.parquet", "cut.parquet", "--format", "json")
         out = json.loads(done.stdout)
         jsonschema.validate(out, SCHEMA)
-        assert (out["verdict"], len(out["runs"]), out["errors"][0]["code"]) == ("unreadable", 2, "TK105")
+        assert (out["verdict"], len(out["runs"]), out["errors"][0]["code"]) == (
+            "unreadable",
+            2,
+            "TK105",
+        )
 
     @pytest.mark.slow
     def test_json_of_one_that_cannot_be_read(self, tracekit: Run) -> None:
         done = tracekit("analyze", "none.parquet", "--format", "json")
         out = json.loads(done.stdout)
         jsonschema.validate(out, SCHEMA)
-        assert (out["verdict"], out["runs"], out["errors"][0]["code"]) == ("unreadable", [], "TK101")
+        assert (out["verdict"], out["runs"], out["errors"][0]["code"]) == (
+            "unreadable",
+            [],
+            "TK101",
+        )
         assert "error[TK101]" in done.stderr and done.returncode == 2
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("wrong", ["--model", "--never", "--check", "--expect"])
-    def test_a_wrong_argument_is_told_once_whatever_the_traces_hold(self, tracekit: Run, wrong: str) -> None:
+    def test_a_wrong_argument_is_told_once_whatever_the_traces_hold(
+        self, tracekit: Run, wrong: str
+    ) -> None:
         done = tracekit("analyze", "good.parquet", "bad.parquet", wrong, "no such =")
         assert (done.returncode, done.stderr.count("error["), done.stdout) == (2, 1, "")
 
@@ -167,7 +187,9 @@ class TestOutput:
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("spelled", ["good.parquet", "./good.parquet", "linked.parquet"])
-    def test_a_report_never_overwrites_the_trace(self, tracekit: Run, traces: Path, spelled: str) -> None:
+    def test_a_report_never_overwrites_the_trace(
+        self, tracekit: Run, traces: Path, spelled: str
+    ) -> None:
         before = (traces / "good.parquet").read_bytes()
         (traces / "linked.parquet").unlink(missing_ok=True)
         (traces / "linked.parquet").hardlink_to(traces / "good.parquet")
@@ -189,7 +211,13 @@ class TestOutput:
         os.close(reader)
         try:
             done = subprocess.run(
-                [sys.executable, "-c", "from tracekit.cli.main import main; main()", "analyze", "good.parquet"],
+                [
+                    sys.executable,
+                    "-c",
+                    "from tracekit.cli.main import main; main()",
+                    "analyze",
+                    "good.parquet",
+                ],
                 cwd=traces,
                 env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
                 stdout=writer,
@@ -206,7 +234,9 @@ class TestOutput:
 class TestMistakes:
     @pytest.mark.slow
     def test_unknown_kinds_are_told(self, tracekit: Run, traces: Path) -> None:
-        (traces / "go.jsonl").write_text('{"process": "a", "kind": "Internal"}\n{"process": "a", "kind": "nap"}\n')
+        (traces / "go.jsonl").write_text(
+            '{"process": "a", "kind": "Internal"}\n{"process": "a", "kind": "nap"}\n'
+        )
         done = tracekit("analyze", "go.jsonl")
         assert done.returncode == 3
         assert "1 × the row has no known kind (internal, send, receive" in done.stdout
@@ -223,7 +253,9 @@ class TestMistakes:
         assert "analyze" in done.stderr
 
     def test_nearest_check(self, tracekit: Run, traces: Path) -> None:
-        assert "clock.lamport" in tracekit("analyze", "good.parquet", "--check", "clock.lampot").stderr
+        assert (
+            "clock.lamport" in tracekit("analyze", "good.parquet", "--check", "clock.lampot").stderr
+        )
 
     @pytest.mark.slow
     def test_nearest_page(self, tracekit: Run) -> None:
@@ -246,7 +278,10 @@ class TestListsAndPages:
 
     @pytest.mark.slow
     def test_every_mutant_names_the_check_that_catches_it(self, tracekit: Run) -> None:
-        known = {entry["name"] for entry in json.loads(tracekit("list", "checks", "--format", "json").stdout)}
+        known = {
+            entry["name"]
+            for entry in json.loads(tracekit("list", "checks", "--format", "json").stdout)
+        }
         for protocol in json.loads(tracekit("list", "protocols", "--format", "json").stdout):
             assert protocol["claims"]
             for mutant in protocol["mutants"]:
@@ -271,7 +306,9 @@ class TestListsAndPages:
             assert entry.get("values", "") in done.output, entry["name"]
 
     @pytest.mark.sweep(quick=2)
-    @pytest.mark.parametrize("command", [[], ["analyze"], ["simulate"], ["convert"], ["list"], ["explain"]])
+    @pytest.mark.parametrize(
+        "command", [[], ["analyze"], ["simulate"], ["convert"], ["list"], ["explain"]]
+    )
     def test_help_has_examples(self, tracekit: Run, command: list[str]) -> None:
         done = tracekit(*command, "--help")
         assert done.returncode == 0
@@ -284,7 +321,18 @@ class TestListsAndPages:
 class TestSimulateAndConvert:
     @pytest.mark.slow
     def test_simulate_then_analyze(self, tracekit: Run, tmp_path: Path) -> None:
-        done = tracekit("simulate", "raft", "--nodes", "3", "--seed", "1", "--operations", "60", "-o", "run.parquet")
+        done = tracekit(
+            "simulate",
+            "raft",
+            "--nodes",
+            "3",
+            "--seed",
+            "1",
+            "--operations",
+            "60",
+            "-o",
+            "run.parquet",
+        )
         assert done.returncode == 0, done.stderr
         assert done.stdout.splitlines()[-1] == "next: tracekit analyze run.parquet"
         done = tracekit("analyze", "run.parquet")

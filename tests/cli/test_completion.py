@@ -16,11 +16,15 @@ from tracekit.cli.main import tracekit_command
     (["explain"], "stale-r", "stale-read"), (["list"], "prot", "protocols"),
 ])  # fmt: skip
 def test_names(words: list[str], begun: str, want: str) -> None:
-    found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(words, begun)
+    found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(
+        words, begun
+    )
     assert want in [item.value for item in found if item.type == "plain"]
 
 
 @pytest.mark.parametrize("words", [["analyze"], ["analyze", "--from"], ["convert"], ["show"]])
 def test_files(words: list[str]) -> None:
-    found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(words, "n1.l")
+    found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(
+        words, "n1.l"
+    )
     assert [item.type for item in found] == ["file"]

@@ -50,11 +50,18 @@ class TestJoining:
         done = tracekit("analyze", "n1.jsonl", "n2.jsonl", "--separate")
         assert done.returncode == 3
         assert done.stdout.count("why: 3 of 3 messages cannot be checked") == 2
-        assert " ".join(done.stdout.split()).count("is recorded, but the other process has no recorded events") == 4
+        assert (
+            " ".join(done.stdout.split()).count(
+                "is recorded, but the other process has no recorded events"
+            )
+            == 4
+        )
         assert tracekit("analyze", "n1.jsonl", "n2.jsonl").returncode == 0
 
     @pytest.mark.slow
-    @pytest.mark.parametrize("name", ["run.jsonl", "run.csv", "run.shiviz", "run.log", "run.ndjson"])
+    @pytest.mark.parametrize(
+        "name", ["run.jsonl", "run.csv", "run.shiviz", "run.log", "run.ndjson"]
+    )
     def test_there_and_back(self, tracekit: Run, logs: Path, name: str) -> None:
         tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
         done = tracekit("convert", "run.parquet", "-o", name)
@@ -121,7 +128,9 @@ def test_a_mapping(tracekit: Run, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_a_mapping_for_each_kind_of_file(tracekit: Run, tmp_path: Path) -> None:
-    (tmp_path / "a.log").write_text('{"node":"a","what":"out","id":"m1"}\n{"node":"a","what":"in","id":"m2"}\n')
+    (tmp_path / "a.log").write_text(
+        '{"node":"a","what":"out","id":"m1"}\n{"node":"a","what":"in","id":"m2"}\n'
+    )
     (tmp_path / "clients.csv").write_text("who;did;id\nc;in;m1\nc;out;m2\n")
     (tmp_path / "node.toml").write_text(MAPPING)
     clients = "[csv]\n" + MAPPING.replace('"node"', '"who"').replace('"what"', '"did"')

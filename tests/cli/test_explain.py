@@ -25,7 +25,9 @@ def test_each_listed_topic_opens_its_own_page():
     names = re.findall(r"(?m)^  (\S+)  ", explain())
     pages = [page for section in contents().values() for page in section]
     assert len(pages) > 40 and names[len(pages) :] == list(OTHER_TOPICS)
-    assert [explain(name).strip() for name in names[: len(pages)]] == [read_page(page) for page in pages]
+    assert [explain(name).strip() for name in names[: len(pages)]] == [
+        read_page(page) for page in pages
+    ]
     assert all(explain(name).startswith(f"{name}: ") for name in OTHER_TOPICS)
 
 
@@ -44,7 +46,11 @@ def test_a_page_opens_by_its_name(name, title):
 
 
 def test_every_topic_that_the_manual_names_exists():
-    names = {name for page in manual() for name in re.findall(r"`tracekit\s+explain\s+([a-z].*?)`", read_page(page))}
+    names = {
+        name
+        for page in manual()
+        for name in re.findall(r"`tracekit\s+explain\s+([a-z].*?)`", read_page(page))
+    }
     assert len(names) > 5 and all(map(explain, names))
 
 
@@ -77,12 +83,21 @@ def test_a_terminal_gets_the_rendered_page():
             lines = []
             while b"monitors," not in (line := terminal.readline()):
                 lines.append(line.decode().rstrip())
-    assert lines[0] == "Plugins" and lines[-1].startswith("Pages linked above") and "\x1b" not in "".join(lines)
+    assert (
+        lines[0] == "Plugins"
+        and lines[-1].startswith("Pages linked above")
+        and "\x1b" not in "".join(lines)
+    )
 
 
 def test_samples_are_listed_in_groups():
     output = CliRunner().invoke(list_command, ["samples"]).output
-    groups = {text.splitlines()[0]: re.findall(r"(?m)^  (\S+)", text) for text in output.split("\n\n")[:-1]}
+    groups = {
+        text.splitlines()[0]: re.findall(r"(?m)^  (\S+)", text)
+        for text in output.split("\n\n")[:-1]
+    }
     assert list(groups) == list(GROUPS) and all(groups.values())
-    assert sorted(name for names in groups.values() for name in names) == sorted(entry["name"] for entry in samples())
+    assert sorted(name for names in groups.values() for name in names) == sorted(
+        entry["name"] for entry in samples()
+    )
     assert "lamport-mutex" in groups["Locks and leases"] and "lamport-went-back" in groups["Clocks"]

@@ -80,7 +80,11 @@ def test_a_run_that_keeps_the_rules_holds(tracekit: Run, tmp_path: Path) -> None
 @pytest.mark.parametrize(
     ("rule", "was", "becomes"),
     [
-        ("commit-quorum", '"raft.message_index":2}\n{"process":"n1","kind":"internal","name":"raft.commit"', None),
+        (
+            "commit-quorum",
+            '"raft.message_index":2}\n{"process":"n1","kind":"internal","name":"raft.commit"',
+            None,
+        ),
         ("snapshot-safety", '"raft.snapshot_digest":"{x:1}"', '"raft.snapshot_digest":"{x:2}"'),
     ],
 )

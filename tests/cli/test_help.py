@@ -24,13 +24,19 @@ def command_named(name: str) -> GroupedCommand:
 
 
 def help_of(*arguments: str) -> str:
-    done = CliRunner().invoke(tracekit_command, arguments, prog_name="tracekit", terminal_width=WIDTH_OF_80_COLUMNS)
+    done = CliRunner().invoke(
+        tracekit_command, arguments, prog_name="tracekit", terminal_width=WIDTH_OF_80_COLUMNS
+    )
     assert done.exit_code == 0, done.output
     return done.output
 
 
 def options_of(command: click.Command) -> list[click.Option]:
-    return [option for option in command.params if isinstance(option, click.Option) and option.opts != ["-h"]]
+    return [
+        option
+        for option in command.params
+        if isinstance(option, click.Option) and option.opts != ["-h"]
+    ]
 
 
 @pytest.mark.parametrize("name", GROUPED)
@@ -47,9 +53,15 @@ def test_the_groups_name_only_options_that_exist() -> None:
 
 @pytest.mark.parametrize("name", GROUPED)
 def test_the_full_help_lists_each_option_under_its_heading(name: str) -> None:
-    sections = dict(part.split(":\n", 1) for part in help_of(name, "--help").split("\n\n") if ":\n" in part)
+    sections = dict(
+        part.split(":\n", 1) for part in help_of(name, "--help").split("\n\n") if ":\n" in part
+    )
     for heading, options in command_named(name).grouped_options().items():
-        listed = [line.split()[0].rstrip(",") for line in sections[heading].splitlines() if line.startswith("  -")]
+        listed = [
+            line.split()[0].rstrip(",")
+            for line in sections[heading].splitlines()
+            if line.startswith("  -")
+        ]
         assert listed == [option.opts[0] for option in options]
     assert {"Help", "Examples", "Exit codes"} <= set(sections)
 
@@ -78,14 +90,20 @@ def test_the_brief_examples_are_valid(name: str) -> None:
 
 def test_neither_help_imports_anything_heavy() -> None:
     calls = [
-        f"tracekit_command.main({[name, flag]}, standalone_mode=False)" for name in GROUPED for flag in ("-h", "--help")
+        f"tracekit_command.main({[name, flag]}, standalone_mode=False)"
+        for name in GROUPED
+        for flag in ("-h", "--help")
     ]
-    assert not loaded_by("\n".join(["from tracekit.cli.main import tracekit_command", *calls])) & HEAVY
+    assert (
+        not loaded_by("\n".join(["from tracekit.cli.main import tracekit_command", *calls])) & HEAVY
+    )
 
 
 @pytest.mark.parametrize("words", [["analyze"], ["analyze", "-h"]])
 def test_completion_offers_options_by_group(words: list[str]) -> None:
-    items = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(words, "--")
+    items = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(
+        words, "--"
+    )
     headings = {item.value: item.help.partition(":")[0] for item in items}
     assert list(dict.fromkeys(headings.values())) == [*GROUPS, "Help"]
     assert headings["--join"] == headings["--separate"] == "Reading the files"

@@ -1,4 +1,6 @@
-"""Malformed clocks, ids and fields through the command line: each is set aside and located, all else is decided."""
+"""Malformed clocks, ids and fields through the command line: each is set aside and located, all
+else is decided.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +83,8 @@ DECIDED: dict[str, tuple[dict[str, Any], dict[str, str]]] = {
     "hybrid clocks of texts": ({"hlc.physical_ns": ["x"] * 5, "hlc.logical": [0] * 5},
                                {"clock.hybrid": "unknown", "channel.delivery": "holds"}),
     "clocks of nobody": ({"vclock": pa.array([None] * 5, pa.list_(pa.int64()))},
-                         {"clock.vector": None, "channel.delivery": "holds"}),  # as if the column were missing
+                         # as if the column were missing
+                         {"clock.vector": None, "channel.delivery": "holds"}),
 }  # fmt: skip
 
 
@@ -96,7 +99,10 @@ def analyze(tracekit: Run, path: Path) -> dict[str, Any]:
 
 
 def write(path: Path, columns: dict[str, Any], processes: list[str] | None = None) -> Path:
-    metadata = {"tracekit.complete": "true", "tracekit.processes": json.dumps(processes or ["a", "b", "c"])}
+    metadata = {
+        "tracekit.complete": "true",
+        "tracekit.processes": json.dumps(processes or ["a", "b", "c"]),
+    }
     pq.write_table(pa.table(columns).replace_schema_metadata(metadata), path)
     return path
 
@@ -107,7 +113,9 @@ def verdicts(found: dict[str, Any]) -> dict[str, str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SET_ASIDE)
-def test_what_is_malformed_is_set_aside_counted_and_located(name: str, tracekit: Run, tmp_path: Path) -> None:
+def test_what_is_malformed_is_set_aside_counted_and_located(
+    name: str, tracekit: Run, tmp_path: Path
+) -> None:
     columns, reasons, places = SET_ASIDE[name]
     found = analyze(tracekit, write(tmp_path / "t.parquet", {**BASE, **columns}))
     aside = found["trace"]["set_aside"]
@@ -128,8 +136,12 @@ def test_odd_values_are_judged_as_they_stand(name: str, tracekit: Run, tmp_path:
 
 
 @pytest.mark.slow
-def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(tracekit: Run, tmp_path: Path) -> None:
-    """a, b and c wait for each other in a ring; d and e do not take part, and e's clock has an error of its own."""
+def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(
+    tracekit: Run, tmp_path: Path
+) -> None:
+    """a, b and c wait for each other in a ring; d and e do not take part, and e's clock has an
+    error of its own.
+    """
     columns = {
         "process": ["a", "a", "b", "b", "c", "c", "d", "e", "e"],
         "kind": ["receive", "send"] * 3 + ["send", "receive", "internal"],
@@ -141,7 +153,14 @@ def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(tracekit: Ru
     (cycle,) = told["channel.delivery"]
     assert cycle["anomaly"] == "received-before-sent"
     assert sorted(cycle["facts"]["messages"].split(", ")) == ["1", "2", "3"]
-    assert {event["event"] for event in cycle["events"]} == {"a:0", "a:1", "b:0", "b:1", "c:0", "c:1"}
+    assert {event["event"] for event in cycle["events"]} == {
+        "a:0",
+        "a:1",
+        "b:0",
+        "b:1",
+        "c:0",
+        "c:1",
+    }
     lamport = {(v["anomaly"], v["events"][-1]["event"]) for v in told["clock.lamport"]}
     assert lamport == {("receive-not-after-send", "a:0"), ("clock-went-back", "e:1")}
 
@@ -151,21 +170,35 @@ def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(tracekit: Ru
     "columns",
     [
         {"process": pa.array([], pa.string()), "kind": pa.array([], pa.string())},
-        {"process": ["nemesis"] * 2, "kind": ["fault"] * 2, "lamport": [1, 2], "message": [1, 2], "time_ns": [1, 2]},
+        {
+            "process": ["nemesis"] * 2,
+            "kind": ["fault"] * 2,
+            "lamport": [1, 2],
+            "message": [1, 2],
+            "time_ns": [1, 2],
+        },
         {"process": ["a"], "kind": ["internal"]},
         {"process": ["a", "a"], "kind": ["x", "y"]},
     ],
     ids=["no rows", "faults only", "one row", "no row of a known kind"],
 )
-def test_nothing_examined_is_no_pass(columns: dict[str, Any], tracekit: Run, tmp_path: Path) -> None:
+def test_nothing_examined_is_no_pass(
+    columns: dict[str, Any], tracekit: Run, tmp_path: Path
+) -> None:
     found = analyze(tracekit, write(tmp_path / "t.parquet", columns))
     assert found["verdict"] == "unknown"
     assert "holds" not in verdicts(found).values()
 
 
 @pytest.mark.slow
-def test_a_receive_that_was_set_aside_may_have_delivered_the_message(tracekit: Run, tmp_path: Path) -> None:
-    run = {"channels": {"reliable": True}, "quiescent": True, "bounds": {"delay_ns": 5, "skew_ns": 0}}
+def test_a_receive_that_was_set_aside_may_have_delivered_the_message(
+    tracekit: Run, tmp_path: Path
+) -> None:
+    run = {
+        "channels": {"reliable": True},
+        "quiescent": True,
+        "bounds": {"delay_ns": 5, "skew_ns": 0},
+    }
     columns = {
         "process": ["a", "b", "b"],
         "kind": ["send", "recieve", "internal"],
@@ -182,8 +215,12 @@ def test_a_receive_that_was_set_aside_may_have_delivered_the_message(tracekit: R
 
 @pytest.mark.slow
 @pytest.mark.parametrize("values", [pa.float64(), pa.string()])
-def test_clocks_by_name_that_are_no_numbers(values: pa.DataType, tracekit: Run, tmp_path: Path) -> None:
-    clocks = pa.array([[("a", "one" if values == pa.string() else 1.5)]] * 5, pa.map_(pa.string(), values))
+def test_clocks_by_name_that_are_no_numbers(
+    values: pa.DataType, tracekit: Run, tmp_path: Path
+) -> None:
+    clocks = pa.array(
+        [[("a", "one" if values == pa.string() else 1.5)]] * 5, pa.map_(pa.string(), values)
+    )
     done = tracekit("analyze", str(write(tmp_path / "t.parquet", {**BASE, "vclock": clocks})))
     assert done.returncode == 2
     assert "TK104" in done.stderr
@@ -210,7 +247,9 @@ def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
     path = tmp_path / "t.jsonl"
     path.write_text("".join(json.dumps(line) + "\n" for line in [*good, *wrong]))
     found = analyze(tracekit, path)
-    located = {int(entry["place"].rpartition(":")[2]) for entry in found["trace"]["set_aside"]["first"]}
+    located = {
+        int(entry["place"].rpartition(":")[2]) for entry in found["trace"]["set_aside"]["first"]
+    }
     assert located == set(range(3, 13)), "every bad line, and no other"
     assert found["trace"]["events"] == 2 + 6, "rows stay where only a field was set aside"
     assert "violated" not in verdicts(found).values()
@@ -225,7 +264,8 @@ def test_what_does_not_fit_into_memory_is_refused_before_it_is_read(
     packed.write_bytes(gzip.compress(b" " * 100_000))
     for reader in ("tracekit.trace.parquet.installed", "tracekit.formats.compression.installed"):
         monkeypatch.setattr(reader, lambda: 400)
-    monkeypatch.setattr("tracekit.formats.compression.ALWAYS_FITS", 0)  # No real machine is that small.
+    # No real machine is that small.
+    monkeypatch.setattr("tracekit.formats.compression.ALWAYS_FITS", 0)
     for path in (small, packed):
         with pytest.raises(TracekitError, match="not enough memory"):
             read_trace(path, "tracekit-jsonl" if path is packed else None)

@@ -1,4 +1,6 @@
-"""What `analyze` takes: several logs of one run, pipes, folders; and what it lets the caller say of them."""
+"""What `analyze` takes: several logs of one run, pipes, folders; and what it lets the caller say of
+them.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +59,12 @@ def test_logs_with_nothing_in_common_are_runs_of_their_own(tracekit: Run, tmp_pa
 @pytest.mark.slow
 def test_two_runs_of_the_same_processes_are_not_joined(tracekit: Run, tmp_path: Path) -> None:
     for name in ("monday", "tuesday"):
-        log(tmp_path / f"{name}.jsonl", sent("a", "b", "1"), sent("b", "a", "1", "receive"), leader(name[0]))
+        log(
+            tmp_path / f"{name}.jsonl",
+            sent("a", "b", "1"),
+            sent("b", "a", "1", "receive"),
+            leader(name[0]),
+        )
     assert tracekit("analyze", "monday.jsonl", "tuesday.jsonl", *ELECTIONS).returncode == 0
 
 
@@ -74,7 +81,9 @@ def test_a_pipe(tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"), leader("b"))
     command = [sys.executable, "-m", "tracekit", "analyze", "-", "--format", "json", *ELECTIONS]
     with (tmp_path / "a.jsonl").open("rb") as file:
-        done = subprocess.run(command, stdin=file, capture_output=True, cwd=Path(__file__).parents[2], timeout=120)
+        done = subprocess.run(
+            command, stdin=file, capture_output=True, cwd=Path(__file__).parents[2], timeout=120
+        )
     assert done.returncode == 1 and json.loads(done.stdout)["trace"]["path"] == "stdin"
 
 
@@ -99,7 +108,11 @@ def test_a_duration_needs_its_unit(tracekit: Run, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("choice", "coloured"), [("always", True), ("never", False), ("auto", False)])
+@pytest.mark.parametrize(
+    ("choice", "coloured"), [("always", True), ("never", False), ("auto", False)]
+)
 def test_colours(tracekit: Run, tmp_path: Path, choice: str, coloured: bool) -> None:
     log(tmp_path / "a.jsonl", leader("a"))
-    assert ("\x1b[" in tracekit("analyze", "a.jsonl", "--color", choice, *ELECTIONS).stdout) == coloured
+    assert (
+        "\x1b[" in tracekit("analyze", "a.jsonl", "--color", choice, *ELECTIONS).stdout
+    ) == coloured

@@ -30,7 +30,12 @@ def run(tmp_path, monkeypatch, capsys):
 
 @pytest.mark.parametrize(
     "command",
-    ["convert a.log -o b.jsonl", "shrink a.log -o b.jsonl", "sql a.log 'from events'", "diff a.log a.log"],
+    [
+        "convert a.log -o b.jsonl",
+        "shrink a.log -o b.jsonl",
+        "sql a.log 'from events'",
+        "diff a.log a.log",
+    ],
 )
 def test_every_command_takes_lines(command, run):
     code, output = run(*shlex.split(command), "--line", LINE)
@@ -60,14 +65,17 @@ def test_python_refuses_other_values(lines, run):
     [
         f'line = ["{LINE}"]',
         TABLE,
-        'from = "parquet"\n[[overrides]]\npaths = ["a.log"]\n' + TABLE.replace("lines", "overrides.lines"),
+        'from = "parquet"\n[[overrides]]\npaths = ["a.log"]\n'
+        + TABLE.replace("lines", "overrides.lines"),
     ],
 )
 def test_the_command_line_replaces_the_lines_of_the_configuration(text, run):
     Path("tracekit.toml").write_text(text)
     code, output = run("analyze", "a.log")
     assert code == 1 and "parquet" not in output
-    assert run("analyze", "a.log", "--line", "n1 won't follow in {term} => leader process=n1")[0] == 0
+    assert (
+        run("analyze", "a.log", "--line", "n1 won't follow in {term} => leader process=n1")[0] == 0
+    )
 
 
 def test_a_mistake_in_the_configuration_is_located(run):

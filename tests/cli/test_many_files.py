@@ -15,7 +15,10 @@ import pytest
 from tests.damages import text_of
 from tests.formats.logs import LOGS
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="workers need Linux")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(sys.platform != "linux", reason="workers need Linux"),
+]
 
 CASES = Path(__file__).parents[1] / "cases"
 WITH_OTHER_READINGS = (
@@ -46,8 +49,12 @@ _Worker.receive = receive_until_ctrl_c
 """
 
 
-def analyze(folder: Path, workers: int, *options: str, setup: str = "") -> tuple[int, str, str, int]:
-    """Returns the exit code, both outputs without times, and the number of workers that were started."""
+def analyze(
+    folder: Path, workers: int, *options: str, setup: str = ""
+) -> tuple[int, str, str, int]:
+    """Returns the exit code, both outputs without times, and the number of workers that were
+    started.
+    """
     (folder / "forks").write_text("")
     program = PROGRAM.format(workers=workers, setup=setup)
     done = subprocess.run(
@@ -82,7 +89,9 @@ def test_workers_change_no_output(folder: Path) -> None:
 
 
 def test_a_guess_keeps_its_other_readings_on_the_way_from_a_worker(folder: Path) -> None:
-    """Without :process, a violation stands only if it remains when each operation has its own client."""
+    """Without :process, a violation stands only if it remains when each operation has its own
+    client.
+    """
     anonymous = re.sub(r":process \d+,? ?", "", (folder / "runs/a-seed1x.edn").read_text())
     (folder / "runs/anonymous.edn").write_text(anonymous)
     assert analyze(folder, 2)[:3] == analyze(folder, 0)[:3]
@@ -90,12 +99,17 @@ def test_a_guess_keeps_its_other_readings_on_the_way_from_a_worker(folder: Path)
 
 def test_ctrl_c_leaves_the_other_runs_unknown(folder: Path) -> None:
     code, output, errors, _ = analyze(folder, 2, setup=INTERRUPT)
-    assert [json.loads(line)["verdict"] for line in output.splitlines()] == ["holds", *["unknown"] * 5]
+    assert [json.loads(line)["verdict"] for line in output.splitlines()] == [
+        "holds",
+        *["unknown"] * 5,
+    ]
     assert (code, errors) == (3, "interrupted: 5 runs not checked\n")
 
 
 def test_a_users_own_code_runs_in_the_commands_process(folder: Path) -> None:
-    (folder / "own.py").write_text("class Model:\n    init = lambda self: 0\n    step = lambda self, *call: 0\n")
+    (folder / "own.py").write_text(
+        "class Model:\n    init = lambda self: 0\n    step = lambda self, *call: 0\n"
+    )
     assert analyze(folder, 2, "--model", "own.py:Model")[3] == 2  # for reading only
 
 

@@ -31,7 +31,10 @@ LINES = [
     f"analyze {FILE} -v",
     f"analyze {FILE} --follow",
     f"analyze {FILE} --follow --format jsonl",
-    *(f"analyze {FILE} --format {format}" for format in ("json", "jsonl", "junit", "sarif", "gitlab")),
+    *(
+        f"analyze {FILE} --format {format}"
+        for format in ("json", "jsonl", "junit", "sarif", "gitlab")
+    ),
     f"analyze {FILE} --format {NAME}",
     f"analyze missing{FILE}",
     f"convert {FILE} -o out{FILE}",
@@ -91,7 +94,8 @@ def test_only_one_function_prints():
         "cli/text.py": {"Console"},  # animates escaped labels on a terminal
         "analysis/parts/cluster.py": {"logging.getLogger"},  # silences Dask
         "inputs/values.py": {"logging.getLogger"},  # escaped notes for callers of the library
-        "inputs/reader_functions.py": {"sys.stderr"},  # keeps what a user's own function prints out of JSON
+        # keeps what a user's own function prints out of JSON
+        "inputs/reader_functions.py": {"sys.stderr"},
         "kernels/compiled/cache.py": {"logging.getLogger"},  # notes without recorded text
         "report/markdown.py": {"Console", "console.print"},  # into a string
         "kernels/compiled/self_test.py": {"sys.stdout"},  # into a pipe to its parent
@@ -114,11 +118,16 @@ def test_data_keeps_its_values(printed):
     lines = printed(f"{query} csv").out.splitlines()
     assert list(csv.reader(lines)) == [["process"], [NAME]] and not lines[1].startswith("::")
     assert NAME in str(json.loads(printed(f"analyze {FILE} --format json").out))
-    assert NAME in "".join(ElementTree.fromstring(printed(f"analyze {FILE} --format junit").out).itertext())
+    assert NAME in "".join(
+        ElementTree.fromstring(printed(f"analyze {FILE} --format junit").out).itertext()
+    )
 
 
 def test_a_mapping_keeps_its_values(capsys):
-    text = f"# it's {NAME}\na = '\\d{NAME}'\n\"{NAME}\" = \"\\\"{NAME}\"\nb = '''\n{NAME}'\n''' ##[x]\n"
+    text = (
+        f"# it's {NAME}\na = '\\d{NAME}'\n\"{NAME}\" = \"\\\"{NAME}\"\nb = '''\n{NAME}'\n"
+        "''' ##[x]\n"
+    )
     emit(text, format="toml")
     output = capsys.readouterr().out
     assert tomllib.loads(output) == tomllib.loads(text) and not COMMAND.search(output)

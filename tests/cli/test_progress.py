@@ -22,7 +22,9 @@ def test_a_long_search_shows_its_own_check_and_budget(tmp_path, monkeypatch):
     ops += [Op("cas", [rng.randrange(6), rng.randrange(6)], None, "ok", 2, 3) for _ in range(60)]
     write_parquet(trace_of(ops), tmp_path / "hard.parquet")
     monkeypatch.setattr(text, "PROGRESS_LINE_S", 0)
-    done = CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path / "hard.parquet"), "--budget", "3s"])
+    done = CliRunner().invoke(
+        tracekit_command, ["analyze", str(tmp_path / "hard.parquet"), "--budget", "3s"]
+    )
     lines = [line for line in done.stderr.splitlines() if not line.startswith("reading")]
     pattern = r"consistency\.linearizable, searching within its 3 s budget: \d+%, about \d+ s left"
     assert lines and all(re.fullmatch(pattern, line) for line in lines)

@@ -75,7 +75,9 @@ def test_a_guess_is_never_left_out_of_a_pass():
 @pytest.mark.slow
 def test_the_time_includes_reading(tmp_path):
     command = [sys.executable, "-c", SLOW_READER, "analyze", "raft-healthy"]
-    done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, timeout=120
+    )
     assert float(re.search(r"([\d.]+) s, exit 0", done.stdout)[1]) >= 3
 
 
@@ -100,4 +102,6 @@ def test_ctrl_c_ends_all_runs(tracekit, tmp_path):
     assert process.returncode == 3
     assert "interrupted: 3 runs not checked" in err and "4 runs: 4 unknown" in out
     runs = json.loads((tmp_path / "result.json").read_text())["runs"]
-    assert [[check["check"] for check in run["checks"]] for run in runs[1:]] == [["not-checked"]] * 3
+    assert [[check["check"] for check in run["checks"]] for run in runs[1:]] == [
+        ["not-checked"]
+    ] * 3

@@ -110,10 +110,16 @@ def test_mistakes(tracekit: Run, arguments: list[str], code: str) -> None:
 @pytest.mark.slow
 def test_names_from_a_trace_do_not_reach_the_terminal_raw(tracekit: Run, tmp_path: Path) -> None:
     builder = TraceBuilder(["a\x1b[31m", "b\u202e"])
-    builder.add({"process": "a\x1b[31m", "kind": "send", "message": "\x1b]0;x\x07", "raft.role": "\x1b[2J"})
+    builder.add(
+        {"process": "a\x1b[31m", "kind": "send", "message": "\x1b]0;x\x07", "raft.role": "\x1b[2J"}
+    )
     builder.add({"process": "b\u202e", "kind": "receive", "message": "\x1b]0;x\x07"})
     write_parquet(builder.build(), tmp_path / "hostile.parquet")
-    for arguments in ([], ["--around", "b\u202e:0"], ["--possibly", 'raft.role["a\x1b[31m"] != "x"']):
+    for arguments in (
+        [],
+        ["--around", "b\u202e:0"],
+        ["--possibly", 'raft.role["a\x1b[31m"] != "x"'],
+    ):
         done = tracekit("show", "hostile.parquet", *arguments)
         assert done.returncode == 0, done.stderr
         assert not set("\x1b\x07\u202e") & set(done.stdout)
@@ -141,14 +147,25 @@ def test_the_page_is_served_until_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> Non
     assert page.startswith(b"<!doctype html>")
 
 
-LEADERS = [("a", "leader"), ("a", None), ("a", "leader"), ("b", "follower"), ("b", "leader"), ("a", "follower")]
+LEADERS = [
+    ("a", "leader"),
+    ("a", None),
+    ("a", "leader"),
+    ("b", "follower"),
+    ("b", "leader"),
+    ("a", "follower"),
+]
 
 
 @pytest.mark.slow
 def test_events_by_what_they_record(tracekit: Run, tmp_path: Path) -> None:
     builder = TraceBuilder(["a", "b"])
     for second, (process, role) in enumerate(LEADERS):
-        event = {"process": process, "kind": "restart" if role is None else "internal", "time_ns": second * 10**9 + 7}
+        event = {
+            "process": process,
+            "kind": "restart" if role is None else "internal",
+            "time_ns": second * 10**9 + 7,
+        }
         builder.add(event | ({} if role is None else {"raft.role": role}))
     write_parquet(builder.build(), tmp_path / "run.parquet")
     for expression, want in (
@@ -158,8 +175,13 @@ def test_events_by_what_they_record(tracekit: Run, tmp_path: Path) -> None:
     ):  # fmt: skip
         done = tracekit("show", "run.parquet", "--where", expression)
         assert done.returncode == 0, done.stderr
-        assert [line.split()[0] for line in done.stdout.splitlines() if line.startswith("  ")] == want
-    assert 'raft.role is never "king"' in tracekit("show", "run.parquet", "--where", 'raft.role == "king"').stdout
+        assert [
+            line.split()[0] for line in done.stdout.splitlines() if line.startswith("  ")
+        ] == want
+    assert (
+        'raft.role is never "king"'
+        in tracekit("show", "run.parquet", "--where", 'raft.role == "king"').stdout
+    )
 
 
 def test_many_events_are_told_by_their_stretches() -> None:

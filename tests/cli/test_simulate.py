@@ -29,12 +29,18 @@ def test_one_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_many_runs_stop_at_the_first_violation_with_the_command_that_makes_it_again(tmp_path: Path) -> None:
+def test_many_runs_stop_at_the_first_violation_with_the_command_that_makes_it_again(
+    tmp_path: Path,
+) -> None:
     path = tmp_path / "x.parquet"
-    code, output = run("raft", "--mutant", "vote-twice", "--operations", "100", "--runs", "30", "-o", str(path))
+    code, output = run(
+        "raft", "--mutant", "vote-twice", "--operations", "100", "--runs", "30", "-o", str(path)
+    )
     assert code == 1
     assert "violated: raft.one-vote-per-term" in output
-    again = next(line.removeprefix("again: ") for line in output.splitlines() if line.startswith("again: "))
+    again = next(
+        line.removeprefix("again: ") for line in output.splitlines() if line.startswith("again: ")
+    )
     trace = read_parquet(path)
     assert analyze(trace).exit_code == 1
     assert f"--seed {trace.run.seed}" in again
@@ -45,7 +51,9 @@ def test_many_runs_stop_at_the_first_violation_with_the_command_that_makes_it_ag
 
 def test_many_runs_that_hold(tmp_path: Path) -> None:
     path = tmp_path / "x.parquet"
-    code, output = run("raft", "--nodes", "3", "--seed", "5", "--operations", "20", "--runs", "3", "-o", str(path))
+    code, output = run(
+        "raft", "--nodes", "3", "--seed", "5", "--operations", "20", "--runs", "3", "-o", str(path)
+    )
     assert code == 0
     assert "3 of 3 runs" in output
     assert "all of them hold" in output

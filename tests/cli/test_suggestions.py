@@ -1,4 +1,6 @@
-"""A suggested command works when it is pasted into a shell, whatever the files and the processes are called."""
+"""A suggested command works when it is pasted into a shell, whatever the files and the processes
+are called.
+"""
 
 from __future__ import annotations
 
@@ -19,13 +21,28 @@ from tracekit.base import shell
 
 ROOT = Path(__file__).parents[2]
 NAME = "a b;$(touch harm)'\"`touch harm`"
-WORDS = [NAME, "", "*", "~", "=ls", "#x", "!!", "é 語", "a\nb", "\\'\x1b;touch harm #", "\u202e", os.fsdecode(b"\xff")]
+WORDS = [
+    NAME,
+    "",
+    "*",
+    "~",
+    "=ls",
+    "#x",
+    "!!",
+    "é 語",
+    "a\nb",
+    "\\'\x1b;touch harm #",
+    "\u202e",
+    os.fsdecode(b"\xff"),
+]
 
 
 def paste(line: str, folder: Path, program: str = "bash") -> subprocess.CompletedProcess[bytes]:
     script = f'tracekit() {{ {shell.quoted(sys.executable)} -m tracekit "$@"; }}\n{line}'
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
-    done = subprocess.run([program, "-c", script], cwd=folder, env=environment, capture_output=True, check=False)
+    done = subprocess.run(
+        [program, "-c", script], cwd=folder, env=environment, capture_output=True, check=False
+    )
     assert not (folder / "harm").exists()
     return done
 
@@ -50,7 +67,9 @@ def test_windows_gets_quotes_that_both_its_shells_know(monkeypatch: pytest.Monke
 
 @pytest.mark.slow
 def test_after_show(tracekit: Run, tmp_path: Path) -> None:
-    (tmp_path / NAME).write_text(json.dumps({"process": NAME + "\n", "kind": "internal", "name": "hello"}) + "\n")
+    (tmp_path / NAME).write_text(
+        json.dumps({"process": NAME + "\n", "kind": "internal", "name": "hello"}) + "\n"
+    )
     line = suggested(tracekit("show", NAME, "--from", "tracekit-jsonl").stdout)
     done = paste(line, tmp_path)
     assert done.returncode == 0 and b"hello" in done.stdout and "--from tracekit-jsonl" in line
@@ -59,7 +78,11 @@ def test_after_show(tracekit: Run, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code"),
-    [("convert history-stale-read", 1), ("shrink history-stale-read", 1), ("simulate raft --operations 3", 0)],
+    [
+        ("convert history-stale-read", 1),
+        ("shrink history-stale-read", 1),
+        ("simulate raft --operations 3", 0),
+    ],
 )
 def test_after_writing_a_trace(tracekit: Run, tmp_path: Path, arguments: str, code: int) -> None:
     line = suggested(tracekit(*arguments.split(), "-o", f"-{NAME}.parquet").stdout)
@@ -68,7 +91,10 @@ def test_after_writing_a_trace(tracekit: Run, tmp_path: Path, arguments: str, co
 
 @pytest.mark.slow
 def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
-    arguments = "simulate raft --mutant commit-older-term --nodes 5 --seed 2915 --clients 1 --operations 2 --runs 1"
+    arguments = (
+        "simulate raft --mutant commit-older-term --nodes 5 --seed 2915 --clients 1 --operations 2 "
+        "--runs 1"
+    )
     more = "--membership none --faults sample_traces/raft-lost-entry.toml -o"
     output = tracekit(*arguments.split(), *more.split(), f"{NAME}.parquet").stdout
     (tmp_path / f"{NAME}.parquet").unlink()
@@ -78,7 +104,9 @@ def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_after_a_draft(tracekit: Run, tmp_path: Path) -> None:
-    (tmp_path / f"{NAME}.csv").write_text("client,op,value,start,end\na,write,1,1,2\na,read,1,3,4\n")
+    (tmp_path / f"{NAME}.csv").write_text(
+        "client,op,value,start,end\na,write,1,1,2\na,read,1,3,4\n"
+    )
     done = tracekit("show", f"{NAME}.csv")
     assert paste(re.findall("tracekit convert .*", done.stderr)[0], tmp_path).returncode == 0
     assert "process" in (tmp_path / f"{NAME}.toml").read_text("utf-8")
@@ -97,11 +125,19 @@ def test_a_command_in_a_trace_runs_only_tracekit(tmp_path: Path, stored: str, sh
 
 
 def test_no_command_is_built_by_hand() -> None:
-    commands = "|".join(("analyze", "convert", "diff", "explain", "record", "show", "shrink", "simulate", "sql"))
+    commands = "|".join(
+        ("analyze", "convert", "diff", "explain", "record", "show", "shrink", "simulate", "sql")
+    )
     for path in (*(ROOT / "tracekit").rglob("*.py"), *(ROOT / "reference_impls").rglob("*.py")):
         source = path.read_text("utf-8")
         assert "shlex" not in source or path.name == "shell.py", path
-        strings = ast.walk(ast.parse(source)) if re.search(f"tracekit ({commands}) ", source) else ()
+        strings = (
+            ast.walk(ast.parse(source)) if re.search(f"tracekit ({commands}) ", source) else ()
+        )
         for string in (node for node in strings if isinstance(node, ast.JoinedStr)):
-            text = "".join(part.value if isinstance(part, ast.Constant) else "{" for part in string.values)
-            assert not re.search(rf"tracekit ({commands})( [\w.-]+)* \{{", text), f"{path}:{string.lineno}"
+            text = "".join(
+                part.value if isinstance(part, ast.Constant) else "{" for part in string.values
+            )
+            assert not re.search(rf"tracekit ({commands})( [\w.-]+)* \{{", text), (
+                f"{path}:{string.lineno}"
+            )

@@ -1,4 +1,6 @@
-"""The example of ``docs/development/adding-a-check.md`` works, and raises no false alarm on cut logs."""
+"""The example of ``docs/development/adding-a-check.md`` works, and raises no false alarm on cut
+logs.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +41,9 @@ def barrier_round(number: int) -> str:
 
 
 CORRECT = barrier_round(1) + barrier_round(2)
-NEVER_ARRIVES = barrier_round(1) + "a barrier.arrive barrier.round=2\n a barrier.leave barrier.round=2"
+NEVER_ARRIVES = (
+    barrier_round(1) + "a barrier.arrive barrier.round=2\n a barrier.leave barrier.round=2"
+)
 ARRIVES_LATE = """
     a barrier.arrive barrier.round=1
     a barrier.leave barrier.round=1
@@ -59,7 +63,10 @@ def cut_logs(indexed: bool) -> Iterator[Trace]:
     """The correct run with each log cut at either end or both, and nothing that says so."""
     trace = recording(CORRECT)
     logs = [np.flatnonzero(trace.process == code) for code in range(len(trace.processes))]
-    pieces = [[log[start:end] for start, end in combinations(range(0, len(log) + 1, 2), 2)] for log in logs]
+    pieces = [
+        [log[start:end] for start, end in combinations(range(0, len(log) + 1, 2), 2)]
+        for log in logs
+    ]
     for kept in product(*pieces):
         yield only(trace, np.sort(np.concatenate(kept)), indexed)
 
@@ -91,8 +98,12 @@ def test_it_holds_on_a_correct_run(load: Callable[[str], Judge]) -> None:
     assert (result.verdict, result.examined) == (Verdict.HOLDS, {"departures": 4})
 
 
-@pytest.mark.parametrize(("trace", "number"), [(declared_whole(NEVER_ARRIVES), 2), (recording(ARRIVES_LATE), 1)])
-def test_it_is_violated_on_a_broken_run(load: Callable[[str], Judge], trace: Trace, number: int) -> None:
+@pytest.mark.parametrize(
+    ("trace", "number"), [(declared_whole(NEVER_ARRIVES), 2), (recording(ARRIVES_LATE), 1)]
+)
+def test_it_is_violated_on_a_broken_run(
+    load: Callable[[str], Judge], trace: Trace, number: int
+) -> None:
     (violation,) = load(RULE)(trace).violations
     assert violation.facts == {"process": "a", "round": number, "late": "b"}
     assert violation.events[-1].text == f"leaves barrier {number}"
@@ -100,7 +111,9 @@ def test_it_is_violated_on_a_broken_run(load: Callable[[str], Judge], trace: Tra
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("indexed", [False, True])
-def test_it_is_never_violated_on_a_correct_run_with_cut_logs(load: Callable[[str], Judge], indexed: bool) -> None:
+def test_it_is_never_violated_on_a_correct_run_with_cut_logs(
+    load: Callable[[str], Judge], indexed: bool
+) -> None:
     judge = load(RULE)
     verdicts = {judge(trace).verdict for trace in cut_logs(indexed)}
     assert Verdict.UNKNOWN in verdicts
@@ -108,9 +121,13 @@ def test_it_is_never_violated_on_a_correct_run_with_cut_logs(load: Callable[[str
 
 
 def test_an_arrival_without_its_round_may_be_the_missing_one(load: Callable[[str], Judge]) -> None:
-    assert load(RULE)(declared_whole(NEVER_ARRIVES + "\n b barrier.arrive")).verdict is Verdict.UNKNOWN
+    assert (
+        load(RULE)(declared_whole(NEVER_ARRIVES + "\n b barrier.arrive")).verdict is Verdict.UNKNOWN
+    )
 
 
-def test_the_other_policy_raises_the_false_alarm_that_the_guide_warns_of(load: Callable[[str], Judge]) -> None:
+def test_the_other_policy_raises_the_false_alarm_that_the_guide_warns_of(
+    load: Callable[[str], Judge],
+) -> None:
     judge = load(RULE.replace("barriers.records(", "barriers.assumed_whole.records("))
     assert any(judge(trace).verdict is Verdict.VIOLATED for trace in cut_logs(indexed=False))

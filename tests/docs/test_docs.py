@@ -23,15 +23,28 @@ def test_generated_pages_are_current(name):
 
 def test_links_lead_somewhere():
     pages = [*TOP, *MANUAL]
-    links = [(page, link) for page in pages for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text("utf-8"))]
-    assert links and [(page.name, link) for page, link in links if not (page.parent / link).exists()] == []
+    links = [
+        (page, link)
+        for page in pages
+        for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text("utf-8"))
+    ]
+    assert (
+        links
+        and [(page.name, link) for page, link in links if not (page.parent / link).exists()] == []
+    )
 
 
 def test_the_code_names_only_pages_that_exist():
     sources = [
-        path for folder in ("tracekit", "reference_impls", "benchmarks") for path in ROOT.glob(f"{folder}/**/*.py")
+        path
+        for folder in ("tracekit", "reference_impls", "benchmarks")
+        for path in ROOT.glob(f"{folder}/**/*.py")
     ]
-    named = {name for path in sources for name in re.findall(r"\bdocs/[a-z/-]+/[a-z-]+\.md", path.read_text("utf-8"))}
+    named = {
+        name
+        for path in sources
+        for name in re.findall(r"\bdocs/[a-z/-]+/[a-z-]+\.md", path.read_text("utf-8"))
+    }
     assert named and [name for name in named if not (ROOT / name).exists()] == []
 
 
@@ -39,13 +52,22 @@ def test_every_page_is_within_two_clicks_of_the_index():
     def links(name):
         return linked_pages(read_page(name), manual()[name])
 
-    reached = {"manual", *links("manual"), *(name for first in links("manual") for name in links(first))}
+    reached = {
+        "manual",
+        *links("manual"),
+        *(name for first in links("manual") for name in links(first)),
+    }
     assert set(manual()) - reached == set()
 
 
 def test_the_readme_links_to_the_most_common_tasks():
     linked = re.findall(r"\]\(docs/(.+?)\.md", TOP[0].read_text("utf-8"))
-    assert {"reference/formats/jepsen", "guides/log-formats", "getting-started/report", "guides/pytest"} <= set(linked)
+    assert {
+        "reference/formats/jepsen",
+        "guides/log-formats",
+        "getting-started/report",
+        "guides/pytest",
+    } <= set(linked)
 
 
 def test_the_manual_is_short():
@@ -57,7 +79,9 @@ def test_the_manual_is_short():
 
 @pytest.mark.parametrize("name", manual())
 def test_a_page_uses_american_spelling_and_tells_no_history(name):
-    prose = re.sub(r'`[^`]*`|"[^"]*"|model-labelled|no-behaviour', "", BLOCK.sub("", read_page(name)))
+    prose = re.sub(
+        r'`[^`]*`|"[^"]*"|model-labelled|no-behaviour', "", BLOCK.sub("", read_page(name))
+    )
     british = r"\w*(?:olour|aviour|eighbour|onour|avour|icence|abelled|ancelled|ulfil\b)"
     british += r"|\w+(?:[gnmlr]is|lys)(?:ed?|ing|ation)\b"
     words = set(re.findall(british, re.sub(r"\]\(.*?\)|promis|surpris|\baris", " ", prose.lower())))
@@ -72,14 +96,25 @@ def contexts(context):
 
 
 def test_the_examples_in_the_help_use_real_options():
-    by_path = {each.command_path: each for each in contexts(click.Context(tracekit_command, info_name="tracekit"))}
+    by_path = {
+        each.command_path: each
+        for each in contexts(click.Context(tracekit_command, info_name="tracekit"))
+    }
     examples = [
-        line for each in by_path.values() for line in re.findall(r"(?m)^  (tracekit .*)", each.command.epilog or "")
+        line
+        for each in by_path.values()
+        for line in re.findall(r"(?m)^  (tracekit .*)", each.command.epilog or "")
     ]
     assert len(examples) > 50
     for example in examples:
         words = shlex.split(re.split(r" {2,}", example)[0])
-        context = next(by_path[path] for size in (3, 2) if (path := " ".join(words[:size])) in by_path)
+        context = next(
+            by_path[path] for size in (3, 2) if (path := " ".join(words[:size])) in by_path
+        )
         if not subcommands(context):  # a group here is the user's own client
-            known = {name for option in context.command.params for name in (*option.opts, *option.secondary_opts)}
+            known = {
+                name
+                for option in context.command.params
+                for name in (*option.opts, *option.secondary_opts)
+            }
             assert {word for word in words if re.fullmatch(r"--?[a-z-]+", word)} <= known, example

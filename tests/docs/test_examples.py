@@ -6,7 +6,10 @@ import pytest
 
 from tests.manual import BLOCK, ROOT, blocks, follow, shows
 
-PAGES = {path.relative_to(ROOT).as_posix(): path.read_text("utf-8") for path in sorted(ROOT.glob("docs/**/*.md"))}
+PAGES = {
+    path.relative_to(ROOT).as_posix(): path.read_text("utf-8")
+    for path in sorted(ROOT.glob("docs/**/*.md"))
+}
 
 # These pages need a server, an installation or smaller numbers, so each has a test of its own.
 OWN_TEST = {
@@ -27,12 +30,16 @@ def has_code(page):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name, page in PAGES.items() if has_code(page) and name not in OWN_TEST])
+@pytest.mark.parametrize(
+    "name", [name for name, page in PAGES.items() if has_code(page) and name not in OWN_TEST]
+)
 def test_a_page_shows_what_its_commands_print(name, tmp_path):
     steps = list(follow(PAGES[name], tmp_path))
     assert steps, "nothing runs the page's files"
     for command, output in steps:
-        assert shows(command.shown, output), f"{command.line}\n{output}\nTo update: python -m tests.manual {name}"
+        assert shows(command.shown, output), (
+            f"{command.line}\n{output}\nTo update: python -m tests.manual {name}"
+        )
 
 
 @pytest.mark.parametrize("name", OWN_TEST)
@@ -44,15 +51,24 @@ def test_the_other_pages_have_their_own_test(name):
 @pytest.mark.parametrize("name", PAGES)
 def test_no_command_escapes_the_tests(name):
     command = r"(?:\$ )?(?:tracekit|python3?|pytest|pip) "
-    assert not re.findall(rf"(?m)^    {command}.*", BLOCK.sub("", PAGES[name])), "use a sh or console block"
-    plain = "".join(body for kind, _, body in BLOCK.findall(PAGES[name]) if kind in ("", "text", "bash", "shell"))
+    assert not re.findall(rf"(?m)^    {command}.*", BLOCK.sub("", PAGES[name])), (
+        "use a sh or console block"
+    )
+    plain = "".join(
+        body
+        for kind, _, body in BLOCK.findall(PAGES[name])
+        if kind in ("", "text", "bash", "shell")
+    )
     assert not re.findall(rf"(?m)^{command}.*", plain), "use a sh or console block"
 
 
 def test_excerpts_come_from_the_examples():
     files = [path.read_text("utf-8") for path in ROOT.glob("docs/examples/**/*.py")]
     excerpts = [excerpt for page in PAGES.values() for excerpt in blocks(page, "py")]
-    assert excerpts and [text for text in excerpts if not any(shows(text, file) for file in files)] == []
+    assert (
+        excerpts
+        and [text for text in excerpts if not any(shows(text, file) for file in files)] == []
+    )
 
 
 def test_the_readme_and_the_tutorial_use_the_same_logs():
@@ -62,7 +78,13 @@ def test_the_readme_and_the_tutorial_use_the_same_logs():
 
 @pytest.mark.parametrize(
     ("shown", "matches"),
-    [("a b\n", True), ("b\n  c\n", True), ("a\n...\nd\n", True), ("a c\n", False), ("d\n...\na\n", False)],
+    [
+        ("a b\n", True),
+        ("b\n  c\n", True),
+        ("a\n...\nd\n", True),
+        ("a c\n", False),
+        ("d\n...\na\n", False),
+    ],
 )
 def test_shown_output_must_appear_in_order(shown, matches):
     assert shows(shown, "a b c\nd\n") == matches

@@ -1,4 +1,6 @@
-"""The mapping reference has every option, and its examples and the worked examples make the events that they show."""
+"""The mapping reference has every option, and its examples and the worked examples make the events
+that they show.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,9 @@ from tracekit.vocabulary import describe
 
 PAGE = (ROOT / "docs/reference/mapping.md").read_text("utf-8")
 TEXT = PAGE + (ROOT / "tests/inputs/worked_examples.md").read_text("utf-8")
-EXAMPLES = re.findall(r"```(?:json|text|csv)\n([^`]*)```\n(?:```toml\n([^`]*)```\n)?```events\n([^`]*)```", TEXT)
+EXAMPLES = re.findall(
+    r"```(?:json|text|csv)\n([^`]*)```\n(?:```toml\n([^`]*)```\n)?```events\n([^`]*)```", TEXT
+)
 
 
 @pytest.mark.sweep(quick=3)
@@ -25,7 +29,10 @@ def test_an_example_makes_its_events(tmp_path: Path, log: str, mapping: str, eve
     (tmp_path / "some.log").write_text(log)
     (tmp_path / "some.toml").write_text(mapping)
     trace = read_trace(tmp_path / "some.log", str(tmp_path / "some.toml") if mapping else None)
-    found = [f"{trace.event(r)} {describe(trace.fields(r), Kind(trace.kind[r]).label)}" for r in range(len(trace))]
+    found = [
+        f"{trace.event(r)} {describe(trace.fields(r), Kind(trace.kind[r]).label)}"
+        for r in range(len(trace))
+    ]
     assert found == events.splitlines()
 
 

@@ -18,20 +18,26 @@ def test_a_page_has_all_its_parts(name: str) -> None:
     check = checks()[name]
     assert check.summary.endswith(".") and "\n" not in check.summary
     assert tuple(check.page) == HEADINGS and all(check.page.values())
-    assert len(check.reference) <= 90 and not check.reference.endswith("et al"), "name and year first, then the title"
+    assert len(check.reference) <= 90 and not check.reference.endswith("et al"), (
+        "name and year first, then the title"
+    )
 
 
 @pytest.mark.sweep(quick=20)
 @pytest.mark.parametrize("name", checks())
 def test_the_example_shows_what_the_check_finds(name: str) -> None:
     events, _, finding = checks()[name].page["Example"].partition("\n\n")
-    assert finding and found(name, events) == finding, "python -m tests.examples writes what is found today"
+    assert finding and found(name, events) == finding, (
+        "python -m tests.examples writes what is found today"
+    )
 
 
 def test_every_error_code_is_explained() -> None:
     root = Path(__file__).parents[2]
     sources = [
-        path.read_text("utf-8") for name in ("tracekit", "reference_impls") for path in (root / name).rglob("*.py")
+        path.read_text("utf-8")
+        for name in ("tracekit", "reference_impls")
+        for path in (root / name).rglob("*.py")
     ]
     raised = {code for source in sources for code in re.findall(r'"(TK\d{3})"', source)}
     assert raised == set(pages("errors"))
@@ -42,9 +48,13 @@ def test_every_anomaly_is_explained() -> None:
     found = {
         violation.anomaly
         for name, check in checks().items()
-        for result in analyze(recording(check.page["Example"].partition("\n\n")[0]), check=(name,)).checks
+        for result in analyze(
+            recording(check.page["Example"].partition("\n\n")[0]), check=(name,)
+        ).checks
         for violation in result.violations
     }
     assert found <= set(pages("anomalies")), "docs/reference/anomalies.md has a line for each"
     for anomaly, page in pages("anomalies").items():
-        assert re.fullmatch(r".+\. Check: `(.+)`\.", page.summary)[1] in {*checks(), "monitor"}, anomaly  # type: ignore[index]
+        assert re.fullmatch(r".+\. Check: `(.+)`\.", page.summary)[1] in {*checks(), "monitor"}, (
+            anomaly
+        )  # type: ignore[index]

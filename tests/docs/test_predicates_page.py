@@ -15,5 +15,9 @@ def test_the_table_of_the_language_is_the_language() -> None:
     for text in shown:
         if text in ("and", "or", "not", "( )"):
             continue
-        read = parse_total if text.startswith(("sum", "in_flight")) and not re.search("[=<>]", text) else parse
+        read = (
+            parse_total
+            if text.startswith(("sum", "in_flight")) and not re.search("[=<>]", text)
+            else parse
+        )
         assert read(text)

@@ -1,4 +1,7 @@
-"""The pages that begin by installing tracekit. `.ci/run` runs the README's installation, so here it is left out."""
+"""The pages that begin by installing tracekit.
+
+`.ci/run` runs the README's installation, so here it is left out.
+"""
 
 import re
 import shutil
@@ -10,8 +13,12 @@ from tests.manual import ROOT, commands, follow, shell, shows
 
 pytestmark = pytest.mark.slow
 
-SETUP = re.compile(r"python3 -m venv \.venv && \. \.venv/bin/activate && pip install -[qe] (?:\.|'\.\[([\w,]+)\]')")
-EXTRAS = set(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"])
+SETUP = re.compile(
+    r"python3 -m venv \.venv && \. \.venv/bin/activate && pip install -[qe] (?:\.|'\.\[([\w,]+)\]')"
+)
+EXTRAS = set(
+    tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+)
 
 
 def installed(name):
@@ -38,8 +45,12 @@ def test_installation(tmp_path):
 
 
 def test_contributing(tmp_path):
-    """The commands rewrite generated files and build the site, so they run in a copy of the checkout."""
-    copy = shutil.copytree(ROOT, tmp_path / "checkout", ignore=shutil.ignore_patterns(".*", "site", "cases"))
+    """The commands rewrite generated files and build the site, so they run in a copy of the
+    checkout.
+    """
+    copy = shutil.copytree(
+        ROOT, tmp_path / "checkout", ignore=shutil.ignore_patterns(".*", "site", "cases")
+    )
     run_by_ci = [*(ROOT / ".ci/run").read_text("utf-8").splitlines(), "pytest -q"]
     for command in commands(installed("docs/development/contributing.md")):
         if command.line.split()[0] in ("ruff", "mypy", "pytest"):

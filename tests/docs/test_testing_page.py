@@ -1,4 +1,6 @@
-"""docs/development/testing.md: every command that it shows works, here with numbers that take seconds."""
+"""docs/development/testing.md: every command that it shows works, here with numbers that take
+seconds.
+"""
 
 from __future__ import annotations
 
@@ -6,11 +8,16 @@ import pytest
 
 from tests.manual import ROOT, commands, shell
 
-COMMANDS = [command.line for command in commands((ROOT / "docs/development/testing.md").read_text())]
+COMMANDS = [
+    command.line for command in commands((ROOT / "docs/development/testing.md").read_text())
+]
 SMALLER = {
-    "python -m tests.search\n": "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n",
-    "tests/order -k TestAgainstAllCuts --examples 100000": "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' "
-    "--examples 2",
+    "python -m tests.search\n": (
+        "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n"
+    ),
+    "tests/order -k TestAgainstAllCuts --examples 100000": (
+        "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' --examples 2"
+    ),
     "--histories 100000": "--histories 30",
     "--seeds 300": "--seeds 2 --operations 30",
     "reverse --seeds 1": "reverse --logs 4",

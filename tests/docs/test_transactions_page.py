@@ -11,8 +11,12 @@ PAGE = (Path(__file__).parents[2] / "docs/guides/transactions.md").read_text()
 
 
 def test_the_hierarchy() -> None:
-    rows = [[re.findall("`(.+?)`", cell) for cell in row] for row in re.findall(r"(?m)^\| (`.*`) \| (`.*`) \|$", PAGE)]
+    rows = [
+        [re.findall("`(.+?)`", cell) for cell in row]
+        for row in re.findall(r"(?m)^\| (`.*`) \| (`.*`) \|$", PAGE)
+    ]
     listed = {level: weaker for levels, weaker in rows for level in levels}
-    assert {f"isolation.{level}": tuple(f"isolation.{name}" for name in listed[level]) for level in listed} == {
-        name: weaker for name, weaker in IMPLIES.items() if name.startswith("isolation.")
-    }
+    assert {
+        f"isolation.{level}": tuple(f"isolation.{name}" for name in listed[level])
+        for level in listed
+    } == {name: weaker for name, weaker in IMPLIES.items() if name.startswith("isolation.")}

@@ -40,18 +40,27 @@ def table(trace: Trace) -> tuple[Any, Any, str]:
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl"])
-def test_everything_comes_back(tmp_path_factory: pytest.TempPathFactory, name: str, trace: Trace) -> None:
+def test_everything_comes_back(
+    tmp_path_factory: pytest.TempPathFactory, name: str, trace: Trace
+) -> None:
     again, left_out = written(trace, name, tmp_path_factory.mktemp("r"))
     assert left_out == ()
     assert table(again) == table(trace)
-    assert (again.processes, again.components, again.complete) == (trace.processes, trace.components, trace.complete)
+    assert (again.processes, again.components, again.complete) == (
+        trace.processes,
+        trace.components,
+        trace.complete,
+    )
 
 
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
-def test_csv_brings_every_value_that_cells_can_tell(tmp_path_factory: pytest.TempPathFactory, trace: Trace) -> None:
+def test_csv_brings_every_value_that_cells_can_tell(
+    tmp_path_factory: pytest.TempPathFactory, trace: Trace
+) -> None:
     again, left_out = written(trace, "tracekit-csv", tmp_path_factory.mktemp("r"))
-    lost = trace.set_aside.count - again.set_aside.count  # only a file without rows has no place for it
+    # only a file without rows has no place for it
+    lost = trace.set_aside.count - again.set_aside.count
     assert len(left_out) == (trace.run.to_json() != "{}") + bool(lost) and not (lost and len(trace))
     assert len(again) == len(trace)
     for row in range(len(trace)):
@@ -60,7 +69,10 @@ def test_csv_brings_every_value_that_cells_can_tell(tmp_path_factory: pytest.Tem
         before = trace.fields(row)
         after = again.fields(row)
         if not {"source", "line"} & trace.columns.keys():
-            assert (after.pop("source"), after.pop("line")) == ("trace.csv", again.fields(row)["line"])
+            assert (after.pop("source"), after.pop("line")) == (
+                "trace.csv",
+                again.fields(row)["line"],
+            )
         assert before.keys() == after.keys()
         for name, value in before.items():
             if name == "vclock":
@@ -69,7 +81,8 @@ def test_csv_brings_every_value_that_cells_can_tell(tmp_path_factory: pytest.Tem
                     p: n for p, n in zip(trace.processes, value, strict=False) if n
                 }
             else:
-                # Text that looks like a number or a list becomes one; a list of numbers and texts stays JSON text.
+                # Text that looks like a number or a list becomes one; a list of numbers and texts
+                # stays JSON text.
                 pair = [after[name], value]
                 if isinstance(pair[0], list) != isinstance(pair[1], list):
                     pair = [json.loads(v) if isinstance(v, str) else v for v in pair]
@@ -96,7 +109,9 @@ def told(value: Any) -> str:
 
 @settings(max_examples=80, deadline=None)
 @given(rows=executions())
-def test_shiviz_keeps_happens_before(tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]]) -> None:
+def test_shiviz_keeps_happens_before(
+    tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]]
+) -> None:
     trace = trace_of([*rows, {"process": "nemesis", "kind": "fault"}])
     if not rows:
         return
@@ -105,7 +120,9 @@ def test_shiviz_keeps_happens_before(tmp_path_factory: pytest.TempPathFactory, r
     places = {again.event(row): row for row in range(len(again))}
     assert len(places) == len(rows)
     index = Execution(trace).program_order.index
-    same = [places[f"{trace.processes[trace.process[row]]}:{index[row]}"] for row in range(len(rows))]
+    same = [
+        places[f"{trace.processes[trace.process[row]]}:{index[row]}"] for row in range(len(rows))
+    ]
     one, other = np.meshgrid(np.arange(len(rows)), np.arange(len(rows)))
     before = Execution(trace).happens_before
     after = Execution(again).happens_before
@@ -133,19 +150,30 @@ def test_shiviz_refuses_what_it_cannot_read(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl", "tracekit-csv", "shiviz"])
 def test_a_place_that_cannot_be_written(name: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError) as error:
-        exports()[name].write(trace_of([{"process": "a", "kind": "internal"}]), tmp_path / "no" / "file")
+        exports()[name].write(
+            trace_of([{"process": "a", "kind": "internal"}]), tmp_path / "no" / "file"
+        )
     assert error.value.code == "TK109"
 
 
 def test_batches_meet(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rows = [
-        {"process": f"n{k % 3}", "kind": "internal", "vclock": list(range(k % 4)), "x.text": f"t{k % 7}"}
+        {
+            "process": f"n{k % 3}",
+            "kind": "internal",
+            "vclock": list(range(k % 4)),
+            "x.text": f"t{k % 7}",
+        }
         for k in range(50)
     ]
     trace = trace_of_names(rows)
     monkeypatch.setattr("tracekit.exports.text.BATCH", 7)
     for name in ("tracekit-jsonl", "tracekit-csv"):
-        again, _ = written(trace, name, folder := tmp_path / name) if not (tmp_path / name).mkdir() else (trace, ())
+        again, _ = (
+            written(trace, name, folder := tmp_path / name)
+            if not (tmp_path / name).mkdir()
+            else (trace, ())
+        )
         assert again.to_pandas()["x.text"].tolist() == trace.to_pandas()["x.text"].tolist()
         clocks = again.lists("vclock")
         assert isinstance(clocks, ListColumn) and folder.exists()

@@ -1,4 +1,6 @@
-"""Text from a log stays text when a CSV file is opened in a spreadsheet, and comes back unchanged."""
+"""Text from a log stays text when a CSV file is opened in a spreadsheet, and comes back
+unchanged.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,9 @@ HARMLESS = ["-5", "+5", "-1.5e-3", "-inf", "-", "a=b", "it's", "1;-2", "a\n- b",
 
 def formulas_in(text: str) -> list[str]:
     """The cells that a spreadsheet would evaluate, whichever separator its locale has."""
-    tables = (csv.reader(io.StringIO(text, newline=""), delimiter=delimiter) for delimiter in ",;\t")
+    tables = (
+        csv.reader(io.StringIO(text, newline=""), delimiter=delimiter) for delimiter in ",;\t"
+    )
     cells = (cell for table in tables for row in table for cell in row)
     return [cell for cell in cells if re.match(r' *"*(=|[-+@].*[(|])', cell)]
 
@@ -47,20 +51,29 @@ def test_numbers_and_ordinary_text_are_left_alone() -> None:
 @pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("formula", FORMULAS)
 @pytest.mark.parametrize("field", ["process", "name", "x.texts"])
-def test_a_trace_has_no_formula_and_comes_back_unchanged(tmp_path: Path, formula: str, field: str) -> None:
-    rows = [{"process": "a", "kind": "internal", "x.n": -1, "x.text": text} for text in ("-5", "it's", "x")]
+def test_a_trace_has_no_formula_and_comes_back_unchanged(
+    tmp_path: Path, formula: str, field: str
+) -> None:
+    rows = [
+        {"process": "a", "kind": "internal", "x.n": -1, "x.text": text}
+        for text in ("-5", "it's", "x")
+    ]
     rows[0][field] = [formula] if field == "x.texts" else formula
     trace = trace_of(rows)
     exports()["tracekit-csv"].write(trace, tmp_path / "run.csv")
     text = (tmp_path / "run.csv").read_bytes().decode()
     assert not formulas_in(text) and text.count('"-1"') == 3 and '"-5"' in text
     again = read_trace(tmp_path / "run.csv")
-    assert again.event(0) == trace.event(0) and set(again.columns) - {"source", "line"} == set(trace.columns)
+    assert again.event(0) == trace.event(0) and set(again.columns) - {"source", "line"} == set(
+        trace.columns
+    )
     assert all(trace.fields(row).items() <= again.fields(row).items() for row in range(3))
 
 
 def test_the_name_of_a_field_is_escaped_too(tmp_path: Path) -> None:
-    exports()["tracekit-csv"].write(trace_of([{"process": "a", "kind": "internal", "=A1": "'=x"}]), tmp_path / "r.csv")
+    exports()["tracekit-csv"].write(
+        trace_of([{"process": "a", "kind": "internal", "=A1": "'=x"}]), tmp_path / "r.csv"
+    )
     assert not formulas_in((tmp_path / "r.csv").read_text())
     assert read_trace(tmp_path / "r.csv").fields(0)["=A1"] == "'=x"
 
@@ -77,12 +90,26 @@ def test_a_trace_without_formulas_has_no_mark(tmp_path: Path) -> None:
     assert (tmp_path / "run.csv").read_text().startswith('"process","seq","kind","name"\n')
 
 
-def test_the_result_of_a_query_has_no_formula(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_result_of_a_query_has_no_formula(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     trace = trace_of([{"process": "a", "kind": "internal", "name": text} for text in FORMULAS])
     exports()["parquet"].write(trace, tmp_path / "run.parquet")
     with pytest.raises(SystemExit, match="0"):
-        main(["sql", str(tmp_path / "run.parquet"), 'select name, -1.5 as "=n" from events', "--format", "csv"])
+        main(
+            [
+                "sql",
+                str(tmp_path / "run.parquet"),
+                'select name, -1.5 as "=n" from events',
+                "--format",
+                "csv",
+            ]
+        )
     text = capsys.readouterr().out
     heading, *rows = csv.reader(io.StringIO(text))
-    assert not formulas_in(text) and heading == ["name", "'=n"] and {row[1] for row in rows} == {"-1.5"}
+    assert (
+        not formulas_in(text)
+        and heading == ["name", "'=n"]
+        and {row[1] for row in rows} == {"-1.5"}
+    )
     assert unescape(pa.array([row[0] for row in rows])).to_pylist() == FORMULAS

@@ -58,7 +58,9 @@ RUNS = st.builds(
     system=st.none() | TEXTS,
     seed=st.none() | st.integers(0, 9),
     claims=st.none() | st.lists(TEXTS, max_size=2).map(tuple),
-    coverage=st.dictionaries(st.sampled_from(NAMES), st.just({"start": True, "end": False}), max_size=1),
+    coverage=st.dictionaries(
+        st.sampled_from(NAMES), st.just({"start": True, "end": False}), max_size=1
+    ),
     other=st.dictionaries(st.sampled_from(["a", "b"]), JSON, max_size=2),
 )
 
@@ -70,7 +72,12 @@ def traces(draw: st.DrawFn, max_events: int = 6) -> Trace:
     values = {name: draw(st.sampled_from(COLUMNS[name])) for name in chosen}
     builder = TraceBuilder(NAMES[: draw(st.integers(3, 4))], draw(RUNS))
     for _ in range(draw(st.integers(0, max_events))):
-        row = {"process": draw(st.sampled_from(NAMES)), "kind": draw(st.sampled_from(sorted(KINDS)))}
+        row = {
+            "process": draw(st.sampled_from(NAMES)),
+            "kind": draw(st.sampled_from(sorted(KINDS))),
+        }
         builder.add(row | {name: draw(st.none() | value) for name, value in values.items()})
-    aside = SetAsides.of([SetAside("n1.log:3", "bad", "x", draw(st.none() | st.just("f")))] * draw(st.integers(0, 2)))
+    aside = SetAsides.of(
+        [SetAside("n1.log:3", "bad", "x", draw(st.none() | st.just("f")))] * draw(st.integers(0, 2))
+    )
     return builder.build(complete=draw(st.booleans()), set_aside=aside)

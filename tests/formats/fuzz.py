@@ -16,7 +16,9 @@ from tracekit.trace.trace import Trace
 
 
 def damaged(*samples: bytes) -> st.SearchStrategy[bytes]:
-    """Random bytes; or one of the samples with a stretch replaced by random bytes or by a piece of another sample."""
+    """Random bytes; or one of the samples with a stretch replaced by random bytes or by a piece of
+    another sample.
+    """
     sample = st.sampled_from(samples)
     place = st.floats(0, 1)
 
@@ -44,9 +46,11 @@ def damaged(*samples: bytes) -> st.SearchStrategy[bytes]:
 
 
 def survives(format: Format, folder: Path, data: bytes) -> list[Trace]:
-    """Reads the bytes as the format: traces whose every event can be looked at, or a TracekitError TK1xx or TK2xx.
+    """Reads the bytes as the format: traces whose every event can be looked at, or a TracekitError
+    TK1xx or TK2xx.
 
-    Every other length is read by compiled kernels, which raise IndexError if they leave their arrays.
+    Every other length is read by compiled kernels, which raise IndexError if they leave their
+    arrays.
     """
     path = folder / "fuzzed.log"
     path.write_bytes(data)
@@ -66,7 +70,9 @@ def survives(format: Format, folder: Path, data: bytes) -> list[Trace]:
 
 
 def mistyped(document: Any) -> Iterator[Any]:
-    """The JSON document with each of its values in turn replaced by others: damaged bytes are rarely valid JSON."""
+    """The JSON document with each of its values in turn replaced by others: damaged bytes are
+    rarely valid JSON.
+    """
     yield from (None, 2**64 - 1, "--1", [7], {"a": 1.5})
     if isinstance(document, dict):
         for name, value in document.items():

@@ -1,4 +1,7 @@
-"""For every reader of text, a correct log and its twin with a planted bug. To add one, add an entry to `LOGS`."""
+"""For every reader of text, a correct log and its twin with a planted bug.
+
+To add one, add an entry to `LOGS`.
+"""
 
 from __future__ import annotations
 
@@ -60,9 +63,14 @@ def calls(random: Random, bug: bool) -> Iterator[Call]:
         yield Call(random.randrange(4), "read", k - (bug and k == stale), 600 * k + 300, k == stale)
 
 
-def per_call(line: Callable[[Call, int], str], head: str = "") -> Callable[[Random, bool], list[Line]]:
+def per_call(
+    line: Callable[[Call, int], str], head: str = ""
+) -> Callable[[Random, bool], list[Line]]:
     def write(random: Random, bug: bool) -> list[Line]:
-        lines = [timed(partial(shift, call), f"c{call.client}", call.f, call.shows_bug) for call in calls(random, bug)]
+        lines = [
+            timed(partial(shift, call), f"c{call.client}", call.f, call.shows_bug)
+            for call in calls(random, bug)
+        ]
         return [Line(head, spared=True), *lines] if head else lines
 
     def shift(call: Call, ahead: int) -> str:
@@ -90,11 +98,16 @@ def per_event(
 
 
 def edn(call: Call, kind: str, value: int | None, ms: int) -> str:
-    return f"{{:type :{kind}, :f :{call.f}, :value {value or 'nil'}, :process {call.client}, :time {ms * 10**6}}}"
+    return (
+        f"{{:type :{kind}, :f :{call.f}, :value {value or 'nil'}, :process {call.client}, "
+        f":time {ms * 10**6}}}"
+    )
 
 
 def jepsen_json(call: Call, kind: str, value: int | None, ms: int) -> str:
-    return json.dumps({"type": kind, "f": call.f, "value": value, "process": call.client, "time": ms * 10**6})
+    return json.dumps(
+        {"type": kind, "f": call.f, "value": value, "process": call.client, "time": ms * 10**6}
+    )
 
 
 def jepsen_log(call: Call, kind: str, value: int | None, ms: int) -> str:
@@ -102,7 +115,15 @@ def jepsen_log(call: Call, kind: str, value: int | None, ms: int) -> str:
 
 
 def native(call: Call, kind: str, value: int | None, ms: int) -> str:
-    return json.dumps({"process": f"c{call.client}", "kind": kind, "f": call.f, "value": value, "time_ns": ms * 10**6})
+    return json.dumps(
+        {
+            "process": f"c{call.client}",
+            "kind": kind,
+            "f": call.f,
+            "value": value,
+            "time_ns": ms * 10**6,
+        }
+    )
 
 
 def native_csv(call: Call, kind: str, value: int | None, ms: int) -> str:
@@ -122,11 +143,21 @@ def robustness(call: Call, ms: int) -> str:
 
 
 def as_span(call: Call, ms: int) -> list[dict[str, Any]]:
-    return [spans.span(call.ms, "client", ms, ms + 100, service=f"c{call.client}", op=call.f, v=call.value)]
+    return [
+        spans.span(
+            call.ms, "client", ms, ms + 100, service=f"c{call.client}", op=call.f, v=call.value
+        )
+    ]
 
 
 def as_row(call: Call, ms: int) -> dict[str, Any]:
-    return {"who": f"c{call.client}", "op": call.f, "v": call.value, "start": clock(ms), "end": clock(ms + 100)}
+    return {
+        "who": f"c{call.client}",
+        "op": call.f,
+        "v": call.value,
+        "start": clock(ms),
+        "end": clock(ms + 100),
+    }
 
 
 OPERATION = """[operation]
@@ -172,18 +203,41 @@ def elections(
 
 def etcd_log(node: int, role: str, term: int, ms: int, number: int) -> str:
     message = f"8e9e05c52164694{node} became {role} at term {term}"
-    return json.dumps({"level": "info", "ts": clock(ms), "caller": "raft/raft.go:765", "msg": message})
+    return json.dumps(
+        {"level": "info", "ts": clock(ms), "caller": "raft/raft.go:765", "msg": message}
+    )
 
 
 def etcd_raft_trace(node: int, role: str, term: int, ms: int, number: int) -> str:
     state = {"term": term, "vote": "0" if role == "follower" else str(node), "commit": 0}
-    event = {"name": f"Become{role.title()}", "nid": str(node), "state": state, "role": f"State{role.title()}"}
-    return json.dumps({"ts": 1 + ms / 1000, "tag": "trace", "event": event | {"log": 0, "conf": [["1", "2", "3"], []]}})
+    event = {
+        "name": f"Become{role.title()}",
+        "nid": str(node),
+        "state": state,
+        "role": f"State{role.title()}",
+    }
+    return json.dumps(
+        {
+            "ts": 1 + ms / 1000,
+            "tag": "trace",
+            "event": event | {"log": 0, "conf": [["1", "2", "3"], []]},
+        }
+    )
 
 
 def ccf(node: int, role: str, term: int, ms: int, number: int) -> str:
-    state = {"node_id": str(node), "leadership_state": role.title(), "current_view": term, "last_idx": 0}
-    return json.dumps({"tag": "raft_trace", "msg": {"function": f"become_{role}", "state": state | {"commit_idx": 0}}})
+    state = {
+        "node_id": str(node),
+        "leadership_state": role.title(),
+        "current_view": term,
+        "last_idx": 0,
+    }
+    return json.dumps(
+        {
+            "tag": "raft_trace",
+            "msg": {"function": f"become_{role}", "state": state | {"commit_idx": 0}},
+        }
+    )
 
 
 ETCD_RAFT_START = {
@@ -200,32 +254,64 @@ PYSYNCOBJ_START = {
 
 
 def etcd_raft(node: int, role: str, term: int, ms: int, number: int) -> str:
-    row = {"nid": node, "seq": number, "name": "state", "role": f"State{role.title()}", "term": term, "commit": 0}
+    row = {
+        "nid": node,
+        "seq": number,
+        "name": "state",
+        "role": f"State{role.title()}",
+        "term": term,
+        "commit": 0,
+    }
     return json.dumps(row | {"plast": 0, "vote": 0 if role == "follower" else node})
 
 
 def pysyncobj(node: int, role: str, term: int, ms: int, number: int) -> str:
-    row = {"seq": number, "ts": ms * 10**6, "node": f"n{node}", "name": "state", "term": term, "role": role[0].upper()}
-    return json.dumps(row | {"vote": None if role == "follower" else f"n{node}", "commit": 1, "last": 1, "lastTerm": 0})
+    row = {
+        "seq": number,
+        "ts": ms * 10**6,
+        "node": f"n{node}",
+        "name": "state",
+        "term": term,
+        "role": role[0].upper(),
+    }
+    return json.dumps(
+        row
+        | {
+            "vote": None if role == "follower" else f"n{node}",
+            "commit": 1,
+            "last": 1,
+            "lastTerm": 0,
+        }
+    )
 
 
 def zookeeper(node: int, role: str, term: int, ms: int, number: int) -> str:
     message = {
         "candidate": f"New election. My id = {node}, proposed zxid=0x{term - 1:x}00000000",
-        "leader": f"Have quorum of supporters, sids: [1, 2]; starting up and setting last processed "
-        f"zxid: 0x{term:x}00000000",
+        "leader": (
+            "Have quorum of supporters, sids: [1, 2]; starting up and setting last processed zxid: "
+            f"0x{term:x}00000000"
+        ),
         "follower": "FOLLOWING - LEADER ELECTION TOOK - 20 MS",
     }[role]
-    return f"{clock(ms)[:-1]} [myid:{node}] - INFO  [QuorumPeer[myid={node}]:Leader@100] - {message}"
+    return (
+        f"{clock(ms)[:-1]} [myid:{node}] - INFO  [QuorumPeer[myid={node}]:Leader@100] - {message}"
+    )
 
 
 def raft_rs(node: int, role: str, term: int, ms: int, number: int) -> str:
-    return f'[{clock(ms)}] [INFO] [raft.rs:9] ["became {role} at term {term}"] [raft_id={node}] [region_id=2]'
+    return (
+        f'[{clock(ms)}] [INFO] [raft.rs:9] ["became {role} at term {term}"] [raft_id={node}] '
+        "[region_id=2]"
+    )
 
 
 def kraft(node: int, role: str, term: int, ms: int, number: int) -> str:
     state = {"leader": "Leader", "candidate": "CandidateState", "follower": "Unattached"}[role]
-    return f"[{clock(ms)}] INFO [RaftManager id={node}] Completed transition to {state}(epoch={term}, retries=1)"
+    return (
+        f"[{clock(ms)}] INFO [RaftManager id={node}] Completed transition to {state}(epoch={term}, "
+        "retries=1)"
+    )
 
 
 def sentence(node: int, role: str, term: int, ms: int, number: int) -> str:
@@ -263,9 +349,16 @@ def ring(
             for node, kind, peer in ((sender, "send", receiver), (receiver, "receive", sender)):
                 known = clocks[node]
                 if kind == "receive":
-                    known |= {name: max(number, known.get(name, 0)) for name, number in clocks[sender].items()}
+                    known |= {
+                        name: max(number, known.get(name, 0))
+                        for name, number in clocks[sender].items()
+                    }
                 known[str(node)] = known.get(str(node), 0) + 1
-                shown = {str(node): known[str(node)]} if bug and (k, kind) == (forgets, "send") else known
+                shown = (
+                    {str(node): known[str(node)]}
+                    if bug and (k, kind) == (forgets, "send")
+                    else known
+                )
                 shows_bug = (k, kind) in ((forgets, "send"), (forgets - 1, "receive"))
                 lines.append(Line(line(node, kind, peer, shown, k), str(node), kind, shows_bug))
         return [Line(head, spared=True), Line("", spared=True), *lines] if head else lines
@@ -280,26 +373,53 @@ def shiviz(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) -> s
 def tlc(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) -> str:
     ends = {"snd": node, "rcv": peer} if kind == "send" else {"snd": peer, "rcv": node}
     return json.dumps(
-        {"event": "><"[kind == "receive"], "node": node, "pkt": {**ends, "msg": {"type": "pl"}, "vc": vclock}}
+        {
+            "event": "><"[kind == "receive"],
+            "node": node,
+            "pkt": {**ends, "msg": {"type": "pl"}, "vc": vclock},
+        }
     )
 
 
 def native_clocks(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) -> str:
-    return json.dumps({"process": str(node), "kind": kind, "peer": str(peer), "message": f"m{k}", "vclock": vclock})
+    return json.dumps(
+        {
+            "process": str(node),
+            "kind": kind,
+            "peer": str(peer),
+            "message": f"m{k}",
+            "vclock": vclock,
+        }
+    )
 
 
 def traceparent(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) -> str:
-    return f"{clock(10 * k + (kind == 'receive'))} service=s{node} {kind} 00-{'5b' * 16}-{k + 1:016x}-01"
+    return (
+        f"{clock(10 * k + (kind == 'receive'))} service=s{node} {kind} "
+        f"00-{'5b' * 16}-{k + 1:016x}-01"
+    )
 
 
 def perfetto(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) -> str:
-    return json.dumps({"ph": "sf"[kind == "receive"], "id": k, "pid": node, "ts": 10 * k + (kind == "receive")}) + ","
+    return (
+        json.dumps(
+            {
+                "ph": "sf"[kind == "receive"],
+                "id": k,
+                "pid": node,
+                "ts": 10 * k + (kind == "receive"),
+            }
+        )
+        + ","
+    )
 
 
 # Sessions of transactions. The bug is a transaction that misses its own write.
 
 
-def transactions(lines_of: Callable[[int, int, int], list[str]], between: str) -> Callable[[Random, bool], list[Line]]:
+def transactions(
+    lines_of: Callable[[int, int, int], list[str]], between: str
+) -> Callable[[Random, bool], list[Line]]:
     def write(random: Random, bug: bool) -> list[Line]:
         lines = []
         wrong = random.randrange(2, 12)
@@ -321,7 +441,9 @@ def queue(random: Random, bug: bool) -> list[Line]:
     for k in range(1, 12):
         lines.append(Line(f"enq {k} {10 * k} {10 * k + 1}", "producer", "enq", k == again - 1))
         out = k - (bug and k == again)
-        lines.append(Line(f"deq {out} {10 * k + 4} {10 * k + 5}", "consumer", "deq", k in (again - 1, again)))
+        lines.append(
+            Line(f"deq {out} {10 * k + 4} {10 * k + 5}", "consumer", "deq", k in (again - 1, again))
+        )
     return lines
 
 
@@ -343,8 +465,9 @@ def lock_server(random: Random, bug: bool) -> list[Line]:
         steps[at - 2 : at + 2] = [*steps[at : at + 2], *steps[at - 2 : at]]
     return [
         Line(
-            f"2026-03-04 10:00:00.{number:06} [main] INFO  StructuredLogger - : MessageType={kind}, ClientID={k % 4}, "
-            f"LockID=0, TransactionType={what}, TransactionID={2 * k + (what == 'RELEASE')}, "
+            f"2026-03-04 10:00:00.{number:06} [main] INFO  StructuredLogger - : "
+            f"MessageType={kind}, ClientID={k % 4}, LockID=0, TransactionType={what}, "
+            f"TransactionID={2 * k + (what == 'RELEASE')}, "
             f"Result={'null' if kind == 'REQUEST' else 'SUCCESS'}, LockStatus=null, Message=null",
             f"c{k % 4}",
             what,

@@ -32,8 +32,13 @@ def exit_code(log: Log, lines: list[Line], folder: Path) -> int:
         return REFUSED
 
 
-def outcomes(name: str, seed: int, folder: Path, damages: Iterable[str] = DAMAGES) -> Iterator[tuple[str, int]]:
-    """Yields each damage that changes the log with the bug, and the exit code. The folder then has the damaged log."""
+def outcomes(
+    name: str, seed: int, folder: Path, damages: Iterable[str] = DAMAGES
+) -> Iterator[tuple[str, int]]:
+    """Yields each damage that changes the log with the bug, and the exit code.
+
+    The folder then has the damaged log.
+    """
     lines = LOGS[name].write(Random(seed), True)
     for damage in damages:
         damaged = DAMAGES[damage](lines, Random(f"{name} {damage} {seed}"))
@@ -45,7 +50,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--seeds", type=int, default=20)
     parser.add_argument("--log", action="append", choices=CAN_FAIL)
-    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="copy the logs that do not stay violated there")
+    parser.add_argument(
+        "--keep", type=Path, metavar="FOLDER", help="copy the logs that do not stay violated there"
+    )
     asked = parser.parse_args()
     results: list[tuple[str, int]] = []
     others = Counter[tuple[str, str, int]]()
@@ -56,14 +63,16 @@ def main() -> int:
                     results.append((damage, code))
                     others[name, damage, code] += code != VIOLATED
                     if code != VIOLATED and asked.keep:
-                        shutil.copytree(folder, asked.keep / f"{name}-{damage}-{seed}", dirs_exist_ok=True)
+                        shutil.copytree(
+                            folder, asked.keep / f"{name}-{damage}-{seed}", dirs_exist_ok=True
+                        )
     for (name, damage, code), number in (+others).items():
         sys.stdout.write(f"{name}, {damage}: {number} of {asked.seeds} exit {code}\n")
     for damage in (*DAMAGES, "all"):
         codes = Counter(code for name, code in results if damage in (name, "all"))
         sys.stdout.write(
-            f"{damage}: {codes.total():,} logs, {codes[VIOLATED]:,} violated, {codes[UNKNOWN]:,} unknown, "
-            f"{codes[REFUSED]:,} refused, {codes[PASSED]:,} passed\n"
+            f"{damage}: {codes.total():,} logs, {codes[VIOLATED]:,} violated, "
+            f"{codes[UNKNOWN]:,} unknown, {codes[REFUSED]:,} refused, {codes[PASSED]:,} passed\n"
         )
     return int(codes[PASSED] > 0 or codes[VIOLATED] < 0.9 * codes.total())
 

@@ -1,4 +1,6 @@
-"""Writes sessions of transactions in the formats of other isolation checkers; shares no code with the readers."""
+"""Writes sessions of transactions in the formats of other isolation checkers; shares no code with
+the readers.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,9 @@ Session = list[tuple[bool, list[Step]]]
 
 def awdit(sessions: list[Session]) -> bytes:
     return "=====\n".join(
-        "-----\n".join("".join(f"{f} {key} {value}\n" for f, key, value in steps) for _, steps in session)
+        "-----\n".join(
+            "".join(f"{f} {key} {value}\n" for f, key, value in steps) for _, steps in session
+        )
         for session in sessions
     ).encode()
 
@@ -39,7 +43,10 @@ def dbcop_text(sessions: list[Session]) -> bytes:
 
 def dbcop_json(sessions: list[Session]) -> bytes:
     def txn(ok: bool, steps: list[Step]) -> dict[str, object]:
-        events = [{"Write" if f == "w" else "Read": {"variable": key, "version": value}} for f, key, value in steps]
+        events = [
+            {"Write" if f == "w" else "Read": {"variable": key, "version": value}}
+            for f, key, value in steps
+        ]
         return {"events": events, "committed": ok}
 
     return json.dumps([[txn(*one) for one in session] for session in sessions]).encode()
@@ -50,7 +57,9 @@ def dbcop_bincode(sessions: list[Session]) -> bytes:
         return struct.pack("<Q", len(members)) + b"".join(members)
 
     def txn(ok: bool, steps: list[Step]) -> bytes:
-        return vector([struct.pack("<?QQ?", f == "w", key, value or 0, True) for f, key, value in steps]) + bytes([ok])
+        return vector(
+            [struct.pack("<?QQ?", f == "w", key, value or 0, True) for f, key, value in steps]
+        ) + bytes([ok])
 
     texts = (b"a test", b"2019-04-01T10:00:00+02:00", b"2019-04-01T10:00:07+02:00")
     header = bytes(40) + b"".join(struct.pack("<Q", len(text)) + text for text in texts)
@@ -66,7 +75,8 @@ def cobra_log(session: Session, time: bytes = b"") -> bytes:
         return begin + struct.pack(">qqq", value or 0xBEBEEBEE, key, 0x5357524353575243)
 
     return b"".join(
-        b"S%b%b%bC%b%b" % (n.to_bytes(8), time, b"".join(record(*step) for step in steps), n.to_bytes(8), time)
+        b"S%b%b%bC%b%b"
+        % (n.to_bytes(8), time, b"".join(record(*step) for step in steps), n.to_bytes(8), time)
         for n, (_, steps) in enumerate(session)
     )
 

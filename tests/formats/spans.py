@@ -13,9 +13,19 @@ from tracekit.trace.trace import Trace
 KINDS = ("internal", "server", "client", "producer", "consumer")
 
 
-def span(id: int, kind: str, start: int, end: int, parent: int = 0, service: str = "a", **more: Any) -> dict[str, Any]:
+def span(
+    id: int, kind: str, start: int, end: int, parent: int = 0, service: str = "a", **more: Any
+) -> dict[str, Any]:
     """A span; times in milliseconds. more: `failed`, `links` (ids), and attributes."""
-    return {"id": id, "kind": kind, "start": start, "end": end, "parent": parent, "service": service, **more}
+    return {
+        "id": id,
+        "kind": kind,
+        "start": start,
+        "end": end,
+        "parent": parent,
+        "service": service,
+        **more,
+    }
 
 
 def _attributes(of: dict[str, Any]) -> dict[str, Any]:
@@ -29,7 +39,9 @@ def otlp(spans: list[dict[str, Any]]) -> dict[str, Any]:
     for service in dict.fromkeys(s["service"] for s in spans):
         own = [_otlp(s) for s in spans if s["service"] == service]
         named = [{"key": "service.name", "value": {"stringValue": service}}]
-        resources.append({"resource": {"attributes": named}, "scopeSpans": [{"scope": {}, "spans": own}]})
+        resources.append(
+            {"resource": {"attributes": named}, "scopeSpans": [{"scope": {}, "spans": own}]}
+        )
     return {"resourceSpans": resources}
 
 
@@ -53,7 +65,11 @@ def jaeger(spans: list[dict[str, Any]]) -> dict[str, Any]:
     for s in spans:
         parents = [("CHILD_OF", s["parent"])] if s["parent"] else []
         references = parents + [("FOLLOWS_FROM", link) for link in s.get("links", ())]
-        tags = {"span.kind": s["kind"], **_attributes(s), **({"error": True} if s.get("failed") else {})}
+        tags = {
+            "span.kind": s["kind"],
+            **_attributes(s),
+            **({"error": True} if s.get("failed") else {}),
+        }
         out.append({
             "traceID": "1", "spanID": f"{s['id']:x}", "operationName": f"s{s['id']}",
             "references": [{"refType": t, "traceID": "1", "spanID": f"{p:x}"} for t, p in references],
@@ -76,7 +92,8 @@ def zipkin_v2(spans: list[dict[str, Any]]) -> list[dict[str, Any]]:
             "timestamp": 10**15 + s["start"] * 1000,
             "duration": (s["end"] - s["start"]) * 1000,
             "localEndpoint": {"serviceName": s["service"]},
-            "tags": {k: str(v) for k, v in _attributes(s).items()} | ({"error": "boom"} if s.get("failed") else {}),
+            "tags": {k: str(v) for k, v in _attributes(s).items()}
+            | ({"error": "boom"} if s.get("failed") else {}),
         }
         for s in spans
     ]

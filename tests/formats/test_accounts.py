@@ -1,4 +1,6 @@
-"""Every reader accounts for every line or record, whatever is added to its file, repeated or garbled."""
+"""Every reader accounts for every line or record, whatever is added to its file, repeated or
+garbled.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,8 @@ BINARY = {"cobra", "dbcop-bincode", "dbcop-json", "etcd-wal", "otlp-protobuf", "
 """The formats without lines, which have tests of their own."""
 SERVERS = {"hashicorp-raft", "kubernetes-leader-election", "mongodb", "patroni", "redis-sentinel"}
 SERVERS |= {"elasticsearch", "etcd-raft-log", "ratis", "redis-cluster", "redpanda", "sofa-jraft"}
-"""The formats in which few lines name their server. They are read like raft-rs, and tested in tests/mappings."""
+"""The formats in which few lines name their server. They are read like raft-rs, and tested in
+tests/mappings."""
 SESSIONS: list[sessions.Session] = [[(True, [("w", 1, 1), ("r", 1, 1)])], [(True, [("r", 1, 1)])]]
 
 
@@ -55,12 +58,15 @@ def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
     lines = log.write(random, False)
     whole = account_of(log, lines, tmp_path)
     frame = len(lines) - whole.total
-    assert whole.not_understood == 0 and frame == 2 * (name == "perfetto")  # its bracket and blank line are no records
+    # its bracket and blank line are no records
+    assert whole.not_understood == 0 and frame == 2 * (name == "perfetto")
     for turn in range(12):
         at = random.randrange(2, len(lines))
         changed = list(lines)
         added = [[Line(random.choice(FOREIGN[:4])[0])], [lines[at]], []][turn % 3]
-        changed[at : at + 1] = [*added, lines[at]] if added else [Line(garble(lines[at].text, random))]
+        changed[at : at + 1] = (
+            [*added, lines[at]] if added else [Line(garble(lines[at].text, random))]
+        )
         try:
             account = account_of(log, changed, tmp_path)
             total, used, ignored, others = counts(account)
@@ -70,7 +76,8 @@ def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
         if account.unit == "line" or (added and (name, turn % 3) != ("perfetto", 0)):
             assert total == len(changed) - frame, changed[at].text
         elif name != "perfetto":  # in one long document, a stray quote joins records
-            assert total - len(changed) in (0, 1), changed[at].text  # a span may survive within a broken document
+            # a span may survive within a broken document
+            assert total - len(changed) in (0, 1), changed[at].text
         assert used + ignored + others == total and used <= whole.used + (turn % 3 == 1)
         if turn % 3 == 0 and name != "perfetto":
             assert (used, ignored + others) == (whole.used, whole.ignored + 1), changed[at].text
@@ -96,7 +103,9 @@ def test_a_damaged_log_with_a_bug_never_passes(tmp_path: Path) -> None:
 
 
 @pytest.mark.sweep(quick=10)
-@pytest.mark.parametrize("name", [name for name in LOGS if name not in ("awdit", "plume", "dbcop-text")])
+@pytest.mark.parametrize(
+    "name", [name for name in LOGS if name not in ("awdit", "plume", "dbcop-text")]
+)
 def test_other_output_is_only_counted(name: str, tmp_path: Path) -> None:
     lines = LOGS[name].write(Random(0), False)
     lines[5:5] = [Line(text) for some in FOREIGN for text in some]
@@ -134,14 +143,21 @@ def test_converting_does_not_unblock_a_pass(ending: str, tmp_path: Path) -> None
 
 def test_each_execution_accounts_for_its_own_lines(tmp_path: Path) -> None:
     events = 'starts\na {"a":1}\nnoise\nstops\na {"a":2}\n'
-    (tmp_path / "log").write_text(f"=== one ===\n{events}=== none ===\n=== two ===\n{events}=== none ===\n")
-    assert [counts(trace.accounts[0]) for trace in read_traces(tmp_path / "log")] == [(6, 5, 0, 1), (8, 7, 0, 1)]
+    (tmp_path / "log").write_text(
+        f"=== one ===\n{events}=== none ===\n=== two ===\n{events}=== none ===\n"
+    )
+    assert [counts(trace.accounts[0]) for trace in read_traces(tmp_path / "log")] == [
+        (6, 5, 0, 1),
+        (8, 7, 0, 1),
+    ]
 
 
 def test_all_members_of_a_gzip_file_are_read(tmp_path: Path) -> None:
     for name in ("jepsen-edn", "otlp-json"):
         lines = LOGS[name].write(Random(0), False)
-        (tmp_path / "log.gz").write_bytes(b"".join(gzip.compress(text_of([line]).encode()) for line in lines))
+        (tmp_path / "log.gz").write_bytes(
+            b"".join(gzip.compress(text_of([line]).encode()) for line in lines)
+        )
         assert counts(read_trace(tmp_path / "log.gz").accounts[0]) == (len(lines), len(lines), 0, 0)
 
 
@@ -155,11 +171,15 @@ def test_all_members_of_a_gzip_file_are_read(tmp_path: Path) -> None:
         ("[INFO] ready\n{0}\n{1}\n", (3, 2, 0, 1)),
     ],
 )
-def test_layouts_of_a_jepsen_history(layout: str, expected: tuple[int, ...], tmp_path: Path) -> None:
+def test_layouts_of_a_jepsen_history(
+    layout: str, expected: tuple[int, ...], tmp_path: Path
+) -> None:
     maps = [line.text for line in LOGS["jepsen-edn"].write(Random(0), False)]
     (tmp_path / "h.edn").write_text(layout.format(*maps))
     trace = read_trace(tmp_path / "h.edn", "jepsen-edn")
-    assert counts(trace.accounts[0]) == expected and not trace.set_aside.describe_relevant(lambda field: True)
+    assert counts(trace.accounts[0]) == expected and not trace.set_aside.describe_relevant(
+        lambda field: True
+    )
 
 
 def test_spans_outside_the_lists_are_not_lost(tmp_path: Path) -> None:
@@ -177,12 +197,18 @@ def test_a_trace_event_of_an_unknown_phase(tmp_path: Path) -> None:
     assert counts(read_trace(tmp_path / "t.json").accounts[0]) == (3, 1, 1, 1)
 
 
-@pytest.mark.parametrize(("name", "totals"), [("dbcop-json", [3]), ("dbcop-bincode", [3]), ("cobra", [4, 3])])
+@pytest.mark.parametrize(
+    ("name", "totals"), [("dbcop-json", [3]), ("dbcop-bincode", [3]), ("cobra", [4, 3])]
+)
 def test_records_of_transactions(name: str, totals: list[int], tmp_path: Path) -> None:
     for copies in (1, 2):
-        path = sessions.write(name, [session * copies for session in SESSIONS], tmp_path / str(copies))
+        path = sessions.write(
+            name, [session * copies for session in SESSIONS], tmp_path / str(copies)
+        )
         accounts = read_trace(path, name).accounts
-        assert [counts(account) for account in accounts] == [(copies * n, copies * n, 0, 0) for n in totals]
+        assert [counts(account) for account in accounts] == [
+            (copies * n, copies * n, 0, 0) for n in totals
+        ]
 
 
 def test_frames_of_zookeeper(tmp_path: Path) -> None:
@@ -194,7 +220,12 @@ def test_frames_of_zookeeper(tmp_path: Path) -> None:
         hit = random.randrange(len(some))
         data[len(txnlog(some[:hit])) + 12 + random.randrange(len(some[hit]))] ^= 1
         (tmp_path / "log.1").write_bytes(data)
-        assert counts(read_trace(tmp_path / "log.1").accounts[0]) == (len(some), len(some) - 1, 0, 1)
+        assert counts(read_trace(tmp_path / "log.1").accounts[0]) == (
+            len(some),
+            len(some) - 1,
+            0,
+            1,
+        )
 
 
 def test_frames_of_etcd(tmp_path: Path) -> None:
@@ -204,23 +235,41 @@ def test_frames_of_etcd(tmp_path: Path) -> None:
         ends.append(ends[-1] + 8 + size + (data[ends[-1] + 7] & 7))
     for frames, rest in ((len(ends) - 1, 0), (20, 11)):
         (tmp_path / "0-0.wal").write_bytes(data[: ends[frames] + rest])
-        assert counts(read_trace(tmp_path / "0-0.wal").accounts[0]) == (frames + bool(rest), frames, 0, bool(rest))
+        assert counts(read_trace(tmp_path / "0-0.wal").accounts[0]) == (
+            frames + bool(rest),
+            frames,
+            0,
+            bool(rest),
+        )
 
 
 def test_spans_in_protobuf(tmp_path: Path) -> None:
-    good = [Span(trace_id=bytes(16), span_id=bytes([k] * 8), start_time_unix_nano=k) for k in (1, 2, 2)]
-    request = TracesData(resource_spans=[ResourceSpans(scope_spans=[ScopeSpans(spans=[*good, Span(name="no id")])])])
+    good = [
+        Span(trace_id=bytes(16), span_id=bytes([k] * 8), start_time_unix_nano=k) for k in (1, 2, 2)
+    ]
+    request = TracesData(
+        resource_spans=[ResourceSpans(scope_spans=[ScopeSpans(spans=[*good, Span(name="no id")])])]
+    )
     (tmp_path / "t.pb").write_bytes(request.SerializeToString() + b"\n\x7f")
     assert counts(read_trace(tmp_path / "t.pb", "otlp-protobuf").accounts[0]) == (5, 3, 0, 2)
 
 
 def test_rows_of_tables(tmp_path: Path) -> None:
-    frame = pd.DataFrame({"process": ["a", "a", None, "b"], "kind": ["send", "sned", "send", "internal"]})
+    frame = pd.DataFrame(
+        {"process": ["a", "a", None, "b"], "kind": ["send", "sned", "send", "internal"]}
+    )
     pq.write_table(pa.Table.from_pandas(frame), tmp_path / "t.parquet")
     for source in (frame, tmp_path / "t.parquet"):
         assert counts(tracekit.analyze(source).trace.accounts[0]) == (4, 2, 0, 2)
     calls = pd.DataFrame(
-        {"client": [1, 2], "f": ["write", "read"], "key": "x", "value": 1, "start": [0, 2], "end": [1, 3]}
+        {
+            "client": [1, 2],
+            "f": ["write", "read"],
+            "key": "x",
+            "value": 1,
+            "start": [0, 2],
+            "end": [1, 3],
+        }
     )
     assert counts(tracekit.analyze(calls).trace.accounts[0]) == (2, 2, 0, 0)
 
@@ -238,7 +287,11 @@ def test_two_columns_with_one_name_are_an_error(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["tracekit-csv", "mapped-csv"])
 def test_a_second_header(name: str, tmp_path: Path) -> None:
     lines = LOGS[name].write(Random(0), False)
-    assert counts(account_of(LOGS[name], [*lines[:5], lines[0], *lines[5:]], tmp_path))[1:] == (len(lines) + 1, 0, 0)
+    assert counts(account_of(LOGS[name], [*lines[:5], lines[0], *lines[5:]], tmp_path))[1:] == (
+        len(lines) + 1,
+        0,
+        0,
+    )
     swapped = Line(",".join(reversed(lines[0].text.split(","))))
     with pytest.raises(TracekitError, match="a different order"):
         account_of(LOGS[name], [*lines[:5], swapped, *lines[5:]], tmp_path)
@@ -247,6 +300,10 @@ def test_a_second_header(name: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(("name", "key"), [("tracekit-jsonl", "value"), ("mapped-jsonl", "v")])
 def test_a_key_with_two_values(name: str, key: str, tmp_path: Path) -> None:
     lines = LOGS[name].write(Random(0), False)
-    for extra, unreadable in ((f'"{key}": 99', 1), (f'"inner": {{"{key}": 99}}', 0), ('"other": 1, "other": 2', 0)):
+    for extra, unreadable in (
+        (f'"{key}": 99', 1),
+        (f'"inner": {{"{key}": 99}}', 0),
+        ('"other": 1, "other": 2', 0),
+    ):
         changed = [*lines[:3], Line(f"{lines[3].text[:-1]}, {extra}}}"), *lines[4:]]
         assert account_of(LOGS[name], changed, tmp_path).not_understood == unreadable

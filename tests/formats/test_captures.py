@@ -1,4 +1,6 @@
-"""The kernels that cut parts out of strings agree with RE2, and a long log reads like a short one."""
+"""The kernels that cut parts out of strings agree with RE2, and a long log reads like a short
+one.
+"""
 
 import random
 import re
@@ -15,7 +17,20 @@ from tracekit.formats.tables import cells
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels import engine
 
-ATOMS = [*"aabB1 .=]{é", r"\d", r"\w", r"\S", r"\s", r"\x20", r"\.", "[ab]", "[^a ]", "[]a]", "[[:upper:]]", r"\pL"]
+ATOMS = [
+    *"aabB1 .=]{é",
+    r"\d",
+    r"\w",
+    r"\S",
+    r"\s",
+    r"\x20",
+    r"\.",
+    "[ab]",
+    "[^a ]",
+    "[]a]",
+    "[[:upper:]]",
+    r"\pL",
+]
 ANCHORS = ["^", "$", r"\A", r"\z", r"\b", "(?i)", "(?-i)"]
 REPEATS = ["*", "+", "?", "{2}", "{1,}", "{0,2}", "{0}", "{,2}", "{01}"]
 
@@ -35,9 +50,14 @@ def random_expression(draw, names, depth):
             item = f"{opening}{random_expression(draw, names, depth - 1)})"
         else:
             item = draw.choice(ATOMS)
-        return item + (draw.choice(REPEATS) + draw.choice(["", "", "?"]) if draw.random() < 0.4 else "")
+        return item + (
+            draw.choice(REPEATS) + draw.choice(["", "", "?"]) if draw.random() < 0.4 else ""
+        )
 
-    return "|".join("".join(piece() for _ in range(draw.randint(0, 3))) for _ in range(draw.choice([1, 1, 2, 3])))
+    return "|".join(
+        "".join(piece() for _ in range(draw.randint(0, 3)))
+        for _ in range(draw.choice([1, 1, 2, 3]))
+    )
 
 
 def compare_random_expressions(seed, count):
@@ -45,10 +65,14 @@ def compare_random_expressions(seed, count):
     draw = random.Random(seed)
     taken = 0
     strings = ["".join(draw.choices("aaabbAB1 .=]{\v", k=draw.randint(0, 9))) for _ in range(150)]
-    texts = pa.array(["cut off", *strings, None, "aé b", "a\nb", "ab" * 2000], pa.large_string())[1:]
+    texts = pa.array(["cut off", *strings, None, "aé b", "a\nb", "ab" * 2000], pa.large_string())[
+        1:
+    ]
     for _ in range(count):
         names = iter(range(1000))
-        expression = f"(?m){random_expression(draw, names, 1)}(?P<last>{random_expression(draw, names, 2)})"
+        expression = (
+            f"(?m){random_expression(draw, names, 1)}(?P<last>{random_expression(draw, names, 2)})"
+        )
         try:
             expected = pc.extract_regex(texts, expression)
         except pa.ArrowInvalid:
@@ -80,7 +104,9 @@ def test_values_of_a_key_follow_their_grammar(monkeypatch, compile_from, key):
     texts = pa.array(["".join(draw.choices(parts, k=draw.randint(0, 9))) for _ in range(4000)])
     value = r"""(?:"(?P<quoted>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>\[[^\]]*\]|\{[^}]*\}|[^\s,;)\]}]*))"""
     grammar = rf"(?:^|[^\w.-]){re.escape(key)}(?:(?:=|'?: ?){value}| (?P<number>\d[\w.]*))"
-    expected = ["".join((row or {}).values()) for row in pc.extract_regex(texts, grammar).to_pylist()]
+    expected = [
+        "".join((row or {}).values()) for row in pc.extract_regex(texts, grammar).to_pylist()
+    ]
     assert values_of_key(texts, key).to_pylist() == expected and sum(map(bool, expected)) > 500
 
 
@@ -92,9 +118,17 @@ def test_a_long_log_reads_like_a_short_one(tmp_path, monkeypatch, format):
     odd = [line.replace("INFO", "INFO ").replace("StoreClient", "Störe") for line in lines[700:900]]
     path.write_text("\n".join([*lines[:700], "", "  at Foo.bar(Foo.java:1)", *odd, *lines[900:]]))
     short = read_trace(path, f"{path}.toml")
-    for module, name, size in [(captures, "KERNEL_FROM", 0), (captures, "SLICE", 300), (cells, "SLICE", 300)]:
+    for module, name, size in [
+        (captures, "KERNEL_FROM", 0),
+        (captures, "SLICE", 300),
+        (cells, "SLICE", 300),
+    ]:
         monkeypatch.setattr(module, name, size)
     monkeypatch.setattr(values, "LONG", 300)
     long = read_trace(path, f"{path}.toml")
     assert len(long) == 2000 and long.to_pandas().astype(str).equals(short.to_pandas().astype(str))
-    assert (long.accounts, long.set_aside, long.inferred) == (short.accounts, short.set_aside, short.inferred)
+    assert (long.accounts, long.set_aside, long.inferred) == (
+        short.accounts,
+        short.set_aside,
+        short.inferred,
+    )

@@ -1,4 +1,6 @@
-"""CCF's traces in both schemas: scenarios that log where CCF's Raft does, correct ones and ones with a bug."""
+"""CCF's traces in both schemas: scenarios that log where CCF's Raft does, correct ones and ones
+with a bug.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +20,20 @@ from tracekit.formats.ccf_raft_trace import FORMAT
 from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join
 
-NUMBERS = {"append_entries": 0, "append_entries_response": 1, "request_vote": 3, "request_vote_response": 4}
+NUMBERS = {
+    "append_entries": 0,
+    "append_entries_response": 1,
+    "request_vote": 3,
+    "request_vote_response": 4,
+}
 schemas = pytest.mark.parametrize("tag", ["raft_trace", "tla"])
 
 
 class Cluster:
-    """Three nodes that do as they are told. A log is the terms of its entries; every second entry is a signature."""
+    """Three nodes that do as they are told.
+
+    A log is the terms of its entries; every second entry is a signature.
+    """
 
     def __init__(self, tag: str) -> None:
         self.tag = tag
@@ -38,12 +48,19 @@ class Cluster:
             self.log(node, "add_configuration", configurations=[])
 
     def log(self, node: int, function: str, **msg: Any) -> None:
-        state = {"current_view": self.view[node], "last_idx": len(self.logs[node]), "commit_idx": self.committed[node]}
+        state = {
+            "current_view": self.view[node],
+            "last_idx": len(self.logs[node]),
+            "commit_idx": self.committed[node],
+        }
         if self.old:
             msg |= {"event": {"function": function}, "node": str(node), "state": state}
             msg |= {} if function == "append" else {"leadership": self.role[node]}
         else:
-            msg |= {"function": function, "state": {**state, "node_id": str(node), "leadership_state": self.role[node]}}
+            msg |= {
+                "function": function,
+                "state": {**state, "node_id": str(node), "leadership_state": self.role[node]},
+            }
         self.lines.append((node, json.dumps({"tag": self.tag, "msg": msg})))
 
     def send(self, sender: int, receiver: int, name: str, **packet: Any) -> None:
@@ -68,7 +85,13 @@ class Cluster:
         signed = len(self.logs[node]) // 2 * 2
         for voter in voters:
             term = [0, *self.logs[node]][signed]
-            self.send(node, voter, "request_vote", last_committable_idx=signed, term_of_last_committable_idx=term)
+            self.send(
+                node,
+                voter,
+                "request_vote",
+                last_committable_idx=signed,
+                term_of_last_committable_idx=term,
+            )
             self.send(voter, node, "request_vote_response", vote_granted=True)
         self.become(node, "Leader", self.view[node])
 
@@ -95,23 +118,38 @@ class Cluster:
         if self.logs[node] != log:
             del self.logs[node][previous:]
             self.append(node, log[previous:], "execute_append_entries_sync")
-        self.send(node, leader, "append_entries_response", last_log_idx=len(log), success=0 if self.old else "OK")
+        self.send(
+            node,
+            leader,
+            "append_entries_response",
+            last_log_idx=len(log),
+            success=0 if self.old else "OK",
+        )
 
     def commit(self, node: int, index: int) -> None:
         self.committed[node] = index if self.old else self.committed[node]
-        self.log(node, "commit", configurations=self.active, **({} if self.old else {"args": {"idx": index}}))
+        self.log(
+            node,
+            "commit",
+            configurations=self.active,
+            **({} if self.old else {"args": {"idx": index}}),
+        )
         self.committed[node] = index
 
     def text(self, *nodes: int) -> str:
         return "".join(f"{line}\n" for node, line in self.lines if node in nodes or not nodes)
 
     def analyze(self, folder: Path) -> Result:
-        (folder / "trace").write_text('<RaftDriver> 0-->1\n{"tag":"raft_trace","cmd":"connect,0,1"}\n' + self.text())
+        (folder / "trace").write_text(
+            '<RaftDriver> 0-->1\n{"tag":"raft_trace","cmd":"connect,0,1"}\n' + self.text()
+        )
         return analyze(folder / "trace")
 
 
 def started(tag: str) -> Cluster:
-    """0 leads, has five entries and has committed two; 1 has three; 2 has none, and has not heard of the election."""
+    """0 leads, has five entries and has committed two; 1 has three; 2 has none, and has not heard
+    of the election.
+    """
     c = Cluster(tag)
     c.elect(0, 1)
     c.append(0, [1, 1, 1])
@@ -176,7 +214,9 @@ BUGS: list[tuple[str, Callable[[Cluster], object]]] = [
 @pytest.mark.sweep(quick=3)
 @schemas
 @pytest.mark.parametrize(("check", "bug"), BUGS)
-def test_planted_bugs(tmp_path: Path, tag: str, check: str, bug: Callable[[Cluster], object]) -> None:
+def test_planted_bugs(
+    tmp_path: Path, tag: str, check: str, bug: Callable[[Cluster], object]
+) -> None:
     cluster = started(tag)
     bug(cluster)
     assert check in {c.check for c in cluster.analyze(tmp_path).required if c.violations}
@@ -241,6 +281,11 @@ def test_a_file_for_each_node_gives_the_same_verdicts(tmp_path: Path, tag: str) 
 def test_the_empty_state_of_a_ledger_line_is_not_the_nodes(tmp_path: Path) -> None:
     cluster = started("tla")
     state = {"commit_idx": 0, "current_view": 0, "last_idx": 0}
-    ledger = {"event": {"component": "ledger", "function": "append"}, "node": "0", "state": state, "term": 1}
+    ledger = {
+        "event": {"component": "ledger", "function": "append"},
+        "node": "0",
+        "state": state,
+        "term": 1,
+    }
     cluster.lines.append((0, json.dumps({"tag": "tla", "msg": ledger})))
     assert cluster.analyze(tmp_path).exit_code == 0

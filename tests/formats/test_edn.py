@@ -119,7 +119,9 @@ FORMS = st.recursive(
 @settings(max_examples=300, deadline=None)
 @given(forms=st.lists(FORMS, min_size=1, max_size=4), compiled=st.booleans())
 def test_the_scanner_says_what_the_parser_says(forms: list[str], compiled: bool) -> None:
-    """Of every form, the bulk kernels (interpreted or compiled) give the parser's JSON or leave it to the parser."""
+    """Of every form, the bulk kernels (interpreted or compiled) give the parser's JSON or leave it
+    to the parser.
+    """
 
     def canonical(text: str) -> str | None:
         form = parse(text)

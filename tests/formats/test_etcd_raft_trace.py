@@ -20,7 +20,9 @@ from tracekit.results import Verdict
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
 
 
-def line(name: str, nid: str, log: int, term: int = 1, role: str = "Follower", **rest: Any) -> dict[str, Any]:
+def line(
+    name: str, nid: str, log: int, term: int = 1, role: str = "Follower", **rest: Any
+) -> dict[str, Any]:
     """One trace line; `rest` are further members of its event."""
     event = {
         "name": name, "nid": nid, "state": {"term": term, "vote": "0", "commit": 0},
@@ -44,7 +46,9 @@ def read(tmp_path: Path, lines: list[Any]) -> Trace:
     return trace
 
 
-def appended(*, follower: int = 0, answer: int = 1, log: int = 1, request: dict[str, Any] | None = None) -> list[Any]:
+def appended(
+    *, follower: int = 0, answer: int = 1, log: int = 1, request: dict[str, Any] | None = None
+) -> list[Any]:
     """1 leads term 2, appends an entry and sends it; 2 answers."""
     app = message("MsgApp", "1", "2", entries=1) | (request or {})
     reply = message("MsgAppResp", "2", "1", index=answer)
@@ -60,7 +64,11 @@ def appended(*, follower: int = 0, answer: int = 1, log: int = 1, request: dict[
 
 def terms(trace: Trace, row: int) -> Any:
     fields = trace.fields(row)
-    return fields.get("raft.log_from"), fields.get("raft.entry_terms"), fields.get("raft.log_known_from")
+    return (
+        fields.get("raft.log_from"),
+        fields.get("raft.entry_terms"),
+        fields.get("raft.log_known_from"),
+    )
 
 
 @pytest.mark.slow
@@ -89,7 +97,11 @@ def test_entries_of_a_leader_are_of_its_term_and_reach_the_follower(tmp_path: Pa
 
 
 def test_state_before_it_was_loaded_is_not_taken(tmp_path: Path) -> None:
-    again = [line("InitState", "2", 1, 0), line("ApplyConfChange", "2", 1, 0), line("BecomeFollower", "2", 1, 2)]
+    again = [
+        line("InitState", "2", 1, 0),
+        line("ApplyConfChange", "2", 1, 0),
+        line("BecomeFollower", "2", 1, 2),
+    ]
     trace = read(tmp_path, appended() + again)
     assert trace.fields(9).keys().isdisjoint({"raft.term", "raft.vote", "raft.commit"})
     assert trace.fields(11)["raft.term"] == 2
@@ -109,7 +121,14 @@ def test_what_the_answer_does_not_confirm_is_unknown(tmp_path: Path) -> None:
 def test_a_log_that_contradicts_a_message_is_unknown(tmp_path: Path) -> None:
     lines = appended()
     lines.append(
-        line("SendAppendEntriesRequest", "1", 1, 2, "Leader", msg=message("MsgApp", "1", "2", index=1, logTerm=9))
+        line(
+            "SendAppendEntriesRequest",
+            "1",
+            1,
+            2,
+            "Leader",
+            msg=message("MsgApp", "1", "2", index=1, logTerm=9),
+        )
     )
     assert terms(read(tmp_path, lines), 9) == (2, [], 2)
 
@@ -152,7 +171,9 @@ def test_bad_lines_are_set_aside_with_their_place(tmp_path: Path, bad: Any, reas
 
 
 @pytest.mark.parametrize(("heard", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])
-def test_a_crash_may_undo_a_term_that_nobody_heard_of(tmp_path: Path, heard: bool, verdict: Verdict) -> None:
+def test_a_crash_may_undo_a_term_that_nobody_heard_of(
+    tmp_path: Path, heard: bool, verdict: Verdict
+) -> None:
     ask = message("MsgVote", "2", "1", term=3, index=1, logTerm=2)
     lines = [
         *appended(), line("Ready", "2", 1, 2), line("SendRequestVoteRequest", "2", 1, 3, "Candidate", msg=ask),

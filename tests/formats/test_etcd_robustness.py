@@ -21,14 +21,23 @@ LONG = "The quick brown fox jumps over the lazy dog"
 ITS_HASH = 0x048FFF90
 
 
-def txn(step: dict[str, Any], revision: int, result: dict[str, Any], expects: int | None = None) -> Call:
+def txn(
+    step: dict[str, Any], revision: int, result: dict[str, Any], expects: int | None = None
+) -> Call:
     conditions = None if expects is None else [{"Key": "x", "ExpectedRevision": expects}]
     request = {"Conditions": conditions, "OperationsOnSuccess": [step], "OperationsOnFailure": None}
-    return {"Type": "txn", "Txn": request}, {"Txn": {"Results": [result]}, "Revision": revision, "Error": ""}
+    return {"Type": "txn", "Txn": request}, {
+        "Txn": {"Results": [result]},
+        "Revision": revision,
+        "Error": "",
+    }
 
 
 def put(value: str, revision: int, expects: int | None = None, lease: int = 0) -> Call:
-    step = {"Type": "put-operation", "Put": {"Key": "x", "Value": {"Value": value, "Hash": 0}, "LeaseID": lease}}
+    step = {
+        "Type": "put-operation",
+        "Put": {"Key": "x", "Value": {"Value": value, "Hash": 0}, "LeaseID": lease},
+    }
     return txn(step, revision, {}, expects)
 
 
@@ -37,20 +46,32 @@ def delete(deleted: int, revision: int) -> Call:
 
 
 def get(value: str | int | None, revision: int, **options: Any) -> Call:
-    pairs = value and [{"Key": "x", "Value": {"Hash" if isinstance(value, int) else "Value": value}}]
-    return {"Type": "range", "Range": {"Start": "x", **options}}, {"Range": {"KVs": pairs}, "Revision": revision}
+    pairs = value and [
+        {"Key": "x", "Value": {"Hash" if isinstance(value, int) else "Value": value}}
+    ]
+    return {"Type": "range", "Range": {"Start": "x", **options}}, {
+        "Range": {"KVs": pairs},
+        "Revision": revision,
+    }
 
 
 def operations(calls: list[Call], indent: int | None = None) -> list[str]:
     return [
-        json.dumps({"ClientId": k, "Input": i, "Call": 10 * k, "Output": o, "Return": 10 * k + 5}, indent=indent)
+        json.dumps(
+            {"ClientId": k, "Input": i, "Call": 10 * k, "Output": o, "Return": 10 * k + 5},
+            indent=indent,
+        )
         for k, (i, o) in enumerate(calls)
     ]
 
 
 def watch(*revisions: int) -> str:
-    responses = [{"Events": [{"Key": "x", "Revision": revision}], "Time": 99} for revision in revisions]
-    return json.dumps({"Request": {"Key": "", "Revision": 1, "WithPrefix": True}, "Responses": responses})
+    responses = [
+        {"Events": [{"Key": "x", "Revision": revision}], "Time": 99} for revision in revisions
+    ]
+    return json.dumps(
+        {"Request": {"Key": "", "Revision": 1, "WithPrefix": True}, "Responses": responses}
+    )
 
 
 REVOKE = {"Type": "leaseRevoke", "LeaseRevoke": {"LeaseID": 2**63 - 1}}, {"Revision": 4}
@@ -66,10 +87,16 @@ AFTER_A_PUT = {
     "condition holds": ([put("b", 3, expects=2), get("b", 3)], 0),
     "condition holds twice": ([put("b", 3, expects=2), put("c", 4, expects=2)], 1),
     "refused write is read": ([REFUSED, get("b", 2)], 1),
-    "timeout takes effect late": ([(put("b", 0)[0], {"Error": "timeout"}), get("a", 2), get("b", 3)], 0),
+    "timeout takes effect late": (
+        [(put("b", 0)[0], {"Error": "timeout"}), get("a", 2), get("b", 3)],
+        0,
+    ),
     "hashed value": ([put(LONG, 3), get(ITS_HASH, 3)], 0),
     "revoked": ([put("b", 3, lease=2**63 - 1), REVOKE, get(None, 4)], 0),
-    "revoked after an overwrite": ([put("b", 3, lease=2**63 - 1), put("c", 4), REVOKE, get(None, 4)], 1),
+    "revoked after an overwrite": (
+        [put("b", 3, lease=2**63 - 1), put("c", 4), REVOKE, get(None, 4)],
+        1,
+    ),
 }
 
 

@@ -76,7 +76,9 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     assert caught.value.code == "TK201"
 
 
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(data=damaged(SAMPLE, b"# queue\r\nenq 2 0 1\r\n"))
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)

@@ -1,4 +1,6 @@
-"""Jepsen's histories as people have them: pasted from a terminal, printed by Clojure, or in a store."""
+"""Jepsen's histories as people have them: pasted from a terminal, printed by Clojure, or in a
+store.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,9 @@ HEADER = "2025-01-02 03:04:05,678{GMT}\tINFO\t[jepsen test runner] jepsen.core: 
 
 
 def lines(calls: str, prefix: str = "", gap: str = "\t") -> str:
-    """``0 write 1; 1 read nil > 1``: one call after the other, each with its result if that differs."""
+    """``0 write 1; 1 read nil > 1``: one call after the other, each with its result if that
+    differs.
+    """
     text = ""
     for call in calls.split(";"):
         process, f, values = call.strip().split(" ", 2)
@@ -30,7 +34,9 @@ def lines(calls: str, prefix: str = "", gap: str = "\t") -> str:
 
 def maps(calls: str) -> str:
     parts = (line.split("\t") for line in lines(calls).splitlines())
-    return "".join(f"{{:process {p}, :type {kind}, :f {f}, :value {value}}}\n" for p, kind, f, value in parts)
+    return "".join(
+        f"{{:process {p}, :type {kind}, :f {f}, :value {value}}}\n" for p, kind, f, value in parts
+    )
 
 
 def judge(path: Path, text: str, **options: str) -> Result:
@@ -51,7 +57,9 @@ def anomalies(result: Result) -> set[str]:
     ("2025-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ", "\t"),
 ])  # fmt: skip
 @pytest.mark.parametrize(("read", "code"), [(2, 0), (1, 1)])
-def test_keys_are_split_in_every_layout(prefix: str, gap: str, read: int, code: int, tmp_path: Path) -> None:
+def test_keys_are_split_in_every_layout(
+    prefix: str, gap: str, read: int, code: int, tmp_path: Path
+) -> None:
     calls = f"0 write [7 1]; 0 cas [7 [1 2]]; 1 write [8 3]; 1 read [7 nil] > [7 {read}]"
     assert judge(tmp_path / "out", lines(calls, prefix, gap)).exit_code == code
 
@@ -61,8 +69,16 @@ def test_a_log_is_recognised_by_its_start_or_by_any_operation(tmp_path: Path) ->
     assert log.can_read(tmp_path, (HEADER + setup).encode())
     assert log.can_read(tmp_path, (setup + lines("0 read nil")).encode())
     assert not log.can_read(tmp_path, setup.encode())
-    results = "INFO [2025-01-02 03:04:09,000] main - jepsen.core Analyzing...\n {:results\n  {0\n   {:valid? true}}}\n"
-    assert judge(tmp_path / "out", HEADER + setup * 2 + lines("0 write 1; 0 read nil > 1") + results).exit_code == 0
+    results = (
+        "INFO [2025-01-02 03:04:09,000] main - jepsen.core Analyzing...\n {:results\n  {0\n"
+        "   {:valid? true}}}\n"
+    )
+    assert (
+        judge(
+            tmp_path / "out", HEADER + setup * 2 + lines("0 write 1; 0 read nil > 1") + results
+        ).exit_code
+        == 0
+    )
     with pytest.raises(TracekitError, match="has no operations"):
         judge(tmp_path / "out", HEADER + setup)
 
@@ -70,19 +86,30 @@ def test_a_log_is_recognised_by_its_start_or_by_any_operation(tmp_path: Path) ->
 def test_each_test_in_a_terminal_is_a_run(tmp_path: Path) -> None:
     (tmp_path / "out").write_text((HEADER + lines("0 read nil; 0 write 1; 0 read nil > 1")) * 2)
     traces = read_traces(tmp_path / "out")
-    assert [(trace.fields(0)["line"], analyze(trace).exit_code) for trace in traces] == [(2, 0), (9, 0)]
+    assert [(trace.fields(0)["line"], analyze(trace).exit_code) for trace in traces] == [
+        (2, 0),
+        (9, 0),
+    ]
 
 
 def test_final_reads_follow_the_recovery(tmp_path: Path) -> None:
-    recovery = "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.generator.interpreter Waiting for recovery...\n"
+    recovery = (
+        "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.generator.interpreter Waiting for "
+        "recovery...\n"
+    )
     stale = lines("0 add 2; 1 read nil > 0") + recovery
     assert judge(tmp_path / "out", stale + lines("1 read nil > 2")).exit_code == 0
     assert judge(tmp_path / "out", stale + lines("1 read nil > 0")).exit_code == 1
 
 
 @pytest.mark.parametrize(("first", "code"), [(0, 1), (5, 3)])
-def test_independent_keys_start_empty_if_the_test_is_whole(first: int, code: int, tmp_path: Path) -> None:
-    calls = "; ".join(f"0 read [{first + k} nil] > [{first + k} {k}]; 0 write [{first + k} {1 - k}]" for k in (0, 1))
+def test_independent_keys_start_empty_if_the_test_is_whole(
+    first: int, code: int, tmp_path: Path
+) -> None:
+    calls = "; ".join(
+        f"0 read [{first + k} nil] > [{first + k} {k}]; 0 write [{first + k} {1 - k}]"
+        for k in (0, 1)
+    )
     assert judge(tmp_path / "h.edn", maps(calls)).exit_code == code
 
 
@@ -103,14 +130,21 @@ def test_a_namespaced_map_qualifies_its_keys() -> None:
 
 
 def test_an_excerpt_may_begin_with_other_text(tmp_path: Path) -> None:
-    assert judge(tmp_path / "h", "...\n" + maps("0 write 1; 0 write 2; 1 read nil > 1")).exit_code == 1
+    assert (
+        judge(tmp_path / "h", "...\n" + maps("0 write 1; 0 write 2; 1 read nil > 1")).exit_code == 1
+    )
 
 
 def test_calls_without_a_process_are_paired_if_they_alternate(tmp_path: Path) -> None:
     text = maps("0 write 1; 0 write 2; 0 read nil > 1").replace(":process 0, ", "")
     assert judge(tmp_path / "h.edn", text).exit_code == 1
     assert judge(tmp_path / "h.edn", text, expect="sequential").exit_code == 3
-    assert judge(tmp_path / "h.edn", text.replace(":ok, :f :write, :value 2", ":info, :f :write")).exit_code == 0
+    assert (
+        judge(
+            tmp_path / "h.edn", text.replace(":ok, :f :write, :value 2", ":info, :f :write")
+        ).exit_code
+        == 0
+    )
     with pytest.raises(TracekitError, match="overlap"):
         judge(tmp_path / "h.edn", text.replace(":ok", ":invoke", 1))
 
@@ -127,17 +161,25 @@ SKEW = maps("0 txn [[:r 1 nil] [:w 2 1]]; 1 txn [[:r 2 nil] [:w 1 1]]")
     ("{:consistency-models [:read-committed]\n :linearizable-keys? true}", ["read-committed"], 1),
     ("{:name \"x\"}", ["strict-serializable"], 1),
 ])  # fmt: skip
-def test_a_store_says_which_level_it_asked_for(recorded: str, required: list[str], code: int, tmp_path: Path) -> None:
+def test_a_store_says_which_level_it_asked_for(
+    recorded: str, required: list[str], code: int, tmp_path: Path
+) -> None:
     (tmp_path / "jepsen.log").write_text(f"{HEADER}{recorded}\n")
     result = judge(tmp_path / "history.edn", SKEW)
     assert sorted(check.check.removeprefix("isolation.") for check in result.required) == required
     assert result.exit_code == code
-    assert ("change it with --expect" in " ".join(str(result).split())) == (required == ["strict-serializable"])
+    assert ("change it with --expect" in " ".join(str(result).split())) == (
+        required == ["strict-serializable"]
+    )
     assert judge(tmp_path / "history.edn", SKEW, expect="serializable").exit_code == 1
 
 
-@pytest.mark.parametrize(("name", "model"), [("g-set", "set-full"), ("monotonic", None), ("other", None)])
-def test_the_folder_names_a_workload_that_fits_the_calls(name: str, model: str | None, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("name", "model"), [("g-set", "set-full"), ("monotonic", None), ("other", None)]
+)
+def test_the_folder_names_a_workload_that_fits_the_calls(
+    name: str, model: str | None, tmp_path: Path
+) -> None:
     path = tmp_path / "store" / name / "20250102T030405.678Z" / "history.edn"
     result = judge(path, maps("0 add 1; 1 read nil > []; 1 read nil > [1]"))
     assert (read_trace(path).run.model, result.exit_code) == (model, 0 if model else 1)
@@ -172,7 +214,10 @@ ASSIGNED = f'{SENT}; 2 assign ["k"]; {polls(2, "123")}; 1 assign ["k"]'
 def test_the_kafka_workload(calls: str, expected: str, tmp_path: Path) -> None:
     for text in (maps(calls), lines(calls)):
         result = judge(tmp_path / "h", text)
-        assert (anomalies(result), result.exit_code) == (set(expected.split()), 1 if expected else 0)
+        assert (anomalies(result), result.exit_code) == (
+            set(expected.split()),
+            1 if expected else 0,
+        )
 
 
 def test_kafka_operations_that_did_not_succeed(tmp_path: Path) -> None:
@@ -187,7 +232,9 @@ def test_kafka_operations_that_did_not_succeed(tmp_path: Path) -> None:
 
 
 def numbered(text: str, first: int) -> str:
-    return "".join(f"{{:index {index}, {line[1:]}\n" for index, line in enumerate(text.splitlines(), first))
+    return "".join(
+        f"{{:index {index}, {line[1:]}\n" for index, line in enumerate(text.splitlines(), first)
+    )
 
 
 @pytest.mark.sweep(quick=2)
@@ -201,13 +248,20 @@ def numbered(text: str, first: int) -> str:
     (lines("0 txn [[:append 5 1]]; 1 txn [[:r 5 nil]] > [[:r 5 [1 2 3 4]]]"), 1),
     (numbered(maps("0 read nil > [1]; 0 add 2; 0 read nil > [1 2]; 0 read nil"), 500).rpartition("{")[0], 3),
 ])  # fmt: skip
-def test_an_excerpt_is_not_blamed_for_what_came_before(text: str, code: int, tmp_path: Path) -> None:
+def test_an_excerpt_is_not_blamed_for_what_came_before(
+    text: str, code: int, tmp_path: Path
+) -> None:
     assert judge(tmp_path / "paste", text).exit_code == code
 
 
 @pytest.mark.parametrize(("echoed", "code"), [("a", 0), ("b", 1)])
 def test_the_echo_workload(echoed: str, code: int, tmp_path: Path) -> None:
-    assert judge(tmp_path / "h", lines(f'0 echo "a" > {{:type "echo_ok", :echo "{echoed}"}}')).exit_code == code
+    assert (
+        judge(
+            tmp_path / "h", lines(f'0 echo "a" > {{:type "echo_ok", :echo "{echoed}"}}')
+        ).exit_code
+        == code
+    )
 
 
 def test_a_store_whose_files_are_compressed_is_one_run(tmp_path: Path) -> None:

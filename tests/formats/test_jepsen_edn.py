@@ -1,4 +1,6 @@
-"""Jepsen's histories as maps: facts of recorded files, both notations alike, keys and transactions, damaged files."""
+"""Jepsen's histories as maps: facts of recorded files, both notations alike, keys and transactions,
+damaged files.
+"""
 
 from __future__ import annotations
 
@@ -71,11 +73,14 @@ def test_every_recorded_history_is_read_whole() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["elle/paper-example", "elle/rw-register", "workloads/bank"])
 def test_both_notations_say_the_same(name: str) -> None:
-    in_edn, in_json = (FORMAT.read(corpus(f"jepsen-edn/{name}.{ending}"))[0] for ending in ("edn", "json"))
-    drop = ("exception", "nemesis.value")  # the exporter wrote keywords of these as text of another shape
-    assert [(e, k, {n: v for n, v in f.items() if n not in drop}) for e, k, f in events(in_edn)] == [
-        (e, k, {n: v for n, v in f.items() if n not in drop}) for e, k, f in events(in_json)
-    ]
+    in_edn, in_json = (
+        FORMAT.read(corpus(f"jepsen-edn/{name}.{ending}"))[0] for ending in ("edn", "json")
+    )
+    # the exporter wrote keywords of these as text of another shape
+    drop = ("exception", "nemesis.value")
+    assert [
+        (e, k, {n: v for n, v in f.items() if n not in drop}) for e, k, f in events(in_edn)
+    ] == [(e, k, {n: v for n, v in f.items() if n not in drop}) for e, k, f in events(in_json)]
 
 
 def test_maps_become_events(tmp_path: Path) -> None:
@@ -108,13 +113,16 @@ def test_one_history_in_many_clothes(tmp_path: Path, other: bytes) -> None:
 def test_line_order_is_the_index_where_an_operation_has_none(tmp_path: Path) -> None:
     trace = read(tmp_path, LINES.replace(b", :index 3", b""))
     assert [trace.fields(row)["index"] for row in range(5)] == [0, 1, 2, 3, 4]
-    assert trace.inferred == ("real time: the order of the operations in the file (1 operation without :index)",)
+    assert trace.inferred == (
+        "real time: the order of the operations in the file (1 operation without :index)",
+    )
 
 
 def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
-        LINES + b"{:type :invoke, :f :read, :val\n{:type :sleep, :process 0}\n{:type :ok, :f :read}\n:ok 7}\n"
+        LINES
+        + b"{:type :invoke, :f :read, :val\n{:type :sleep, :process 0}\n{:type :ok, :f :read}\n:ok 7}\n"
         b"{:type :ok :f}\n{:type :ok :type :ok :process 0}\n{:type :ok :process 0 :f :read :value 0x1}\n",
     )
     assert len(trace) == 5
@@ -132,7 +140,9 @@ def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
 
 def test_a_list_that_is_cut_off_is_told(tmp_path: Path) -> None:
     trace = read(tmp_path, b"[" + LINES)
-    assert trace.set_aside.counts == {"the list of operations is not closed, so its end may be missing": 1}
+    assert trace.set_aside.counts == {
+        "the list of operations is not closed, so its end may be missing": 1
+    }
 
 
 INDEPENDENT = """{:process 0 :type :invoke :f :read :value [5 nil]}
@@ -161,13 +171,17 @@ def test_tuples_of_jepsen_independent_become_keys(tmp_path: Path) -> None:
     ("[5 7]", "[5 7 8]"), ("[5 7]", "7"), ("[5 7]", "[nil 7]"), ("[5 7]", "[[5] 7]"),
     ("[1 2]", "1"),  # a cas of one value is none
 ])  # fmt: skip
-def test_pairs_are_no_keys_unless_the_whole_history_says_so(tmp_path: Path, change: tuple[str, str]) -> None:
+def test_pairs_are_no_keys_unless_the_whole_history_says_so(
+    tmp_path: Path, change: tuple[str, str]
+) -> None:
     assert "key" not in read(tmp_path, INDEPENDENT.replace(*change))
 
 
 def test_cas_alone_is_never_taken_for_keys(tmp_path: Path) -> None:
     trace = read(
-        tmp_path, "{:process 0 :type :invoke :f :cas :value [1 2]}\n{:process 0 :type :ok :f :cas :value [1 nil]}"
+        tmp_path,
+        "{:process 0 :type :invoke :f :cas :value [1 2]}\n"
+        "{:process 0 :type :ok :f :cas :value [1 nil]}",
     )
     assert "key" not in trace and trace.fields(1)["value"] == "[1,null]"
 
@@ -190,23 +204,38 @@ def test_transactions_are_taken_apart(tmp_path: Path) -> None:
         None,
         None,
     ]
-    assert [f.get("value") for _, _, f in events(trace)] == [None, None, None, '"oops"', '[["r",1,null]]']
+    assert [f.get("value") for _, _, f in events(trace)] == [
+        None,
+        None,
+        None,
+        '"oops"',
+        '[["r",1,null]]',
+    ]
 
 
 def test_numbers_and_texts_as_keys_are_not_confused(tmp_path: Path) -> None:
     line = "{{:process 0 :type :invoke :f :get :key {} :value nil}}\n"
-    assert [f["key"] for _, _, f in events(read(tmp_path, line.format("1") + line.format('"1"')))] == ["1", '"1"']
-    assert [f["key"] for _, _, f in events(read(tmp_path, line.format(":a") + line.format('"1"')))] == ["a", "1"]
+    assert [
+        f["key"] for _, _, f in events(read(tmp_path, line.format("1") + line.format('"1"')))
+    ] == ["1", '"1"']
+    assert [
+        f["key"] for _, _, f in events(read(tmp_path, line.format(":a") + line.format('"1"')))
+    ] == ["a", "1"]
 
 
 def test_named_clients_are_clients_and_that_is_said(tmp_path: Path) -> None:
-    trace = read(tmp_path, '{"type":"invoke","process":"c1","f":"read"}\n{"type":"info","process":"chaos","f":"kill"}')
+    trace = read(
+        tmp_path,
+        '{"type":"invoke","process":"c1","f":"read"}\n{"type":"info","process":"chaos","f":"kill"}',
+    )
     assert [e for e, _, _ in events(trace)] == ["c1:0", "nemesis:0"]
     assert trace.inferred[0] == "named processes are clients too (they invoke operations)"
 
 
 def test_unknown_keys_are_kept(tmp_path: Path) -> None:
-    trace = read(tmp_path, '{:process 0 :type :invoke :f :read :link "n1" :line 7 :time 1.5 :deep {:a [1]}}')
+    trace = read(
+        tmp_path, '{:process 0 :type :invoke :f :read :link "n1" :line 7 :time 1.5 :deep {:a [1]}}'
+    )
     fields = trace.fields(0)
     assert (fields["link"], fields["jepsen.line"], fields["jepsen.time"], fields["deep"]) == (
         "n1",
@@ -237,8 +266,17 @@ def test_what_is_no_plainer_when_written_plainly_is_set_aside(tmp_path: Path) ->
     assert trace.set_aside.first[0].place == "history.edn:1"
 
 
-@settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(data=damaged(LINES, JSON, INDEPENDENT.encode(), b"[{:process 0 :type :ok :f :txn :value [[:r :x [1 #_2]]]}]"))
+@settings(
+    max_examples=120, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
+@given(
+    data=damaged(
+        LINES,
+        JSON,
+        INDEPENDENT.encode(),
+        b"[{:process 0 :type :ok :f :txn :value [[:r :x [1 #_2]]]}]",
+    )
+)
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
 
@@ -271,8 +309,20 @@ def test_batches_are_joined(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_a_cas_may_name_its_key_before_both_values(tmp_path: Path) -> None:
     path = tmp_path / "history.edn"
-    rows = [(0, "write", '["k" 1]'), (1, "read", '["k" nil]'), (0, "cas", '["k" 1 2]'), (1, "cas", '["j" "a" nil]')]
-    path.write_text("".join(f"{{:process {p}, :type :invoke, :f :{f}, :value {v}}}\n" for p, f, v in rows))
+    rows = [
+        (0, "write", '["k" 1]'),
+        (1, "read", '["k" nil]'),
+        (0, "cas", '["k" 1 2]'),
+        (1, "cas", '["j" "a" nil]'),
+    ]
+    path.write_text(
+        "".join(f"{{:process {p}, :type :invoke, :f :{f}, :value {v}}}\n" for p, f, v in rows)
+    )
     (trace,) = read_traces(path)
     assert [trace.fields(row).get("key") for row in range(4)] == ["k", "k", "k", "j"]
-    assert [trace.fields(row).get("value") for row in range(4)] == ["1", None, "[1,2]", '["a",null]']
+    assert [trace.fields(row).get("value") for row in range(4)] == [
+        "1",
+        None,
+        "[1,2]",
+        '["a",null]',
+    ]

@@ -49,7 +49,14 @@ def test_every_recorded_log_is_read_whole() -> None:
 
 def test_lines_become_events(tmp_path: Path) -> None:
     trace = read(tmp_path, SAMPLE)
-    assert [Kind(code).label for code in trace.kind] == ["invoke", "fault", "ok", "invoke", "info", "fail"]
+    assert [Kind(code).label for code in trace.kind] == [
+        "invoke",
+        "fault",
+        "ok",
+        "invoke",
+        "info",
+        "fail",
+    ]
     assert trace.processes == ("0", "1", "2", "nemesis")
     place = {"source": "jepsen.log"}
     assert trace.fields(0) == place | {"index": 0, "line": 1, "f": "read"}
@@ -61,7 +68,13 @@ def test_lines_become_events(tmp_path: Path) -> None:
     }
     assert trace.fields(3) == place | {"index": 3, "line": 5, "f": "cas", "value": "[0,-3]"}
     assert trace.fields(4) == place | {"index": 4, "line": 6, "f": "cas", "error": "timed-out"}
-    assert trace.fields(5) == place | {"index": 5, "line": 8, "f": "write", "value": "7", "error": "conflict"}
+    assert trace.fields(5) == place | {
+        "index": 5,
+        "line": 8,
+        "f": "write",
+        "value": "7",
+        "error": "conflict",
+    }
 
 
 def test_other_lines_are_set_aside_with_their_place(tmp_path: Path) -> None:
@@ -74,7 +87,9 @@ def test_other_lines_are_set_aside_with_their_place(tmp_path: Path) -> None:
 
 
 def test_values_are_numbers_where_all_of_them_are(tmp_path: Path) -> None:
-    trace = read(tmp_path, b'0\t:invoke\t:write\t3\n:nemesis\t:info\t:stop\t"healed"\n0\t:ok\t:write\t3\n')
+    trace = read(
+        tmp_path, b'0\t:invoke\t:write\t3\n:nemesis\t:info\t:stop\t"healed"\n0\t:ok\t:write\t3\n'
+    )
     value = trace.get("value")
     assert value is not None and value.texts is None
     assert [value.at(row) for row in range(3)] == [3, None, 3]
@@ -82,7 +97,14 @@ def test_values_are_numbers_where_all_of_them_are(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("end", [b"\r\n", b"\r"])
 def test_other_line_ends(tmp_path: Path, end: bytes) -> None:
-    assert read(tmp_path, SAMPLE.replace(b"\n", end)).columns["line"].values.tolist() == [1, 3, 4, 5, 6, 8]
+    assert read(tmp_path, SAMPLE.replace(b"\n", end)).columns["line"].values.tolist() == [
+        1,
+        3,
+        4,
+        5,
+        6,
+        8,
+    ]
 
 
 def test_another_file_is_refused(tmp_path: Path) -> None:
@@ -94,7 +116,9 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     assert caught.value.code == "TK201" and caught.value.found == "hello"
 
 
-@settings(max_examples=100, deadline=2000, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=100, deadline=2000, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(data=damaged(SAMPLE, SAMPLE.replace(b"\n", b"\r\n")))
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
@@ -127,7 +151,10 @@ def test_the_prefix_of_todays_jepsen_has_tabs(tmp_path: Path) -> None:
 
 def test_why_an_operation_failed_may_be_any_text(tmp_path: Path) -> None:
     path = tmp_path / "history.txt"
-    path.write_text("2 :invoke :write 5\n2 :fail :write 5 refused: no {leader\n2 :invoke :read nil\n2 :ok :read nil\n")
+    path.write_text(
+        "2 :invoke :write 5\n2 :fail :write 5 refused: no {leader\n2 :invoke :read nil\n"
+        "2 :ok :read nil\n"
+    )
     (trace,) = read_traces(path)
     assert (len(trace), trace.set_aside.count) == (4, 0)
     assert trace.fields(1)["error"] == "refused: no {leader" and trace.fields(1)["value"] == 5

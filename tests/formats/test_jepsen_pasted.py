@@ -1,4 +1,6 @@
-"""Jepsen's operations as bug reports quote them: in code, in Elle's explanations, and with parts left out."""
+"""Jepsen's operations as bug reports quote them: in code, in Elle's explanations, and with parts
+left out.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.formats.test_jepsen_as_found import ASSIGNED, HEADER, SENT, anomalies, judge, lines, maps, numbered, polls
+from tests.formats.test_jepsen_as_found import (
+    ASSIGNED,
+    HEADER,
+    SENT,
+    anomalies,
+    judge,
+    lines,
+    maps,
+    numbered,
+    polls,
+)
 from tracekit.errors import TracekitError
 
 TERMINAL = "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.util "
@@ -23,9 +35,14 @@ TERMINAL = "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.util "
     ("", "> {} <-- here\n", ""),
     ("history:\n; {:process 5, :type :ok, :f :read, :value 9}\n", "{}\n", ""),
 ])  # fmt: skip
-def test_operations_among_other_text(before: str, each: str, after: str, read: int, code: int, tmp_path: Path) -> None:
+def test_operations_among_other_text(
+    before: str, each: str, after: str, read: int, code: int, tmp_path: Path
+) -> None:
     operations = maps(f"0 write 1; 0 write 2; 1 read nil > {read}").splitlines()
-    assert judge(tmp_path / "paste", before + "".join(map(each.format, operations)) + after).exit_code == code
+    assert (
+        judge(tmp_path / "paste", before + "".join(map(each.format, operations)) + after).exit_code
+        == code
+    )
 
 
 def test_the_remains_of_an_operation_block_a_pass(tmp_path: Path) -> None:
@@ -36,7 +53,8 @@ def test_the_remains_of_an_operation_block_a_pass(tmp_path: Path) -> None:
 def explained(first: str, second: str, why: str, process: int = 2) -> str:
     return (
         f"Let:\n  T1 = {{:index 900, :type :ok, :process 1, :f :txn,\n        :value [{first}]}}\n"
-        f"  T2 = {{:index 800, :type :ok, :process {process}, :f :txn, :value [{second}]}}\n\nThen:\n  - {why}!\n"
+        f"  T2 = {{:index 800, :type :ok, :process {process}, :f :txn, :value [{second}]}}\n\n"
+        f"Then:\n  - {why}!\n"
     )
 
 
@@ -55,24 +73,37 @@ MISSED = "[:r 3 [10]]", "[:append 3 17]"
     (explained("[:r 3 [17]]", "[:append 3 17]", "other transactions matter"), ""),
 ])  # fmt: skip
 def test_what_elle_cites_is_violated_or_unknown(text: str, expected: str, tmp_path: Path) -> None:
-    in_results = '{:valid? false,\n :cycles ["' + text.replace(",\n", ",").replace("\n", "\\n") + '"]}'
+    in_results = (
+        '{:valid? false,\n :cycles ["' + text.replace(",\n", ",").replace("\n", "\\n") + '"]}'
+    )
     for form in (text, text * 2, in_results):
         result = judge(tmp_path / "paste", form)
-        assert (anomalies(result), result.exit_code) == (set(expected.split()), 1 if expected else 3)
+        assert (anomalies(result), result.exit_code) == (
+            set(expected.split()),
+            1 if expected else 3,
+        )
 
 
 def test_the_results_of_knossos_are_not_a_history(tmp_path: Path) -> None:
     results = (
-        ":final-paths\n ([{:op\n  {:process 3,\n   :type :ok,\n   :f :read,\n   :value 1},\n  :model {:value 4}}])\n"
+        ":final-paths\n ([{:op\n  {:process 3,\n   :type :ok,\n   :f :read,\n   :value 1},\n"
+        "  :model {:value 4}}])\n"
     )
     with pytest.raises(TracekitError, match="output from Knossos"):
         judge(tmp_path / "paste", results)
-    assert judge(tmp_path / "paste", f"{results}\nThe history:\n{maps('0 write 1; 3 read nil > 1')}").exit_code == 0
+    assert (
+        judge(
+            tmp_path / "paste", f"{results}\nThe history:\n{maps('0 write 1; 3 read nil > 1')}"
+        ).exit_code
+        == 0
+    )
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("form", [maps, lines])
-def test_an_ellipsis_between_operations_may_hide_others(form: Callable[[str], str], tmp_path: Path) -> None:
+def test_an_ellipsis_between_operations_may_hide_others(
+    form: Callable[[str], str], tmp_path: Path
+) -> None:
     writes = form("0 write 1; 0 write 1; 0 write 2")
     read = form("1 read nil > 1")
     assert judge(tmp_path / "paste", f"{writes}...\n{read}").exit_code == 3
@@ -110,9 +141,12 @@ def test_excerpts(text: str, code: int, tmp_path: Path) -> None:
 
 
 BEHIND_ITS_SESSION = "0 txn [[:r 1 nil]] > [[:r 1 [1]]]; 0 txn [[:append 1 1]]"
-GOES_BACK = "0 txn [[:append 1 1] [:append 2 1]]; 1 txn [[:r 1 nil] [:r 2 nil]] > [[:r 1 [1]] [:r 2 []]]"
+GOES_BACK = (
+    "0 txn [[:append 1 1] [:append 2 1]]; 1 txn [[:r 1 nil] [:r 2 nil]] > [[:r 1 [1]] [:r 2 []]]"
+)
 CIRCULAR = "; ".join(
-    f"{a} txn [[:append {a} 1] [:r {b} nil]] > [[:append {a} 1] [:r {b} [1]]]" for a, b in ("12", "21")
+    f"{a} txn [[:append {a} 1] [:r {b} nil]] > [[:append {a} 1] [:r {b} [1]]]"
+    for a, b in ("12", "21")
 )
 
 
@@ -122,13 +156,20 @@ CIRCULAR = "; ".join(
     ("strong-session-read-committed", BEHIND_ITS_SESSION, 1), ("strong-session-read-committed", GOES_BACK, 0),
     ("read-atomic", "0 txn [[:append 1 1]]; 0 txn [[:r 1 nil]]", 0), ("read-atomic", GOES_BACK, 1),
 ])  # fmt: skip
-def test_a_recorded_level_means_what_it_means_to_elle(level: str, calls: str, code: int, tmp_path: Path) -> None:
+def test_a_recorded_level_means_what_it_means_to_elle(
+    level: str, calls: str, code: int, tmp_path: Path
+) -> None:
     text = f"{HEADER}{{:consistency-models [:{level}]}}\n{lines(calls)}"
     assert judge(tmp_path / "jepsen.log", text).exit_code == code
 
 
 def test_a_late_excerpt_of_one_register_starts_with_any_value(tmp_path: Path) -> None:
-    assert judge(tmp_path / "paste", numbered(maps("0 read nil > 2; 0 write 1; 1 write 2"), 500)).exit_code == 0
+    assert (
+        judge(
+            tmp_path / "paste", numbered(maps("0 read nil > 2; 0 write 1; 1 write 2"), 500)
+        ).exit_code
+        == 0
+    )
 
 
 def test_a_read_without_a_response_is_not_final(tmp_path: Path) -> None:
@@ -151,8 +192,15 @@ def test_remarks_and_line_numbers_hide_no_violation(text: str, tmp_path: Path) -
 
 
 def test_any_format_may_be_in_a_fenced_block(tmp_path: Path) -> None:
-    span = '{"traceId": "0a", "id": "0b", "timestamp": 1, "duration": 1, "localEndpoint": {"serviceName": "a"}}'
-    assert judge(tmp_path / "paste", f"```json\n[{span}]\n```\n").trace.accounts[0].reader.startswith("zipkin")
+    span = (
+        '{"traceId": "0a", "id": "0b", "timestamp": 1, "duration": 1, '
+        '"localEndpoint": {"serviceName": "a"}}'
+    )
+    assert (
+        judge(tmp_path / "paste", f"```json\n[{span}]\n```\n")
+        .trace.accounts[0]
+        .reader.startswith("zipkin")
+    )
 
 
 def test_the_level_that_pasted_code_checks_is_required(tmp_path: Path) -> None:

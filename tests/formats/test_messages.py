@@ -35,16 +35,28 @@ def kernels(request: pytest.FixtureRequest) -> Iterator[None]:
 
 
 @examples(50)
-@given(st.lists(st.fixed_dictionaries({}, optional={"other": NOISE, "name": TEXT, "kind": NUMBER}), max_size=4))
+@given(
+    st.lists(
+        st.fixed_dictionaries({}, optional={"other": NOISE, "name": TEXT, "kind": NUMBER}),
+        max_size=4,
+    )
+)
 def test_json(objects: list[dict[str, Any]]) -> None:
-    for text in (json.dumps(objects, indent=1), json.dumps(objects, ensure_ascii=False, separators=(",", ":"))):
+    for text in (
+        json.dumps(objects, indent=1),
+        json.dumps(objects, ensure_ascii=False, separators=(",", ":")),
+    ):
         found = JsonMessages.parse(text.encode())
         assert found.texts(otlp.NAME).to_pylist() == [one.get("name") for one in objects]
         assert found.integers(otlp.KIND).to_pylist() == [one.get("kind") for one in objects]
-        assert all(JsonMessages.parse(text.encode()[:end]) is None for end in range(1, len(text), 7))
+        assert all(
+            JsonMessages.parse(text.encode()[:end]) is None for end in range(1, len(text), 7)
+        )
 
 
-@pytest.mark.parametrize("text", [b'[{"a"}]', b'[{"a":}]', b"[{1:2}]", b'[{"a":1 "b":2}]', b"[{]}", b"[]]", b"[,]"])
+@pytest.mark.parametrize(
+    "text", [b'[{"a"}]', b'[{"a":}]', b"[{1:2}]", b'[{"a":1 "b":2}]', b"[{]}", b"[]]", b"[,]"]
+)
 def test_broken_json(text: bytes) -> None:
     assert JsonMessages.parse(text) is None
 
@@ -64,9 +76,16 @@ def test_protobuf(drawn: list[tuple[str, bytes, int]]) -> None:
             for name, id, number in drawn
         ]
     ).SerializeToString()
-    _, spans = ProtobufMessages(data, np.array([0]), np.array([len(data)])).children(Field("spans", 2))
+    _, spans = ProtobufMessages(data, np.array([0]), np.array([len(data)])).children(
+        Field("spans", 2)
+    )
     _, values = spans.children(otlp.ATTRIBUTES)[1].children(otlp.VALUE)
-    columns = spans.texts(otlp.NAME), spans.ids(otlp.ID), spans.integers(otlp.END), values.integers(otlp.INTEGER)
+    columns = (
+        spans.texts(otlp.NAME),
+        spans.ids(otlp.ID),
+        spans.integers(otlp.END),
+        values.integers(otlp.INTEGER),
+    )
     assert list(zip(*(column.to_pylist() for column in columns), strict=True)) == [
         (name or None, id.hex() or None, number or None, number) for name, id, number in drawn
     ]

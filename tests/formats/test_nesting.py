@@ -29,9 +29,13 @@ def read_and_analyze(path: Path, mapping: Path | None = None) -> None:
 
 
 @pytest.mark.sweep(quick=5)
-@pytest.mark.parametrize("entry", ["version", "run", "processes", "columns", "set_aside", "complete"])
+@pytest.mark.parametrize(
+    "entry", ["version", "run", "processes", "columns", "set_aside", "complete"]
+)
 def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> None:
-    (tmp_path / "run.jsonl").write_text(f'{{"tracekit.{entry}":{{"notes":{nested(depth)}}}}}\n{EVENT}')
+    (tmp_path / "run.jsonl").write_text(
+        f'{{"tracekit.{entry}":{{"notes":{nested(depth)}}}}}\n{EVENT}'
+    )
     with pytest.raises(TracekitError, match="nested too deeply") as caught:
         tracekit.read_trace(tmp_path / "run.jsonl")
     assert caught.value.code == "TK107"
@@ -47,14 +51,19 @@ def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> 
 )
 def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth: int) -> None:
     table = pa.table({"process": ["a"], "kind": ["internal"]})
-    pq.write_table(table.replace_schema_metadata({f"tracekit.{entry}": form % nested(depth)}), tmp_path / "t.parquet")
+    pq.write_table(
+        table.replace_schema_metadata({f"tracekit.{entry}": form % nested(depth)}),
+        tmp_path / "t.parquet",
+    )
     read_and_analyze(tmp_path / "t.parquet")
 
 
 @pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("field", ["value", "vclock", "txn", "lamport", "other"])
 def test_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
-    (tmp_path / "run.jsonl").write_text(f'{EVENT}{{"process":"a","kind":"internal","{field}":{nested(depth)}}}\n')
+    (tmp_path / "run.jsonl").write_text(
+        f'{EVENT}{{"process":"a","kind":"internal","{field}":{nested(depth)}}}\n'
+    )
     (tmp_path / "run.csv").write_text(f"process,kind,{field}\na,internal,{nested(depth)}\n")
     read_and_analyze(tmp_path / "run.jsonl")
     read_and_analyze(tmp_path / "run.csv")

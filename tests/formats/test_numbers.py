@@ -1,4 +1,6 @@
-"""Times and counters mean the same however they are written, in own formats, mappings and drafts."""
+"""Times and counters mean the same however they are written, in own formats, mappings and
+drafts.
+"""
 
 import json
 
@@ -37,19 +39,32 @@ duration = { column = "took_ms", unit = "ms" }
 
 def calls(starts, durations, read):
     made = ["a,put,x,oak", "a,put,x,elm", f"b,get,x,{read}"]
-    rows = [f'{call},"{start}","{took}"\n' for call, start, took in zip(made, starts, durations, strict=True)]
+    rows = [
+        f'{call},"{start}","{took}"\n'
+        for call, start, took in zip(made, starts, durations, strict=True)
+    ]
     return "".join(["client,op,key,value,start_ms,took_ms\n", *rows])
 
 
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
 def test_every_reader_parses_every_spelling(spell):
-    rows = [{"process": "a", "kind": "internal", "time_ns": spell(n), "lamport": spell(n)} for n in NUMBERS]
+    rows = [
+        {"process": "a", "kind": "internal", "time_ns": spell(n), "lamport": spell(n)}
+        for n in NUMBERS
+    ]
     table = ["\t".join(rows[0]), *("\t".join(row.values()) for row in rows), ""]
     save({"a.csv": "\n".join(table), "a.jsonl": "".join(json.dumps(row) + "\n" for row in rows)})
     save({"csv.toml": f"[csv]\n{EVENTS}", "json.toml": EVENTS})
-    for file, mapping in [("a.csv", None), ("a.csv", "csv.toml"), ("a.jsonl", None), ("a.jsonl", "json.toml")]:
+    for file, mapping in [
+        ("a.csv", None),
+        ("a.csv", "csv.toml"),
+        ("a.jsonl", None),
+        ("a.jsonl", "json.toml"),
+    ]:
         trace = tracekit.read_trace(file, mapping)
-        assert [trace.get(name).values.tolist() for name in ("time_ns", "lamport")] == [NUMBERS] * 2, (file, mapping)
+        assert [trace.get(name).values.tolist() for name in ("time_ns", "lamport")] == [
+            NUMBERS
+        ] * 2, (file, mapping)
 
 
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
@@ -61,21 +76,40 @@ def test_a_draft_finds_times_in_every_spelling(spell):
 
 @pytest.mark.parametrize("mapping", [None, "m.toml"])
 def test_a_huge_time_with_a_zero_fraction_keeps_its_digits(mapping):
-    save({"a": '{"process":"a","kind":"internal","lamport":1,"time_ns":1772700000000000001.0}\n', "m.toml": EVENTS})
+    save(
+        {
+            "a": '{"process":"a","kind":"internal","lamport":1,"time_ns":1772700000000000001.0}\n',
+            "m.toml": EVENTS,
+        }
+    )
     assert tracekit.read_trace("a", mapping).fields(0)["time_ns"] == 1772700000000000001
 
 
-@pytest.mark.parametrize("value", [True, 1.5, "1,5", "1,23", "0x10", "", "1e999", "9" * 20, "1.23457E+18", [1]])
+@pytest.mark.parametrize(
+    "value", [True, 1.5, "1,5", "1,23", "0x10", "", "1e999", "9" * 20, "1.23457E+18", [1]]
+)
 def test_what_is_not_exactly_an_integer_is_refused(value):
     assert parse_integer(value) is None
 
 
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
 @pytest.mark.parametrize(
-    "row", ["c,get,y,fir,5,#DIV/0!", "c,get,y,fir,#VALUE!,1", "c,get,y,fir,5,ca. 4", ",,,,ms,ms", "-,-,-,-,[ms],[ms]"]
+    "row",
+    [
+        "c,get,y,fir,5,#DIV/0!",
+        "c,get,y,fir,#VALUE!,1",
+        "c,get,y,fir,5,ca. 4",
+        ",,,,ms,ms",
+        "-,-,-,-,[ms],[ms]",
+    ],
 )
 def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
-    save({"a.csv": calls([100, 200, 300], [4, 4, 4], "oak").replace("\n", f"\n{row}\n", 1), "m.toml": CALLS})
+    save(
+        {
+            "a.csv": calls([100, 200, 300], [4, 4, 4], "oak").replace("\n", f"\n{row}\n", 1),
+            "m.toml": CALLS,
+        }
+    )
     trace = tracekit.read_trace("a.csv", mapping)
     assert (trace.get("time_ns").values[-6:] // 10**6).tolist() == [100, 104, 200, 204, 300, 304]
     assert {entry.place for entry in trace.set_aside.first} <= {"a.csv:2"}
@@ -83,7 +117,9 @@ def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
 
 
 @pytest.mark.parametrize(("read", "expected"), [("oak", 1), ("elm", 3)])
-def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_explains_none(read, expected):
+def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_explains_none(
+    read, expected
+):
     save({"a.csv": calls([100, 200, 300], [4, 4, 4], read) + "c,get,x,oak,400,#DIV/0!\n"})
     code, output = run("analyze a.csv")
     assert code == expected
@@ -118,16 +154,25 @@ def test_a_row_of_units_is_part_of_the_header():
 @pytest.mark.parametrize("spell", [str, float])
 def test_vector_clocks_and_tables_take_other_spellings_of_integers(spell):
     sent = {"process": "a", "kind": "send", "message": 1, "vclock": {"a": spell(2)}}
-    received = {"process": "b", "kind": "receive", "message": 1, "vclock": {"a": spell(1), "b": spell(1)}}
+    received = {
+        "process": "b",
+        "kind": "receive",
+        "message": 1,
+        "vclock": {"a": spell(1), "b": spell(1)},
+    }
     save({"a.jsonl": f"{json.dumps(sent)}\n{json.dumps(received)}\n"})
     assert run("analyze a.jsonl")[0] == 1
-    table = pa.Table.from_pylist([row | {"time_ns": spell(row["time_ns"])} for row in events(stale=True)])
+    table = pa.Table.from_pylist(
+        [row | {"time_ns": spell(row["time_ns"])} for row in events(stale=True)]
+    )
     assert tracekit.analyze(table).exit_code == 1
 
 
 @pytest.mark.parametrize("field", ["lamport", "vclock"])
 def test_a_log_does_not_pass_if_none_of_its_clocks_can_be_read(field):
-    rows = [{"process": kind, "kind": kind, "message": 1, field: "soon"} for kind in ("send", "receive")]
+    rows = [
+        {"process": kind, "kind": kind, "message": 1, field: "soon"} for kind in ("send", "receive")
+    ]
     save({"a.jsonl": "".join(f"{json.dumps(row)}\n" for row in rows)})
     code, output = run("analyze a.jsonl")
     assert code == 3 and f"no `{field}` could be read" in output

@@ -43,14 +43,32 @@ def read(folder: Path, events: list[dict[str, Any]]) -> Trace:
 def test_flows(tmp_path: Path, events: list[dict[str, Any]], arrows: list[str]) -> None:
     trace = read(tmp_path, events)
     edges = Execution(trace).happens_before.edges()
-    assert [trace.event(a)[0] + trace.event(b)[0] for a, b in zip(edges.sources, edges.targets, strict=True)] == arrows
+    assert [
+        trace.event(a)[0] + trace.event(b)[0]
+        for a, b in zip(edges.sources, edges.targets, strict=True)
+    ] == arrows
 
 
 def test_slices_nest(tmp_path: Path) -> None:
-    slices = [event("E", 1, 0), event("B", 1, 1), event("X", 1, 2, dur=1.5), event("B", 1, 2), event("E", 1, 5)]
+    slices = [
+        event("E", 1, 0),
+        event("B", 1, 1),
+        event("X", 1, 2, dur=1.5),
+        event("B", 1, 2),
+        event("E", 1, 5),
+    ]
     trace = read(tmp_path, slices)
-    found = [tuple(map(trace.fields(row).get, ("span.id", "span.parent", "span.duration_ns"))) for row in range(5)]
-    assert found == [("1", None, None), ("2", "1", None), ("3", "2", None), ("3", None, 1500), ("2", None, 3000)]
+    found = [
+        tuple(map(trace.fields(row).get, ("span.id", "span.parent", "span.duration_ns")))
+        for row in range(5)
+    ]
+    assert found == [
+        ("1", None, None),
+        ("2", "1", None),
+        ("3", "2", None),
+        ("3", None, 1500),
+        ("2", None, 3000),
+    ]
 
 
 @pytest.mark.parametrize("work", [0, 10**9])
@@ -69,7 +87,9 @@ def test_kernels_against_their_definitions(work: int, drawn: list[tuple[int, int
     for i in range(n):
         own = np.flatnonzero(owner == owner[i])
         assert parent[i] == max((k for k in own if k < i and end[k] >= end[i]), default=-1)
-        assert close[i] == min((k for k in own if opens[i] and k > i and opens[i : k + 1].mean() == 0.5), default=-1)
+        assert close[i] == min(
+            (k for k in own if opens[i] and k > i and opens[i : k + 1].mean() == 0.5), default=-1
+        )
 
 
 SAMPLE = {

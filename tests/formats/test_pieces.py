@@ -28,7 +28,8 @@ from tracekit.trace.trace import SetAsides, Trace
 Reader = Callable[[Path], list[Trace]]
 SEEDS = range(24)
 INFERRED = ("extra", "é", "\ufffd")
-"""Fields that mix huge integers, floats and NaN, whose type depends on which of these share a batch."""
+"""Fields that mix huge integers, floats and NaN, whose type depends on which of these share a
+batch."""
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +37,9 @@ def compiled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 0)
 
 
-def outcome(read: Reader, path: Path, piece: int = pieces.PIECE, bulk: bool = False) -> dict[str, Any]:
+def outcome(
+    read: Reader, path: Path, piece: int = pieces.PIECE, bulk: bool = False
+) -> dict[str, Any]:
     """All that a reader returns, or its error."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pieces, "PIECE", piece)
@@ -50,7 +53,12 @@ def outcome(read: Reader, path: Path, piece: int = pieces.PIECE, bulk: bool = Fa
     return {
         **{name: repr(array.to_pylist()) for name, array in columns.items()},
         "columns": list(columns),
-        "events": (trace.processes, trace.process.tolist(), trace.seq.tolist(), trace.kind.tolist()),
+        "events": (
+            trace.processes,
+            trace.process.tolist(),
+            trace.seq.tolist(),
+            trace.kind.tolist(),
+        ),
         "run": (trace.run, trace.complete, list(map(str, trace.inferred))),
         "skipped": dict(trace.set_aside.counts),
         "examples": trace.set_aside.first,
@@ -64,7 +72,8 @@ def file_of(data: bytes) -> Path:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    ("read", "write"), [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)]
+    ("read", "write"),
+    [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)],
 )
 def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) -> None:
     for seed in SEEDS:
@@ -76,14 +85,19 @@ def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "write"),
-    [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table), (history.read, odd_texts.history)],
+    [
+        (recording.read, odd_texts.json_lines),
+        (recording_csv.read, odd_texts.table),
+        (history.read, odd_texts.history),
+    ],
 )
 def test_in_pieces_is_whole(read: Reader, write: Callable[[int], bytes]) -> None:
     for seed in SEEDS:
         data = write(seed)
         whole = outcome(read, file_of(data))
         cut = outcome(read, file_of(gzip.compress(data) if seed % 3 else data), 700, bulk=True)
-        for one in (whole, cut) if read is not history.read else ():  # Each batch lists its own examples by reason.
+        # Each batch lists its own examples by reason.
+        for one in (whole, cut) if read is not history.read else ():
             examples = one.get("examples", ())
             one["examples"] = set(examples) if len(examples) < SetAsides.KEPT else None
         for name in INFERRED if read is recording.read else ():
@@ -97,7 +111,9 @@ def mutations(seed: int, write: Callable[[Random], str], alphabet: str) -> Itera
     for _ in range(3000):
         text = write(random)
         at = random.randrange(len(text))
-        yield random.choice([text, text[:at] + random.choice(["", *alphabet]) + text[at + random.randrange(2) :]])
+        yield random.choice(
+            [text, text[:at] + random.choice(["", *alphabet]) + text[at + random.randrange(2) :]]
+        )
 
 
 @pytest.mark.sweep(quick=1)
@@ -124,15 +140,22 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
         except edn.EdnError:
             return None
 
-    forms = [form for form in mutations(2, odd_texts.any_edn, "[]{}#: 0.a") if form.strip() == form != ""]
+    forms = [
+        form for form in mutations(2, odd_texts.any_edn, "[]{}#: 0.a") if form.strip() == form != ""
+    ]
     forms = [form for form in forms if "{" in form or parse(form)]  # Plain vectors may be sloppy.
     forms.append("#{" + " ".join(map(str, Random(3).sample(range(999), 500))) + "}")
     ends = np.cumsum([len(form.encode()) for form in forms])
     left: list[str] = []
     source = Source(
-        "".join(forms).encode(), 0, engine.kernels("edn", work), lambda text: left.append(text) or parse(text)
+        "".join(forms).encode(),
+        0,
+        engine.kernels("edn", work),
+        lambda text: left.append(text) or parse(text),
     )  # type: ignore[func-returns-value]
-    column = JsonColumn.of(source, np.stack([np.append(0, ends[:-1]), ends], axis=1), print).column()
+    column = JsonColumn.of(
+        source, np.stack([np.append(0, ends[:-1]), ends], axis=1), print
+    ).column()
     assert [column.at(row) for row in range(len(forms))] == list(map(parse, forms))
     assert sum("{" in form and form not in left for form in forms) > 100
 
@@ -143,7 +166,9 @@ def test_only_odd_lines_and_their_neighbours_are_parsed(monkeypatch: pytest.Monk
     lines[300], lines[600] = lines[300][:20], lines[600].replace('"kind"', '"process":"n1","kind"')
     parsed = Counter[bytes]()
     parse = json_lines.parse_lines
-    monkeypatch.setattr(json_lines, "parse_lines", lambda texts: parsed.update(texts) or parse(texts))
+    monkeypatch.setattr(
+        json_lines, "parse_lines", lambda texts: parsed.update(texts) or parse(texts)
+    )
     for module, name in ((recording, "parse_lines"), (json_cells, "_parse_all")):
         monkeypatch.delattr(module, name)
     result = outcome(recording.read, file_of("\n".join(lines).encode()), bulk=True)
@@ -164,7 +189,9 @@ def test_a_stray_quotation_mark_does_not_shift_the_lines_below_it() -> None:
 def test_keys_are_named_by_the_whole_history() -> None:
     line = "{:type :invoke, :process 0, :f :write, %s 1}\n"
     others = "".join(line % f":key-{number}" for number in range(70))
-    path = file_of((line % ":value" * 20 + line % '"value"' * 40 + line % ":value" + others).encode())
+    path = file_of(
+        (line % ":value" * 20 + line % '"value"' * 40 + line % ":value" + others).encode()
+    )
     whole = outcome(history.read, path)
     assert outcome(history.read, path, 500) == whole and whole["value"].count("1") == 21
 
@@ -182,15 +209,21 @@ class TestText:
 
     @pytest.mark.parametrize("start", [b"", b"\xef\xbb\xbf", b"\xef\xbb\xbf" * 2, b"\xff\xfe"])
     @pytest.mark.parametrize("pack", [bytes, gzip.compress])
-    def test_the_pieces_are_the_contents(self, tmp_path: Path, start: bytes, pack: Callable[[bytes], bytes]) -> None:
+    def test_the_pieces_are_the_contents(
+        self, tmp_path: Path, start: bytes, pack: Callable[[bytes], bytes]
+    ) -> None:
         path = tmp_path / "text"
-        path.write_bytes(pack(start + "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend"))
+        path.write_bytes(
+            pack(start + "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend")
+        )
         text = Text(path)
         lines = read_bytes(path).decode().splitlines(keepends=True)
         assert b"".join(piece.data for piece in text.pieces()) == text.whole() == read_bytes(path)
         assert text.lines == len(lines)
         for places in ([len(lines) - 1, 0], [0, len(lines) // 2, 0], []):
-            assert text.take(np.array(places, np.int64)).to_pylist() == [lines[place] for place in places]
+            assert text.take(np.array(places, np.int64)).to_pylist() == [
+                lines[place] for place in places
+            ]
 
     def test_a_file_may_grow_but_not_shrink(self, tmp_path: Path) -> None:
         path = tmp_path / "text"
@@ -216,6 +249,6 @@ def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
     for _ in range(500):
         data = "".join(random.choices('""",,,ab \n\n\r\0', k=random.randrange(30))).encode()
         table, wrong = csv_rows._parse(memoryview(data), header)
-        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), 0, np.empty((0, 2), np.int64))[0] == len(
-            table
-        ) + len(wrong)
+        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), 0, np.empty((0, 2), np.int64))[
+            0
+        ] == len(table) + len(wrong)

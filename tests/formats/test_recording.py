@@ -24,7 +24,9 @@ END = {"tracekit.complete": True}
 
 
 def log(path: Path, *rows: dict[str, Any] | str, end: str = "\n") -> Path:
-    path.write_text("\n".join(row if isinstance(row, str) else json.dumps(row) for row in rows) + end)
+    path.write_text(
+        "\n".join(row if isinstance(row, str) else json.dumps(row) for row in rows) + end
+    )
     return path
 
 
@@ -43,7 +45,12 @@ def event(seq: int | None = None, **fields: Any) -> dict[str, Any]:
 class TestReading:
     def test_the_least(self, tmp_path: Path) -> None:
         trace = read(
-            log(tmp_path / "t.jsonl", {"process": "b", "kind": "send"}, "", {"process": "a", "kind": "receive"})
+            log(
+                tmp_path / "t.jsonl",
+                {"process": "b", "kind": "send"},
+                "",
+                {"process": "a", "kind": "receive"},
+            )
         )
         assert trace.processes == ("b", "a")
         assert [trace.source(row) for row in range(2)] == ["t.jsonl:1", "t.jsonl:3"]
@@ -52,12 +59,28 @@ class TestReading:
 
     def test_types(self, tmp_path: Path) -> None:
         rows = [
-            event(0, value=3, key="x", time_ns=5.0, **{"a.b": 1, "a.list": [1, 2], "a.mixed": 1, "a.object": {"b": 1}}),
-            event(1, value="text", key=7, **{"a.b": 2.5, "a.list": [], "a.mixed": "x", "a.truth": True}),
-            event(2, value=[1, None], txn=[{"f": "w", "key": "x", "value": "v"}], message=2**64 - 1),
+            event(
+                0,
+                value=3,
+                key="x",
+                time_ns=5.0,
+                **{"a.b": 1, "a.list": [1, 2], "a.mixed": 1, "a.object": {"b": 1}},
+            ),
+            event(
+                1,
+                value="text",
+                key=7,
+                **{"a.b": 2.5, "a.list": [], "a.mixed": "x", "a.truth": True},
+            ),
+            event(
+                2, value=[1, None], txn=[{"f": "w", "key": "x", "value": "v"}], message=2**64 - 1
+            ),
         ]
         trace = read(log(tmp_path / "t.jsonl", *rows))
-        known = [{k: v for k, v in trace.fields(row).items() if k not in ("source", "line")} for row in range(3)]
+        known = [
+            {k: v for k, v in trace.fields(row).items() if k not in ("source", "line")}
+            for row in range(3)
+        ]
         assert known == [
             {
                 "value": "3",
@@ -68,8 +91,19 @@ class TestReading:
                 "a.mixed": "1",
                 "a.object": '{"b":1}',
             },
-            {"value": '"text"', "key": "7", "a.b": 2.5, "a.list": [], "a.mixed": '"x"', "a.truth": True},
-            {"value": "[1,null]", "txn": [{"f": "w", "key": "x", "value": '"v"'}], "message": str(2**64 - 1)},
+            {
+                "value": '"text"',
+                "key": "7",
+                "a.b": 2.5,
+                "a.list": [],
+                "a.mixed": '"x"',
+                "a.truth": True,
+            },
+            {
+                "value": "[1,null]",
+                "txn": [{"f": "w", "key": "x", "value": '"v"'}],
+                "message": str(2**64 - 1),
+            },
         ]
 
     def test_bad_values_and_rows_are_located(self, tmp_path: Path) -> None:
@@ -84,7 +118,14 @@ class TestReading:
         assert places == {f"t.jsonl:{n}" for n in (3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)}
 
     def test_torn_lines(self, tmp_path: Path) -> None:
-        path = log(tmp_path / "t.jsonl", event(0), '{"process":"n', event(1, kind="restart"), '{"proc', end="")
+        path = log(
+            tmp_path / "t.jsonl",
+            event(0),
+            '{"process":"n',
+            event(1, kind="restart"),
+            '{"proc',
+            end="",
+        )
         trace = read(path)
         assert trace.set_aside.counts == {recording.TORN: 2}
         path.write_text(path.read_text() + "\n")
@@ -102,17 +143,24 @@ class TestReading:
 
     def test_many_batches(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(recording, "BATCH", 7)
-        rows = [event(k, vclock={"n1": k + 1, f"p{k % 3}": k}, **{f"x.{k // 10}": k}) for k in range(100)]
+        rows = [
+            event(k, vclock={"n1": k + 1, f"p{k % 3}": k}, **{f"x.{k // 10}": k})
+            for k in range(100)
+        ]
         trace = read(log(tmp_path / "t.jsonl", *rows, "rubbish", event(100)))
         assert trace.processes[: trace.components] == ("n1", "p0", "p1", "p2")
         for k in range(100):
             assert trace.fields(k)[f"x.{k // 10}"] == k
             clock = dict(zip(trace.processes, trace.fields(k)["vclock"], strict=False))
-            assert {p: n for p, n in clock.items() if n} == {p: n for p, n in rows[k]["vclock"].items() if n}
+            assert {p: n for p, n in clock.items() if n} == {
+                p: n for p, n in rows[k]["vclock"].items() if n
+            }
 
     def test_too_many_fields(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(recording, "MAX_FIELDS", 5)
-        trace = read(log(tmp_path / "t.jsonl", *(event(k, **{f"x.{k}": 1}, lamport=k + 1) for k in range(9))))
+        trace = read(
+            log(tmp_path / "t.jsonl", *(event(k, **{f"x.{k}": 1}, lamport=k + 1) for k in range(9)))
+        )
         assert trace.set_aside.count == 8
         assert "lamport" in trace
 
@@ -138,7 +186,13 @@ class TestReading:
         assert error.value.code == "TK106"
         named = HEAD | {"tracekit.processes": ["n2", "n1"]}
         trace = read(
-            log(path, named, event(0, vclock=[0, 1]), event(1, vclock={"n1": 2, "n3": 1}), event(2, vclock=[0] * 9))
+            log(
+                path,
+                named,
+                event(0, vclock=[0, 1]),
+                event(1, vclock={"n1": 2, "n3": 1}),
+                event(2, vclock=[0] * 9),
+            )
         )
         assert trace.processes == ("n2", "n1", "n3")
         assert [trace.fields(row).get("vclock") for row in range(3)] == [[0, 1], [0, 2, 1], None]
@@ -160,8 +214,11 @@ class TestOneLogOfSeveral:
         assert tracekit.analyze(trace).exit_code == 3
         sent = event(0, process="n2", kind="send", message="n2:1", peer="n1", name="order")
         run = {"coverage": {"n2": {"start": True, "end": True}}}
-        whole = read(log(tmp_path / "whole.jsonl", HEAD | {"tracekit.run": run}, sent, received, END))
-        assert tracekit.analyze(whole).exit_code == 1  # only the silence of a process that records says something
+        whole = read(
+            log(tmp_path / "whole.jsonl", HEAD | {"tracekit.run": run}, sent, received, END)
+        )
+        # only the silence of a process that records says something
+        assert tracekit.analyze(whole).exit_code == 1
 
     def test_joined(self, tmp_path: Path) -> None:
         n1 = log(
@@ -171,7 +228,10 @@ class TestOneLogOfSeveral:
             END,
         )
         n2 = log(
-            tmp_path / "n2.jsonl", HEAD, event(0, process="n2", kind="send", message="n2:0", vclock={"n2": 1}), END
+            tmp_path / "n2.jsonl",
+            HEAD,
+            event(0, process="n2", kind="send", message="n2:0", vclock={"n2": 1}),
+            END,
         )
         trace = join([read(n1), read(n2)])
         assert trace.run.coverage == {} and trace.inferred == () and trace.complete
@@ -186,13 +246,27 @@ class TestOneLogOfSeveral:
             {"x.l": 3},
         ]
         traces = [
-            read(log(tmp_path / f"n{k}.jsonl", HEAD, event(0, process=f"n{k}", **row))) for k, row in enumerate(rows)
+            read(log(tmp_path / f"n{k}.jsonl", HEAD, event(0, process=f"n{k}", **row)))
+            for k, row in enumerate(rows)
         ]
         trace = join(traces)
-        fields = [{k: v for k, v in trace.fields(row).items() if k not in ("source", "line")} for row in range(3)]
+        fields = [
+            {k: v for k, v in trace.fields(row).items() if k not in ("source", "line")}
+            for row in range(3)
+        ]
         assert fields == [
-            {"message": "1", "x.n": 1.0, "x.l": "[1]", "txn": [{"f": "r", "key": "1", "value": None}]},
-            {"message": "a", "x.n": 1.5, "x.l": '["a"]', "txn": [{"f": "r", "key": "k", "value": 3}]},
+            {
+                "message": "1",
+                "x.n": 1.0,
+                "x.l": "[1]",
+                "txn": [{"f": "r", "key": "1", "value": None}],
+            },
+            {
+                "message": "a",
+                "x.n": 1.5,
+                "x.l": '["a"]',
+                "txn": [{"f": "r", "key": "k", "value": 3}],
+            },
             {"x.l": "3"},
         ]
         assert [trace.source(row) for row in range(3)] == ["n0.jsonl:2", "n1.jsonl:2", "n2.jsonl:2"]
@@ -210,14 +284,19 @@ class TestOneLogOfSeveral:
     def test_different_runs_are_not_joined(self, tmp_path: Path) -> None:
         one = read(log(tmp_path / "1.jsonl", HEAD, event(0, index=3)))
         other = log(
-            tmp_path / "2.jsonl", {"tracekit.version": 1, "tracekit.run": {"system": "bank"}}, event(0, process="n2")
+            tmp_path / "2.jsonl",
+            {"tracekit.version": 1, "tracekit.run": {"system": "bank"}},
+            event(0, process="n2"),
         )
         with pytest.raises(TracekitError, match="different runs") as error:
             join([one, read(other)])
         assert error.value.code == "TK209"
 
     def test_an_index_of_each_log_orders_nothing_between_them(self, tmp_path: Path) -> None:
-        logs = [read(log(tmp_path / f"{n}.jsonl", HEAD, event(0, process=n, index=3))) for n in ("n1", "n2")]
+        logs = [
+            read(log(tmp_path / f"{n}.jsonl", HEAD, event(0, process=n, index=3)))
+            for n in ("n1", "n2")
+        ]
         joined = join(logs)
         assert "index" not in joined and any(
             "does not order events across logs" in phrase for phrase in joined.inferred
@@ -277,18 +356,40 @@ def test_fuzzed_json_lines(tmp_path_factory: pytest.TempPathFactory, data: bytes
     survives(recording.FORMAT, tmp_path_factory.mktemp("f"), data)
 
 
-SCALARS = st.none() | st.booleans() | st.integers(-(2**65), 2**65) | st.floats() | st.text(max_size=4)
-VALUES = st.recursive(
-    SCALARS, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=3), inner, max_size=3)
+SCALARS = (
+    st.none() | st.booleans() | st.integers(-(2**65), 2**65) | st.floats() | st.text(max_size=4)
 )
-COLUMNS = ["process", "kind", "seq", "vclock", "txn", "value", "key", "message", "raft.entry_terms", "x", "line"]
-METADATA = [f"tracekit.{name}" for name in ("run", "version", "complete", "processes", "columns", "set_aside")]
+VALUES = st.recursive(
+    SCALARS,
+    lambda inner: (
+        st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=3), inner, max_size=3)
+    ),
+)
+COLUMNS = [
+    "process",
+    "kind",
+    "seq",
+    "vclock",
+    "txn",
+    "value",
+    "key",
+    "message",
+    "raft.entry_terms",
+    "x",
+    "line",
+]
+METADATA = [
+    f"tracekit.{name}"
+    for name in ("run", "version", "complete", "processes", "columns", "set_aside")
+]
 FIELDS = st.sampled_from(COLUMNS + METADATA)
 
 
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.dictionaries(FIELDS, VALUES, max_size=6), max_size=5), st.booleans())
-def test_fuzzed_objects(tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]], sound: bool) -> None:
+def test_fuzzed_objects(
+    tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]], sound: bool
+) -> None:
     base = {"process": "n1", "kind": "internal"} if sound else {}
     data = "\n".join(json.dumps(base | row) for row in rows).encode()
     survives(recording.FORMAT, tmp_path_factory.mktemp("f"), data)
@@ -327,17 +428,32 @@ def test_a_first_line_of_any_length(tmp_path: Path, suffix: str) -> None:
 
 
 def test_what_a_log_declares_needs_no_version(tmp_path: Path) -> None:
-    trace = log_of(tmp_path / "a.jsonl", '{"tracekit.run":{"system":"shop"}}', '{"process":"a","kind":"internal"}')
+    trace = log_of(
+        tmp_path / "a.jsonl",
+        '{"tracekit.run":{"system":"shop"}}',
+        '{"process":"a","kind":"internal"}',
+    )
     assert trace.run.system == "shop" and not trace.set_aside.count
 
 
 def test_a_torn_line_whose_event_was_written_again_hides_nothing(tmp_path: Path) -> None:
     event = '{"process":"a","kind":"internal","seq":%d}'
-    assert TORN in log_of(tmp_path / "a.jsonl", event % 0, '{"process":"a","ki', event % 1).set_aside.counts
-    assert TORN not in log_of(tmp_path / "a.jsonl", event % 0, '{"process":"a","ki', event % 2).set_aside.counts
+    assert (
+        TORN
+        in log_of(tmp_path / "a.jsonl", event % 0, '{"process":"a","ki', event % 1).set_aside.counts
+    )
+    assert (
+        TORN
+        not in log_of(
+            tmp_path / "a.jsonl", event % 0, '{"process":"a","ki', event % 2
+        ).set_aside.counts
+    )
 
 
 def test_numbers_stay_exact_and_have_one_spelling(tmp_path: Path) -> None:
     values = ("123456789012345678901", "123456789012345678902", "1.0", '{"a":[2.0]}')
-    trace = log_of(tmp_path / "a.jsonl", *(f'{{"process":"a","kind":"ok","f":"read","value":{v}}}' for v in values))
+    trace = log_of(
+        tmp_path / "a.jsonl",
+        *(f'{{"process":"a","kind":"ok","f":"read","value":{v}}}' for v in values),
+    )
     assert [trace.fields(row)["value"] for row in range(4)] == [*values[:2], "1", '{"a":[2]}']

@@ -42,8 +42,12 @@ def sessions_of(trace: Trace) -> list[Session]:
     found: dict[int, Session] = {}
     for row in range(len(trace)):
         recorded: Any = trace.fields(row)["txn"]
-        steps = [(s["f"], int(str(s["key"]).lstrip("k")), int(s["value"] or 0) or None) for s in recorded]
-        found.setdefault(int(trace.process[row]), []).append((bool(trace.kind[row] == Kind.OK), steps))
+        steps = [
+            (s["f"], int(str(s["key"]).lstrip("k")), int(s["value"] or 0) or None) for s in recorded
+        ]
+        found.setdefault(int(trace.process[row]), []).append(
+            (bool(trace.kind[row] == Kind.OK), steps)
+        )
     return list(found.values())
 
 
@@ -61,14 +65,22 @@ def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) 
         ok = name in ("awdit", "cobra") or random.random() < 0.8
         fs = random.choices("rw", k=random.randint(1, 4) if ok or name != "plume" else 1)
         initial = name != "awdit" and random.random() < 0.3
-        return ok, [(f, random.randint(0, largest), None if initial and f == "r" else largest) for f in fs]
+        return ok, [
+            (f, random.randint(0, largest), None if initial and f == "r" else largest) for f in fs
+        ]
 
     for number, largest in enumerate([9, 2**63 - 1, 2**40 if name == "cobra" else 2**64 - 1] * 3):
-        sessions = [[txn(largest) for _ in range(random.randint(1, 3))] for _ in range(random.randint(1, 12))]
+        sessions = [
+            [txn(largest) for _ in range(random.randint(1, 3))]
+            for _ in range(random.randint(1, 12))
+        ]
         trace = read_trace(write(name, sessions, tmp_path / str(number)))
         assert sessions_of(trace) == sessions and not trace.set_aside.count
         assert trace.processes == tuple(f"s{n + 1}" for n in range(len(sessions)))
-        assert trace.run.model == f"rw-register:initial={0 if name in ('plume', 'dbcop-bincode') else 'nil'}"
+        assert (
+            trace.run.model
+            == f"rw-register:initial={0 if name in ('plume', 'dbcop-bincode') else 'nil'}"
+        )
 
 
 @pytest.mark.parametrize(
@@ -77,7 +89,9 @@ def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) 
         b"\xef\xbb\xbf\r\n=\r\n w 1 1\r\nw\t2  02 \r\n-\r\n--\r\nr 2 2\r\nw 1 3\r\n-\r\n==\r\n\r\nr 1 1\r\nw 2 4",
         b"w(1,1,7,5)\nr(1, 1, 3, 5)\nw(2,2,7,5)\n\nr(2,2,7,0)\nw(2,4,3,5)\r\nw(1,3,7,0)",
         b"// [k9:=9] - first\n[k1:=1 k2:=2][ k2==2  k1:=3 ] // x\n-\n\n[k1==1 k2:=4]",
-        json.dumps({"params": {"id": 0}, "info": "", "data": [[], *json.loads(dbcop_json(SKEW))]}, indent=2).encode(),
+        json.dumps(
+            {"params": {"id": 0}, "info": "", "data": [[], *json.loads(dbcop_json(SKEW))]}, indent=2
+        ).encode(),
         gzip.compress(dbcop_bincode(SKEW), mtime=0),
         dbcop_json(SKEW).replace(b'"variable": 1, "version": 3', b'"version": 3, "variable": 1'),
     ],
@@ -87,7 +101,9 @@ def test_other_ways_to_write_the_same(data: bytes, tmp_path: Path) -> None:
     assert sessions_of(read(tmp_path, data)) == SKEW
 
 
-@pytest.mark.parametrize(("name", "lines"), [("awdit", [1, 4, 7]), ("plume", [1, 3, 5]), ("dbcop-text", [1, 2, 4])])
+@pytest.mark.parametrize(
+    ("name", "lines"), [("awdit", [1, 4, 7]), ("plume", [1, 3, 5]), ("dbcop-text", [1, 2, 4])]
+)
 def test_a_transaction_knows_its_first_line(name: str, lines: list[int], tmp_path: Path) -> None:
     trace = read(tmp_path, FILES[name](SKEW))
     assert [trace.source(row) for row in range(3)] == [f"history:{line}" for line in lines]
@@ -104,7 +120,9 @@ def test_a_step_that_failed_is_no_part_of_a_commit(tmp_path: Path) -> None:
 
 def test_cobras_times_signals_and_idle_sessions(tmp_path: Path) -> None:
     signal = struct.pack(">cqcqqqqcq", b"S", 9, b"R", 0xBEBEEBEE, 0x23332333, 5, 0, b"C", 9)
-    for name, log in enumerate([cobra_log(SKEW[0], time=(10**12).to_bytes(8)), b"", cobra_log(SKEW[1]) + signal]):
+    for name, log in enumerate(
+        [cobra_log(SKEW[0], time=(10**12).to_bytes(8)), b"", cobra_log(SKEW[1]) + signal]
+    ):
         (tmp_path / f"T{name}.log").write_bytes(log)
     assert sessions_of(read_trace(tmp_path)) == SKEW
     with pytest.raises(TracekitError, match="name the folder") as caught:
@@ -130,7 +148,9 @@ MALFORMED = [
 ]
 
 
-@pytest.mark.parametrize(("data", "code", "says"), MALFORMED, ids=[says for _, _, says in MALFORMED])
+@pytest.mark.parametrize(
+    ("data", "code", "says"), MALFORMED, ids=[says for _, _, says in MALFORMED]
+)
 def test_what_is_malformed_is_located(data: bytes, code: str, says: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError, match=says) as caught:
         read(tmp_path, data)
@@ -138,7 +158,9 @@ def test_what_is_malformed_is_located(data: bytes, code: str, says: str, tmp_pat
 
 
 @pytest.mark.parametrize("name", NAMES)
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(data=st.data())
 def test_damaged_files_are_survived(name: str, tmp_path: Path, data: st.DataObject) -> None:
     sample = FILES[name](SKEW) if name in FILES else cobra_log(SKEW[0])
@@ -167,5 +189,7 @@ def test_a_write_skew_in_each_format(name: str, tmp_path: Path) -> None:
     (b"[p:=0 q:=0]\n---\n[p==0 q:=1]\n---\n[q==0 p:=1]\n", "violated"),
     (b'[[{"events": [{"Read": {"variable": 1, "version": 0}}], "committed": true}]]', "holds"),
 ])  # fmt: skip
-def test_zero_is_the_initial_value_unless_somebody_writes_it(data: bytes, verdict: str, tmp_path: Path) -> None:
+def test_zero_is_the_initial_value_unless_somebody_writes_it(
+    data: bytes, verdict: str, tmp_path: Path
+) -> None:
     assert str(analyze(read(tmp_path, data)).verdict) == verdict

@@ -1,4 +1,6 @@
-"""ShiViz logs: stated facts of recorded ones, the header's forms, clocks in every writing, damaged files."""
+"""ShiViz logs: stated facts of recorded ones, the header's forms, clocks in every writing, damaged
+files.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +46,10 @@ def read(folder: Path, text: str) -> Trace:
 
 
 def events(trace: Trace) -> list[tuple[str, object, object]]:
-    return [(trace.event(row), trace.fields(row).get("name"), trace.fields(row)["vclock"]) for row in range(len(trace))]
+    return [
+        (trace.event(row), trace.fields(row).get("name"), trace.fields(row)["vclock"])
+        for row in range(len(trace))
+    ]
 
 
 WANT = [("a:0", "start", [1]), ("b:0", "hello", [1, 1]), ("a:1", "bye", [2])]
@@ -52,7 +57,9 @@ WANT = [("a:0", "start", [1]), ("b:0", "hello", [1, 1]), ("a:1", "bye", [2])]
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "entry", [e for e in manifest() if e["format"] == "shiviz" and "events" in e], ids=lambda e: e["path"]
+    "entry",
+    [e for e in manifest() if e["format"] == "shiviz" and "events" in e],
+    ids=lambda e: e["path"],
 )
 def test_stated_facts_are_found(entry: dict[str, Any]) -> None:
     path = corpus(entry["path"])
@@ -107,10 +114,18 @@ def test_the_header_may_be_absent_empty_or_given(tmp_path: Path, header: str) ->
 ])  # fmt: skip
 @pytest.mark.parametrize("between", ["\n", "\n\n"])
 def test_one_line_an_event(tmp_path: Path, line: str, between: str) -> None:
-    rows = [("a", '{"a":1}', "start"), ("b", '{"b":1, "a":1}', "hello {you}"), ("a", '{"a":2, "b":0}', "bye")]
-    text = between.join(line.format(host=host, clock=clock, event=event) for host, clock, event in rows)
+    rows = [
+        ("a", '{"a":1}', "start"),
+        ("b", '{"b":1, "a":1}', "hello {you}"),
+        ("a", '{"a":2, "b":0}', "bye"),
+    ]
+    text = between.join(
+        line.format(host=host, clock=clock, event=event) for host, clock, event in rows
+    )
     trace = read(tmp_path, text + "\n")
-    assert [(place, clock) for place, _, clock in events(trace)] == [(place, clock) for place, _, clock in WANT]
+    assert [(place, clock) for place, _, clock in events(trace)] == [
+        (place, clock) for place, _, clock in WANT
+    ]
     assert [name for _, name, _ in events(trace)] == ["start", "hello {you}", "bye"]
 
 
@@ -131,14 +146,20 @@ def test_executions_are_told_apart_by_the_delimiter(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("event", ["(b|.)*", "( ?\\w*)*", "((b+)+)+"])
 def test_no_expression_takes_for_ever(tmp_path: Path, event: str) -> None:
-    text = f"(?<event>{event})\\n(?<host>\\S*) (?<clock>{{.*}})\n\n" + ("b" * 5000 + "!\n") * 40 + 'bb\na {"a":1}\n'
+    text = (
+        f"(?<event>{event})\\n(?<host>\\S*) (?<clock>{{.*}})\n\n"
+        + ("b" * 5000 + "!\n") * 40
+        + 'bb\na {"a":1}\n'
+    )
     assert events(read(tmp_path, text)) == [("a:0", "bb", [1])]
 
 
 def test_other_groups_are_kept(tmp_path: Path) -> None:
     header = "(?<level>\\w+) (?<line>\\d+) (?<host>\\w+) (?<clock>{.*?})(?: (?<event>.+))?\n\n"
     trace = read(tmp_path, header + 'INFO 7 a {"a":1} x\nWARN 8 a {"a":2}\n')
-    assert [[trace.fields(row).get(name) for name in ("level", "shiviz.line", "name")] for row in (0, 1)] == [
+    assert [
+        [trace.fields(row).get(name) for name in ("level", "shiviz.line", "name")] for row in (0, 1)
+    ] == [
         ["INFO", "7", "x"],
         ["WARN", "8", None],
     ]
@@ -150,16 +171,33 @@ def test_variants_with_times(tmp_path: Path) -> None:
     govector = '1456966522871394967 t1 {"t1":1}\nlock\n1456966522871394999 t1 {"t1":2}\nfree\n'
     for text in (tsviz, govector):
         trace = read(tmp_path, text)
-        assert [trace.fields(row)["time_ns"] for row in (0, 1)] == [1456966522871394967, 1456966522871394999]
+        assert [trace.fields(row)["time_ns"] for row in (0, 1)] == [
+            1456966522871394967,
+            1456966522871394999,
+        ]
         assert [trace.fields(row)["name"] for row in (0, 1)] == ["lock", "free"]
     plain = read(tmp_path, tsviz.replace("1456966522871394", "1456966"))
     assert plain.fields(0)["timestamp"] == "1456966967" and "time_ns" not in plain
 
 
 def test_clocks_in_every_writing(tmp_path: Path) -> None:
-    clocks = ['{"a":1}', '{ "a" : 2 , "b":0 }', '{\\"a\\":3,\\"b\\":7}', '{"\\u0061":4}', '{"é":1,"a":5}', '{"a":6}']
+    clocks = [
+        '{"a":1}',
+        '{ "a" : 2 , "b":0 }',
+        '{\\"a\\":3,\\"b\\":7}',
+        '{"\\u0061":4}',
+        '{"é":1,"a":5}',
+        '{"a":6}',
+    ]
     trace = read(tmp_path, "".join(f"e\na {clock}\n" for clock in clocks))
-    assert [trace.fields(row)["vclock"] for row in range(6)] == [[1], [2], [3, 7], [4], [5, 0, 1], [6]]
+    assert [trace.fields(row)["vclock"] for row in range(6)] == [
+        [1],
+        [2],
+        [3, 7],
+        [4],
+        [5, 0, 1],
+        [6],
+    ]
     assert trace.processes == ("a", "b", "é")
 
 
@@ -171,8 +209,18 @@ def test_events_stand_in_the_order_of_their_own_clocks(tmp_path: Path) -> None:
 
 def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
     header = "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n\n"
-    bad = ['{"b":1}', '{"a":1.5}', '{"a":"x"}', "{a:1}", '{"a":99999999999999999999}', '{"a":1,}', '{"a":true}']
-    trace = read(tmp_path, header + 'good\na {"a":1}\n' + "".join(f"e\na {clock}\n" for clock in bad))
+    bad = [
+        '{"b":1}',
+        '{"a":1.5}',
+        '{"a":"x"}',
+        "{a:1}",
+        '{"a":99999999999999999999}',
+        '{"a":1,}',
+        '{"a":true}',
+    ]
+    trace = read(
+        tmp_path, header + 'good\na {"a":1}\n' + "".join(f"e\na {clock}\n" for clock in bad)
+    )
     assert len(trace) == 1
     assert trace.set_aside.counts == {
         "the clock is not a JSON object of integers": 6,
@@ -206,14 +254,28 @@ def test_what_cannot_be_read_says_why(tmp_path: Path, text: str, code: str) -> N
 @pytest.mark.timeout(60)
 def test_long_lines_take_no_quadratic_time(tmp_path: Path) -> None:
     path = tmp_path / "long.log"
-    for long in ("x" * 3_000_000, " {" * 300_000, "[a] [" * 300_000, " " * 1_000_000, "1" * 1_000_000, "}" * 1_000_000):
+    for long in (
+        "x" * 3_000_000,
+        " {" * 300_000,
+        "[a] [" * 300_000,
+        " " * 1_000_000,
+        "1" * 1_000_000,
+        "}" * 1_000_000,
+    ):
         path.write_text(LOG + long + "\n" + LOG.replace('"a":1}', '"a":3}'))
         (trace,) = FORMAT.read(path)
         assert len(trace) == 6
 
 
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(data=damaged(LOG.encode(), ("(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n^=$\n" + LOG + "=\n" + LOG).encode()))
+@settings(
+    max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
+@given(
+    data=damaged(
+        LOG.encode(),
+        ("(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n^=$\n" + LOG + "=\n" + LOG).encode(),
+    )
+)
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
 
@@ -224,15 +286,21 @@ CLOCKS = st.dictionaries(st.text('ab"\\é', max_size=3), st.integers(-2, 2**64),
 @settings(max_examples=120, deadline=None)
 @given(texts=st.lists(CLOCKS.map(json.dumps) | st.text('{}":,a1\\ ', max_size=12), max_size=5))
 def test_the_kernel_reads_what_a_json_parser_reads(texts: list[str]) -> None:
-    """Compiled, interpreted and by the complete parser alone; what the kernel takes, the parser takes alike."""
+    """Compiled, interpreted and by the complete parser alone; what the kernel takes, the parser
+    takes alike.
+    """
     data = "\n".join(texts).encode()
     ends = np.cumsum([len(text.encode()) + 1 for text in texts], dtype=np.int64)
-    spans = np.stack([np.concatenate([np.zeros(1, np.int64), ends[:-1]])[: len(ends)], ends - 1], axis=1)
+    spans = np.stack(
+        [np.concatenate([np.zeros(1, np.int64), ends[:-1]])[: len(ends)], ends - 1], axis=1
+    )
     want = [vector_clocks._parse(text) for text in texts]
     for work in (0, 10**9):
         clocks = read_clocks(data, spans, kernels("json_clocks", work))
         got: list[dict[str, int] | None] = [None if bad else {} for bad in clocks.bad]
-        for row, name, value in zip(clocks.row.tolist(), clocks.name.tolist(), clocks.value.tolist(), strict=True):
+        for row, name, value in zip(
+            clocks.row.tolist(), clocks.name.tolist(), clocks.value.tolist(), strict=True
+        ):
             entries = got[row]
             assert entries is not None
             entries[clocks.names[name]] = value
@@ -240,17 +308,33 @@ def test_the_kernel_reads_what_a_json_parser_reads(texts: list[str]) -> None:
 
 
 @given(
-    st.lists(st.sampled_from([b'x\na {"a":1}', b'b {"b":2}', b"\xc3\xa9", b"", b'a {"a":3} y']), min_size=40),
-    st.sampled_from([*EXPRESSIONS[:2], EXPRESSIONS[5], r"(?<a>.*)\n(?<b>.*)\n", r"(?<a>[^{]*){", r"(?<all>(?s:.*))"]),
+    st.lists(
+        st.sampled_from([b'x\na {"a":1}', b'b {"b":2}', b"\xc3\xa9", b"", b'a {"a":3} y']),
+        min_size=40,
+    ),
+    st.sampled_from(
+        [
+            *EXPRESSIONS[:2],
+            EXPRESSIONS[5],
+            r"(?<a>.*)\n(?<b>.*)\n",
+            r"(?<a>[^{]*){",
+            r"(?<all>(?s:.*))",
+        ]
+    ),
     st.integers(20, 200),
 )
-def test_a_text_searched_in_pieces_has_the_same_matches(lines: list[bytes], pattern: str, piece: int) -> None:
+def test_a_text_searched_in_pieces_has_the_same_matches(
+    lines: list[bytes], pattern: str, piece: int
+) -> None:
     data = b"\n".join(lines)
     expression = compile_expression(pattern, (), "")
 
     def search() -> list[Any]:
         found = matches.find_marked(expression, data, 0, len(data), "")
-        return [(span, [found.of(g, k) for g in found.groups]) for k, span in enumerate(found.spans.tolist())]
+        return [
+            (span, [found.of(g, k) for g in found.groups])
+            for k, span in enumerate(found.spans.tolist())
+        ]
 
     whole = search()
     with pytest.MonkeyPatch.context() as patch:
@@ -261,5 +345,14 @@ def test_a_text_searched_in_pieces_has_the_same_matches(lines: list[bytes], patt
 
 def test_only_expressions_of_a_few_lines_are_searched_in_pieces() -> None:
     assert all(compile_expression(text, (), "").local for text in EXPRESSIONS[:4])
-    far = [r"<<[^>]*>>", r"(.|\n)*", r"(?s).*", r"a\s+b", r"(?:.*\n){900}", r"\Aa", r"\x0a*", r"[\s\S]*?"]
+    far = [
+        r"<<[^>]*>>",
+        r"(.|\n)*",
+        r"(?s).*",
+        r"a\s+b",
+        r"(?:.*\n){900}",
+        r"\Aa",
+        r"\x0a*",
+        r"[\s\S]*?",
+    ]
     assert not any(compile_expression(text, (), "").local for text in far)

@@ -1,4 +1,6 @@
-"""The table of signatures agrees with the readers: it lists them all, and rejects nothing that one of them accepts."""
+"""The table of signatures agrees with the readers: it lists them all, and rejects nothing that one
+of them accepts.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,21 @@ UNUSUAL = (
     b"---\nw 1 1\n",
     b"// a comment\n[x:=1]\n",
 )
-INSERTED = (b" ", b"\n", b"\r", b"\t", b"\xef\xbb\xbf", b"\xc2\xa0", b"-", b"[", b"{", b"}", b'"', b",", b"\0")
+INSERTED = (
+    b" ",
+    b"\n",
+    b"\r",
+    b"\t",
+    b"\xef\xbb\xbf",
+    b"\xc2\xa0",
+    b"-",
+    b"[",
+    b"{",
+    b"}",
+    b'"',
+    b",",
+    b"\0",
+)
 
 
 @cache
@@ -68,11 +84,16 @@ def test_the_table_lists_every_reader() -> None:
     defined = {
         format.name: format
         for module in _import_all("tracekit.formats")
-        for format in (*getattr(module, "FORMATS", ()), *filter(None, [getattr(module, "FORMAT", None)]))
+        for format in (
+            *getattr(module, "FORMATS", ()),
+            *filter(None, [getattr(module, "FORMAT", None)]),
+        )
     }
     assert {name: find_format(name) for name in SIGNATURES} == defined
     reads_folders = {
-        name for name, format in defined.items() if format.can_read_folder.__module__ != type(format).__module__
+        name
+        for name, format in defined.items()
+        if format.can_read_folder.__module__ != type(format).__module__
     }
     assert {name for name, signature in SIGNATURES.items() if signature.in_folder} == reads_folders
 
@@ -96,7 +117,9 @@ def test_detection_finds_what_asking_every_reader_finds(tmp_path: Path) -> None:
     path.touch()
     for head in samples():
         expected = [format for format in formats().values() if format.can_read(path, head)]
-        assert [format for format in formats_for(head) if format.can_read(path, head)] == expected, head
+        assert [
+            format for format in formats_for(head) if format.can_read(path, head)
+        ] == expected, head
 
 
 @pytest.mark.parametrize(
@@ -116,10 +139,16 @@ def test_detection_finds_what_asking_every_reader_finds(tmp_path: Path) -> None:
 )
 def test_folders_are_recognized(name: str, file: str, tmp_path: Path) -> None:
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
-    (tmp_path / file).write_bytes(sessions.cobra_log(SESSIONS[0]) if name == "cobra" else txnlog([]))
+    (tmp_path / file).write_bytes(
+        sessions.cobra_log(SESSIONS[0]) if name == "cobra" else txnlog([])
+    )
     assert format_of_folder(tmp_path) is formats()[name]
 
 
 def test_json_lines_with_vector_clocks_are_not_shown_to_other_readers() -> None:
-    line = json.dumps({"process": "a", "seq": 1, "kind": "send", "vclock": {"a": 1}}).encode() + b"\n"
-    assert [name for name, signature in SIGNATURES.items() if signature.fits(line * 2)] == ["tracekit-jsonl"]
+    line = (
+        json.dumps({"process": "a", "seq": 1, "kind": "send", "vclock": {"a": 1}}).encode() + b"\n"
+    )
+    assert [name for name, signature in SIGNATURES.items() if signature.fits(line * 2)] == [
+        "tracekit-jsonl"
+    ]

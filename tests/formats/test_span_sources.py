@@ -41,12 +41,17 @@ FRAMED = len(REQUEST).to_bytes(4) + REQUEST
 
 def contents(trace: Trace) -> list[Any]:
     """All but where the events stand in their files."""
-    return [events(trace), *(trace.fields(row) | {"source": 0, "line": 0} for row in range(len(trace)))]
+    return [
+        events(trace),
+        *(trace.fields(row) | {"source": 0, "line": 0} for row in range(len(trace))),
+    ]
 
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("piece", [0, otlp_protobuf.PIECE])
-@pytest.mark.parametrize("data", [REQUEST, FRAMED * 2, gzip.compress(REQUEST * 2)], ids=["plain", "framed", "gzip"])
+@pytest.mark.parametrize(
+    "data", [REQUEST, FRAMED * 2, gzip.compress(REQUEST * 2)], ids=["plain", "framed", "gzip"]
+)
 def test_protobuf_says_the_same_as_json(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, data: bytes, piece: int
 ) -> None:
@@ -56,7 +61,9 @@ def test_protobuf_says_the_same_as_json(
     assert contents(trace) == contents(trace_of(tmp_path, SPANS)) and not trace.set_aside.count
 
 
-@pytest.mark.parametrize("data", [REQUEST[:-5], REQUEST.replace(b"s4", b"\xff\xff")], ids=["cut", "damaged"])
+@pytest.mark.parametrize(
+    "data", [REQUEST[:-5], REQUEST.replace(b"s4", b"\xff\xff")], ids=["cut", "damaged"]
+)
 def test_damage_costs_only_its_own_spans(tmp_path: Path, data: bytes) -> None:
     (trace,) = survives(otlp_protobuf.FORMAT, tmp_path, data)
     assert (trace.processes, trace.set_aside.count) == (("a", "b"), 1)
@@ -78,12 +85,16 @@ def test_values_of_wrong_types(tmp_path: Path, name: str) -> None:
 
 @pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("junk", ["[", '{"a":', '"\\', "00-", 'msg="', "9"])
-@pytest.mark.parametrize("name", ["otlp-json", "jaeger-json", "zipkin-v2", "perfetto", "traceparent"])
+@pytest.mark.parametrize(
+    "name", ["otlp-json", "jaeger-json", "zipkin-v2", "perfetto", "traceparent"]
+)
 def test_long_and_deeply_nested_lines(tmp_path: Path, name: str, junk: str) -> None:
     format = formats()[name]
     closing = {"[": "]", "{": "}"}.get(junk[0], "")
     value = junk * 5000 + "1" + closing * 5000
-    survives(format, tmp_path, (format.example.replace('ame":', f'ame":{value},"x":') + value).encode())
+    survives(
+        format, tmp_path, (format.example.replace('ame":', f'ame":{value},"x":') + value).encode()
+    )
 
 
 def test_a_missing_parent_is_no_span_of_another_request(tmp_path: Path) -> None:
@@ -139,12 +150,29 @@ MAPPING = str(Path(__file__).parents[2] / "docs/examples/shop.toml")
         (True, 7, 2, Verdict.HOLDS),
     ],
 )
-def test_spans_as_a_history(tmp_path: Path, writer: str, failed: bool, start: int, read: int, verdict: Verdict) -> None:
+def test_spans_as_a_history(
+    tmp_path: Path, writer: str, failed: bool, start: int, read: int, verdict: Verdict
+) -> None:
     spans = [
         span(1, "server", 1, 10),
         span(2, "client", 2, 3, 1, **{"db.operation.name": "SET", "db.key": "x", "db.value": 1}),
-        span(3, "client", 4, 6, 1, failed=failed, **{"db.operation.name": "SET", "db.key": "x", "db.value": 2}),
-        span(4, "client", start, 9, 1, **{"db.operation.name": "GET", "db.key": "x", "db.result": str(read)}),
+        span(
+            3,
+            "client",
+            4,
+            6,
+            1,
+            failed=failed,
+            **{"db.operation.name": "SET", "db.key": "x", "db.value": 2},
+        ),
+        span(
+            4,
+            "client",
+            start,
+            9,
+            1,
+            **{"db.operation.name": "GET", "db.key": "x", "db.result": str(read)},
+        ),
     ]
     result = analyze(read_trace(str(trace_of(tmp_path, spans, writer).path), MAPPING))
     assert result.verdict is verdict
@@ -152,16 +180,29 @@ def test_spans_as_a_history(tmp_path: Path, writer: str, failed: bool, start: in
 
 
 def access(id: int, name: str, value: int, service: str = "a") -> dict[str, Any]:
-    said = {"db.operation.name": name, "db.key": "x", "db.value" if name == "SET" else "db.result": value}
+    said = {
+        "db.operation.name": name,
+        "db.key": "x",
+        "db.value" if name == "SET" else "db.result": value,
+    }
     return span(id, "client", 2 * id, 2 * id + 1, service=service, trace=id, **said)
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("read", "code"), [(2, 0), (1, 1)])
 def test_a_history_in_several_files(tmp_path: Path, read: int, code: int) -> None:
-    parts = [access(1, "SET", 1), access(3, "GET", read)], [access(2, "SET", 2, "b")], [span(4, "server", 1, 9)]
-    files = [str(trace_of(tmp_path, spans, writer).path) for spans, writer in zip(parts, WRITERS, strict=True)]
-    done = CliRunner().invoke(tracekit_command, ["analyze", *files, "--from", MAPPING], standalone_mode=False)
+    parts = (
+        [access(1, "SET", 1), access(3, "GET", read)],
+        [access(2, "SET", 2, "b")],
+        [span(4, "server", 1, 9)],
+    )
+    files = [
+        str(trace_of(tmp_path, spans, writer).path)
+        for spans, writer in zip(parts, WRITERS, strict=True)
+    ]
+    done = CliRunner().invoke(
+        tracekit_command, ["analyze", *files, "--from", MAPPING], standalone_mode=False
+    )
     assert done.return_value == code and "sampling" in done.output
     assert ("(jaeger.json:" in done.output) == bool(code)
 
@@ -172,10 +213,21 @@ def test_messages_as_a_queue(tmp_path: Path, second: str, verdict: Verdict) -> N
     (tmp_path / "queue.toml").write_text(page.split("```toml")[2].partition("```")[0])
     spans = [
         span(k, "client", 2 * k, 2 * k + 1)
-        | {"messaging.operation.type": what, "messaging.destination.name": "jobs", "messaging.message.id": id}
-        for k, (what, id) in enumerate([("send", "m1"), ("send", "m2"), ("receive", "m1"), ("receive", second)], 1)
+        | {
+            "messaging.operation.type": what,
+            "messaging.destination.name": "jobs",
+            "messaging.message.id": id,
+        }
+        for k, (what, id) in enumerate(
+            [("send", "m1"), ("send", "m2"), ("receive", "m1"), ("receive", second)], 1
+        )
     ]
-    assert analyze(read_trace(str(trace_of(tmp_path, spans).path), str(tmp_path / "queue.toml"))).verdict is verdict
+    assert (
+        analyze(
+            read_trace(str(trace_of(tmp_path, spans).path), str(tmp_path / "queue.toml"))
+        ).verdict
+        is verdict
+    )
 
 
 def test_a_run_is_not_judged_without_one_of_its_files(tmp_path: Path) -> None:
@@ -186,7 +238,9 @@ def test_a_run_is_not_judged_without_one_of_its_files(tmp_path: Path) -> None:
 
 def test_starts_that_are_rounded_to_milliseconds_make_no_stale_read(tmp_path: Path) -> None:
     document = otlp([access(1, "SET", 1), access(2, "SET", 2), access(3, "GET", 1)])
-    document["resourceSpans"][0]["scopeSpans"][0]["spans"][1]["endTimeUnixNano"] = 10**18 + 5_700_000
+    document["resourceSpans"][0]["scopeSpans"][0]["spans"][1]["endTimeUnixNano"] = (
+        10**18 + 5_700_000
+    )
     (tmp_path / "node.json").write_text(json.dumps(document))
     assert analyze(read_trace(tmp_path / "node.json", MAPPING)).verdict is Verdict.HOLDS
 
@@ -202,12 +256,28 @@ FEW = st.integers(0, 2)
 
 
 @examples(100, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(st.lists(st.tuples(st.sampled_from(KINDS), FEW, FEW, FEW, FEW, st.sampled_from("ab")), min_size=3, max_size=9))
+@given(
+    st.lists(
+        st.tuples(st.sampled_from(KINDS), FEW, FEW, FEW, FEW, st.sampled_from("ab")),
+        min_size=3,
+        max_size=9,
+    )
+)
 @example([("internal", 0, 0, up, 0, "a") for up in (0, 0, 0, 2)] + [("consumer", 0, 0, 0, 2, "a")])
 @example([("client", 0, 0, 0, 0, "b"), ("client", 0, 0, 0, 0, "a"), ("internal", 0, 0, 0, 0, "b")])
-def test_coarse_or_skewed_clocks_are_never_a_violation(tmp_path: Path, drawn: list[tuple[Any, ...]]) -> None:
+def test_coarse_or_skewed_clocks_are_never_a_violation(
+    tmp_path: Path, drawn: list[tuple[Any, ...]]
+) -> None:
     spans = [
-        span(k, kind, start + 1, start + 1 + took, max(k - 1 - up, 0), service, links=[max(k - link, 0)] * bool(link))
+        span(
+            k,
+            kind,
+            start + 1,
+            start + 1 + took,
+            max(k - 1 - up, 0),
+            service,
+            links=[max(k - link, 0)] * bool(link),
+        )
         for k, (kind, start, took, up, link, service) in enumerate(drawn, 1)
     ]
     assert analyze(trace_of(tmp_path, spans[::-1])).verdict is not Verdict.VIOLATED

@@ -42,8 +42,12 @@ def test_a_call_is_a_message_and_so_is_its_answer(tmp_path: Path, writer: str) -
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_a_server_that_goes_on_after_its_caller_sent_no_answer_that_counts(tmp_path: Path, writer: str) -> None:
-    trace = trace_of(tmp_path, [span(1, "client", 0, 50, service="a"), span(2, "server", 10, 60, 1, "b")], writer)
+def test_a_server_that_goes_on_after_its_caller_sent_no_answer_that_counts(
+    tmp_path: Path, writer: str
+) -> None:
+    trace = trace_of(
+        tmp_path, [span(1, "client", 0, 50, service="a"), span(2, "server", 10, 60, 1, "b")], writer
+    )
     assert events(trace) == ["a (s1 to b", "b (s2 from a", "a )s1", "b )s2"]
 
 
@@ -52,7 +56,9 @@ def test_a_caller_that_gave_up_got_no_answer(tmp_path: Path) -> None:
     assert events(trace_of(tmp_path, call)) == ["a (s1 to b", "b (s2 from a", "b )s2", "a )s1"]
 
 
-def test_requests_that_overlap_have_a_lane_each_and_parts_of_one_request_share_it(tmp_path: Path) -> None:
+def test_requests_that_overlap_have_a_lane_each_and_parts_of_one_request_share_it(
+    tmp_path: Path,
+) -> None:
     trace = trace_of(
         tmp_path,
         [
@@ -83,7 +89,11 @@ def test_a_consumer_takes_all_messages_that_it_links_to(tmp_path: Path) -> None:
 
 
 def test_several_calls_of_one_span_are_several_messages(tmp_path: Path) -> None:
-    calls = [span(1, "internal", 0, 9), span(2, "server", 1, 2, 1, "b"), span(3, "server", 3, 4, 1, "b")]
+    calls = [
+        span(1, "internal", 0, 9),
+        span(2, "server", 1, 2, 1, "b"),
+        span(3, "server", 3, 4, 1, "b"),
+    ]
     trace = trace_of(tmp_path, calls)
     assert events(trace) == [
         "a (s1 to b",
@@ -104,7 +114,9 @@ def test_clocks_that_differ_are_no_wrong_messages(tmp_path: Path) -> None:
 
 
 def test_clocks_that_contradict_each_other_order_nothing(tmp_path: Path) -> None:
-    """b's two instances have one name and different clocks: in b's order the second call came first."""
+    """b's two instances have one name and different clocks: in b's order the second call came
+    first.
+    """
     calls = [
         span(1, "client", 10, 20, service="a"),
         span(2, "server", 15, 16, 1, "b"),
@@ -118,7 +130,9 @@ def test_clocks_that_contradict_each_other_order_nothing(tmp_path: Path) -> None
 
 def test_both_halves_of_a_call_may_share_an_id(tmp_path: Path) -> None:
     half = span(2, "server", 20, 80, 1, "bank")
-    trace = trace_of(tmp_path, [CALL[0], CALL[1], half, span(4, "internal", 30, 70, 2, "bank")], "zipkin")
+    trace = trace_of(
+        tmp_path, [CALL[0], CALL[1], half, span(4, "internal", 30, 70, 2, "bank")], "zipkin"
+    )
     assert "bank (s2 from shop" in events(trace) and "bank (s4" in events(trace)
 
 
@@ -142,7 +156,9 @@ def test_other_spellings_of_otlp_are_the_same(tmp_path: Path) -> None:
         for one in resource["scopeSpans"][0]["spans"]:
             for name in ("traceId", "spanId", "parentSpanId"):
                 one[name] = base64.b64encode(bytes.fromhex(one[name])).decode()
-            one["kind"] = ["", "SPAN_KIND_INTERNAL", "SPAN_KIND_SERVER", "SPAN_KIND_CLIENT"][one["kind"]]
+            one["kind"] = ["", "SPAN_KIND_INTERNAL", "SPAN_KIND_SERVER", "SPAN_KIND_CLIENT"][
+                one["kind"]
+            ]
             one["startTimeUnixNano"] = int(one["startTimeUnixNano"])
         resource["instrumentationLibrarySpans"] = resource.pop("scopeSpans")
     lines = [json.dumps({"resourceSpans": [resource]}) for resource in plain["resourceSpans"]]
@@ -161,11 +177,16 @@ def test_dirt_costs_only_what_is_dirty(tmp_path: Path) -> None:
     assert trace.set_aside.count == 2 and trace.set_aside.first[0].place == "spans.json:2"
     whole = json.dumps(otlp([CALL[0], CALL[1]]), indent=1)
     cut = written(tmp_path, whole[: whole.rindex('"name"')])
-    assert events(cut) == ["shop (s1", "shop )s1"] and cut.set_aside.counts == {json_records.TRUNCATED: 1}
+    assert events(cut) == ["shop (s1", "shop )s1"] and cut.set_aside.counts == {
+        json_records.TRUNCATED: 1
+    }
 
 
 def test_attributes_are_columns_but_for_names_that_mean_something_else(tmp_path: Path) -> None:
-    trace = trace_of(tmp_path, [span(1, "client", 0, 5, **{"http.status": 200, "raft.term": "x", "message_id": True})])
+    trace = trace_of(
+        tmp_path,
+        [span(1, "client", 0, 5, **{"http.status": 200, "raft.term": "x", "message_id": True})],
+    )
     fields = trace.fields(0)
     assert fields["http.status"] == 200
     assert fields["span.attribute.raft.term"] == "x" and fields["span.attribute.message_id"] is True
@@ -178,7 +199,9 @@ SAMPLES = [json.dumps(write(CALL)).encode() for write in (otlp, jaeger, zipkin_v
 @examples(150, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(
     data=damaged(
-        *SAMPLES, b'[{"traceId":{},"id":[],"tags":7}]', b'{"spans":[{"spanId":1,"links":[3],"attributes":[[]]}]}'
+        *SAMPLES,
+        b'[{"traceId":{},"id":[],"tags":7}]',
+        b'{"spans":[{"spanId":1,"links":[3],"attributes":[[]]}]}',
     )
 )
 def test_damaged_files(tmp_path: Path, name: str, data: bytes) -> None:
@@ -187,7 +210,10 @@ def test_damaged_files(tmp_path: Path, name: str, data: bytes) -> None:
 
 json_values = st.recursive(
     st.none() | st.integers(-5, 5) | st.text('a"\\s{}[]\n', max_size=4),
-    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.sampled_from(["s", "t", '"s"']), inner, max_size=2),
+    lambda inner: (
+        st.lists(inner, max_size=3)
+        | st.dictionaries(st.sampled_from(["s", "t", '"s"']), inner, max_size=2)
+    ),
     max_leaves=12,
 )
 
@@ -198,19 +224,27 @@ json_values = st.recursive(
     block=st.integers(1, 40),
     pretty=st.booleans(),
 )
-def test_records_are_the_objects_in_the_named_arrays(tmp_path: Path, value: Any, block: int, pretty: bool) -> None:
+def test_records_are_the_objects_in_the_named_arrays(
+    tmp_path: Path, value: Any, block: int, pretty: bool
+) -> None:
     def expected(inner: Any, name: str = "") -> list[Any]:
         """By definition: the outermost ones."""
         if isinstance(inner, dict):
             return [found for key, member in inner.items() for found in expected(member, key)]
         if isinstance(inner, list) and name == "s":
             return [one for one in inner if isinstance(one, dict)]
-        return [found for member in inner for found in expected(member)] if isinstance(inner, list) else []
+        return (
+            [found for member in inner for found in expected(member)]
+            if isinstance(inner, list)
+            else []
+        )
 
     path = tmp_path / "records.json"
     path.write_text(json.dumps(value, indent=1 if pretty else None))
     documents: list[Any] = []
-    read = json_records.read_records(path, "s", lambda document, line: documents.append(document), Rejects("x"), block)
+    read = json_records.read_records(
+        path, "s", lambda document, line: documents.append(document), Rejects("x"), block
+    )
     assert [one for records in read for one in records.values] == expected(value)
     assert len(documents) == 1
 
@@ -232,9 +266,13 @@ def test_roots(parents: list[int]) -> None:
 
 @examples(200)
 @given(st.lists(st.tuples(st.integers(0, 9), st.integers(1, 5), st.integers(0, 1)), max_size=8))
-def test_lanes_hold_no_two_intervals_at_a_time_and_are_as_few_as_can_be(intervals: list[tuple[int, int, int]]) -> None:
+def test_lanes_hold_no_two_intervals_at_a_time_and_are_as_few_as_can_be(
+    intervals: list[tuple[int, int, int]],
+) -> None:
     ends = sorted(
-        (at, 1 - k % 2, k) for i, (a, n, _) in enumerate(intervals) for k, at in ((2 * i, a), (2 * i + 1, a + n))
+        (at, 1 - k % 2, k)
+        for i, (a, n, _) in enumerate(intervals)
+        for k, at in ((2 * i, a), (2 * i + 1, a + n))
     )
     order = np.array([k for _, _, k in ends], np.int64)
     owner = np.array([o for _, _, o in intervals], np.int64)

@@ -1,4 +1,6 @@
-"""Spans as the real tools write them: in parts, without wrappers, among other signals, and sampled."""
+"""Spans as the real tools write them: in parts, without wrappers, among other signals, and
+sampled.
+"""
 
 from __future__ import annotations
 
@@ -30,16 +32,25 @@ def read(folder: Path, *documents: Any) -> Trace:
 
 @pytest.mark.parametrize("moved", [("tags",), ("duration", "tags"), ("kind", "parentId", "tags")])
 @pytest.mark.parametrize("endpoint", [{"serviceName": "b"}, None])
-def test_zipkin_merges_the_parts_of_a_span(moved: tuple[str, ...], endpoint: Any, tmp_path: Path) -> None:
+def test_zipkin_merges_the_parts_of_a_span(
+    moved: tuple[str, ...], endpoint: Any, tmp_path: Path
+) -> None:
     client, server = zipkin_v2([CALL[0], CALL[1] | {"db.rows": 3}])
-    part = {"traceId": "1", "id": "2", "localEndpoint": endpoint} | {name: server.pop(name) for name in moved}
+    part = {"traceId": "1", "id": "2", "localEndpoint": endpoint} | {
+        name: server.pop(name) for name in moved
+    }
     trace = read(tmp_path, [part, client, server])
     assert events(trace) == events(trace_of(tmp_path, CALL)) and trace.fields(1)["db.rows"] == "3"
 
 
 def test_a_part_goes_to_its_own_half_of_a_shared_span(tmp_path: Path) -> None:
     client, server = zipkin_v2([CALL[0], span(1, "server", 2, 5, 0, "b")])
-    part = {"traceId": "1", "id": "1", "localEndpoint": {"serviceName": "b"}, "tags": {"db.rows": "3"}}
+    part = {
+        "traceId": "1",
+        "id": "1",
+        "localEndpoint": {"serviceName": "b"},
+        "tags": {"db.rows": "3"},
+    }
     trace = read(tmp_path, [client, server | {"shared": True}, part])
     assert [trace.fields(row).get("db.rows") for row in (0, 1)] == [None, "3"]
 
@@ -63,9 +74,17 @@ def test_zero_is_no_start_among_dates(tmp_path: Path) -> None:
 
 def test_a_collectors_json_may_start_with_many_logs(tmp_path: Path) -> None:
     logs = {
-        "resourceLogs": [{"scopeLogs": [{"logRecords": [{"body": {"stringValue": "x" * 70_000}, "spanId": "01"}]}]}]
+        "resourceLogs": [
+            {
+                "scopeLogs": [
+                    {"logRecords": [{"body": {"stringValue": "x" * 70_000}, "spanId": "01"}]}
+                ]
+            }
+        ]
     }
-    assert events(read(tmp_path, logs, {"resourceMetrics": []}, otlp(CALL))) == events(trace_of(tmp_path, CALL))
+    assert events(read(tmp_path, logs, {"resourceMetrics": []}, otlp(CALL))) == events(
+        trace_of(tmp_path, CALL)
+    )
     (tmp_path / "logs").write_text(json.dumps(logs))
     assert not otlp_json.can_read(tmp_path / "logs", json.dumps(logs).encode())
 
@@ -76,16 +95,25 @@ def test_a_collectors_protobuf_may_have_logs_and_metrics(
 ) -> None:
     monkeypatch.setattr(otlp_protobuf, "PIECE", piece)
     resource: Any = {"attributes": [{"key": "service.name", "value": {"string_value": "a"}}]}
-    records: Any = [{"time_unix_nano": 5, "body": {"string_value": "x" * size}} for size in (3, 70_000)]
+    records: Any = [
+        {"time_unix_nano": 5, "body": {"string_value": "x" * size}} for size in (3, 70_000)
+    ]
     gauges: Any = [
         {"name": "up", "gauge": {"data_points": [{"as_int": 1}]}},
         {"name": "n", "sum": {"data_points": [{}]}},
     ]
-    logs: Any = [{"resource": resource, "scope_logs": [{"log_records": records[:1]}, {"log_records": records[1:]}]}]
+    logs: Any = [
+        {
+            "resource": resource,
+            "scope_logs": [{"log_records": records[:1]}, {"log_records": records[1:]}],
+        }
+    ]
     metrics: Any = [{"resource": resource, "scope_metrics": [{"metrics": gauges}]}]
     others = [LogsData(resource_logs=logs), MetricsData(resource_metrics=metrics)]
     requests = [*(other.SerializeToString() for other in others), REQUEST]
-    (tmp_path / "all").write_bytes(b"".join(len(request).to_bytes(4) + request for request in requests))
+    (tmp_path / "all").write_bytes(
+        b"".join(len(request).to_bytes(4) + request for request in requests)
+    )
     trace = read_trace(tmp_path / "all")
     assert events(trace) == events(trace_of(tmp_path, SPANS))
     assert (trace.set_aside.count, trace.accounts[0].ignored) == (0, 4)
@@ -94,8 +122,13 @@ def test_a_collectors_protobuf_may_have_logs_and_metrics(
 def calls(read: int, parent: int = 0, **attributes: str) -> dict[str, Any]:
     """Writes 1 and then 2, and reads."""
     steps = [("SET", "db.value", 1), ("SET", "db.value", 2), ("GET", "db.result", read)]
-    tags: list[Any] = [{"db.operation.name": f, "db.key": "x", name: value, **attributes} for f, name, value in steps]
-    return otlp([span(k, "client", 10 * k, 10 * k + 5, parent, **some) for k, some in enumerate(tags, 1)])
+    tags: list[Any] = [
+        {"db.operation.name": f, "db.key": "x", name: value, **attributes}
+        for f, name, value in steps
+    ]
+    return otlp(
+        [span(k, "client", 10 * k, 10 * k + 5, parent, **some) for k, some in enumerate(tags, 1)]
+    )
 
 
 @pytest.mark.sweep(quick=2)
@@ -104,7 +137,9 @@ def calls(read: int, parent: int = 0, **attributes: str) -> dict[str, Any]:
     ({"sampler.type": "probabilistic", "sampler.param": "0.1"}, 3), ({"sampler.type": "ratelimiting"}, 3),
     ({"SampleRate": 10}, 3), ({"w3c.tracestate": "a=b,ot=rv:1;th:08"}, 3), ({"parent": 9}, 3),
 ])  # fmt: skip
-def test_sampling_excuses_a_read_of_a_missing_write(signs: dict[str, Any], code: int, tmp_path: Path) -> None:
+def test_sampling_excuses_a_read_of_a_missing_write(
+    signs: dict[str, Any], code: int, tmp_path: Path
+) -> None:
     for value, expected in ((7, code), (2, 0)):
         (tmp_path / "spans").write_text(json.dumps(calls(value, **signs)))
         assert analyze(tmp_path / "spans", format=str(SHOP)).exit_code == expected
@@ -113,4 +148,7 @@ def test_sampling_excuses_a_read_of_a_missing_write(signs: dict[str, Any], code:
 def test_the_trace_state_shows_sampling(tmp_path: Path) -> None:
     document = otlp(CALL)
     document["resourceSpans"][0]["scopeSpans"][0]["spans"][0]["traceState"] = "ot=th:8"
-    assert "only some requests are recorded (w3c.tracestate is ot=th:8)" in read(tmp_path, document).inferred
+    assert (
+        "only some requests are recorded (w3c.tracestate is ot=th:8)"
+        in read(tmp_path, document).inferred
+    )

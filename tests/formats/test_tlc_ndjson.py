@@ -38,7 +38,11 @@ def test_the_recorded_run_is_read_whole() -> None:
     assert FORMAT.can_read(path, path.read_bytes()[: 1 << 16])
     (trace,) = FORMAT.read(path)
     assert trace.set_aside.count == 0 and trace.run.n == 5
-    assert Counter(Kind(code).label for code in trace.kind) == {"receive": 356, "send": 228, "internal": 70}
+    assert Counter(Kind(code).label for code in trace.kind) == {
+        "receive": 356,
+        "send": 228,
+        "internal": 70,
+    }
     assert np.bincount(trace.process).tolist() == [109, 150, 110, 125, 160]
     own = [trace.fields(row)["vclock"][trace.process[row]] for row in range(len(trace))]
     assert np.array_equal(own, trace.seq + 1)
@@ -48,7 +52,18 @@ def test_lines_become_events(tmp_path: Path) -> None:
     trace = read(tmp_path, SAMPLE)
     place = {"source": "trace.ndjson"}
     assert [(trace.event(row), trace.fields(row)) for row in range(3)] == [
-        ("1:0", place | {"vclock": [1, 1], "name": "tok", "peer": "0", "line": 2, "msg.q": -1, "msg.color": "white"}),
+        (
+            "1:0",
+            place
+            | {
+                "vclock": [1, 1],
+                "name": "tok",
+                "peer": "0",
+                "line": 2,
+                "msg.q": -1,
+                "msg.color": "white",
+            },
+        ),
         ("0:0", place | {"vclock": [1], "name": "tok", "peer": "1", "line": 3, "msg.q": -1}),
         ("1:1", place | {"vclock": [1, 2], "name": "d", "line": 4}),
     ]
@@ -57,7 +72,9 @@ def test_lines_become_events(tmp_path: Path) -> None:
 
 def test_bad_lines_are_set_aside(tmp_path: Path) -> None:
     bad = (
-        b'{\n[1]\n{"event":"x"}\n{"event":"x","node":1,"pkt":{"vc":{"1":-1}}}\n{"event":"x","node":1,"pkt":{"vc":{}}}\n'
+        b'{\n[1]\n{"event":"x"}\n'
+        b'{"event":"x","node":1,"pkt":{"vc":{"1":-1}}}\n'
+        b'{"event":"x","node":1,"pkt":{"vc":{}}}\n'
     )
     trace = read(tmp_path, SAMPLE + bad)
     assert [(aside.place, aside.reason) for aside in trace.set_aside.first] == [
@@ -78,7 +95,9 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     assert caught.value.code == "TK201"
 
 
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(data=damaged(SAMPLE))
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
@@ -87,5 +106,7 @@ def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
 @pytest.mark.parametrize("header", ["", '{"N":2}\n'])
 def test_right_clocks_pass_without_ids_of_messages(header: str, tmp_path: Path) -> None:
     line = '{"event":"%s","node":%d,"pkt":{"snd":0,"rcv":1,"msg":{"type":"a"},"vc":%s}}\n'
-    (tmp_path / "t").write_text(header + line % (">", 0, '{"0":1}') + line % ("<", 1, '{"0":1,"1":1}'))
+    (tmp_path / "t").write_text(
+        header + line % (">", 0, '{"0":1}') + line % ("<", 1, '{"0":1,"1":1}')
+    )
     assert analyze(tmp_path / "t").exit_code == 0

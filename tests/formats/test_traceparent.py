@@ -43,12 +43,16 @@ def test_lines(tmp_path: Path, line: str, process: str) -> None:
     (ONE, f"{LATE} {ONE}", []),
     (f"{EARLY} received {TWO}\n{EARLY} {ONE}", f"{EARLY} received {ONE}\n{EARLY} {TWO}", []),
 ], ids=["call", "other call", "tie", "tie with a word", "skew", "no time", "cycle"])  # fmt: skip
-def test_messages_in_either_order_of_the_files(tmp_path: Path, a: str, b: str, senders: list[str]) -> None:
+def test_messages_in_either_order_of_the_files(
+    tmp_path: Path, a: str, b: str, senders: list[str]
+) -> None:
     (tmp_path / "a").write_text(a)
     (tmp_path / "b").write_text(b)
     for names in ("ab", "ba"):
         (trace,) = merge_traced([read_trace(tmp_path / name) for name in names], always=False)
-        assert [trace.event(row) for row in Execution(trace).happens_before.edges().sources] == senders
+        assert [
+            trace.event(row) for row in Execution(trace).happens_before.edges().sources
+        ] == senders
 
 
 def test_other_formats_come_first(tmp_path: Path) -> None:

@@ -1,4 +1,6 @@
-"""Vector clocks of many processes: finding them in a log, reading them, and recovering the order from them."""
+"""Vector clocks of many processes: finding them in a log, reading them, and recovering the order
+from them.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +26,18 @@ from tracekit.report.html.packing import plain
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, ListColumn
 
-LINES = ["x", 'a {"a":1}', 'b {"b":2} {}', "é", "", 'é {"é":3} µs', "1234567890 y", '{"a":1} a z', "=== 1 ===", "{"]
+LINES = [
+    "x",
+    'a {"a":1}',
+    'b {"b":2} {}',
+    "é",
+    "",
+    'é {"é":3} µs',
+    "1234567890 y",
+    '{"a":1} a z',
+    "=== 1 ===",
+    "{",
+]
 OTHER_EXPRESSIONS = [
     r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)", r"(?<a>.+)(?<b>.+)", r"(?<a>.)(?<b>.*)$", r"(?<a>x)?(?<b>\d*)",
     r"\b(?<a>\w+)\b|(?<b>{)", r"(?<a>.*)\n(?<b>.*)\n", r"(?<a>[^{\n]{2,})", r"(?<a>é+)", DELIMITER,
@@ -39,7 +52,9 @@ def gossip(random: Random, processes: int, messages: int) -> list[tuple[str, dic
         source, target = random.sample(list(clocks), 2)
         for name in (source, target):
             clock = clocks[name]
-            clock |= {other: tick for other, tick in clocks[source].items() if tick > clock.get(other, 0)}
+            clock |= {
+                other: tick for other, tick in clocks[source].items() if tick > clock.get(other, 0)
+            }
             clock[name] = clock.get(name, 0) + 1
             events.append((name, dict(clock)))
     return events
@@ -49,34 +64,55 @@ def trace_of(events: list[tuple[str, dict[str, int]]], processes: int) -> Any:
     names = [f"n{number}" for number in range(processes)]
     builder = TraceBuilder(names)
     for name, clock in events:
-        builder.add({"process": name, "kind": "internal", "vclock": [clock.get(other, 0) for other in names]})
+        builder.add(
+            {
+                "process": name,
+                "kind": "internal",
+                "vclock": [clock.get(other, 0) for other in names],
+            }
+        )
     return builder.build()
 
 
 @pytest.mark.parametrize("pattern", [*EXPRESSIONS, *OTHER_EXPRESSIONS])
 def test_the_kernel_finds_the_matches_that_re2_finds(pattern: str) -> None:
     def listed(found: matches.Matches) -> list[Any]:
-        return [(span, [found.of(name, k) for name in found.groups]) for k, span in enumerate(found.spans.tolist())]
+        return [
+            (span, [found.of(name, k) for name in found.groups])
+            for k, span in enumerate(found.spans.tolist())
+        ]
 
     random = Random(pattern)
     expression = compile_expression(pattern, (), "")
     for lines in [LINES, [line for line in LINES if line.isascii()]] * 4:
         data = ("skipped\n" + "\n".join(random.choices(lines, k=random.randint(2, 12)))).encode()
-        found = matches._search_by_kernel(expression, data, 8, len(data)) if expression.local else None
+        found = (
+            matches._search_by_kernel(expression, data, 8, len(data)) if expression.local else None
+        )
         assert found is not None or pattern not in (*EXPRESSIONS[:4], OTHER_EXPRESSIONS[0])
-        assert found is None or listed(found) == listed(matches._search(expression, data, 8, len(data)))
+        assert found is None or listed(found) == listed(
+            matches._search(expression, data, 8, len(data))
+        )
 
 
 def test_a_search_that_takes_too_many_steps_is_left_to_re2() -> None:
     data = b"a" * 500
-    assert matches._search_by_kernel(compile_expression(EXPRESSIONS[0], (), ""), data, 0, len(data)) is None
+    assert (
+        matches._search_by_kernel(compile_expression(EXPRESSIONS[0], (), ""), data, 0, len(data))
+        is None
+    )
 
 
-@pytest.mark.parametrize("odd", ["", '"n1":2,"n1":3', '"\\u006e1":4', '"n1":-1', '"n1":1.0', f'"n1":{2**62}', '"":1'])
+@pytest.mark.parametrize(
+    "odd", ["", '"n1":2,"n1":3', '"\\u006e1":4', '"n1":-1', '"n1":1.0', f'"n1":{2**62}', '"":1']
+)
 def test_clocks_read_in_bulk_equal_those_parsed_line_by_line(
     odd: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    rows = [{"process": name, "kind": "internal", "vclock": clock} for name, clock in gossip(Random(1), 40, 20)]
+    rows = [
+        {"process": name, "kind": "internal", "vclock": clock}
+        for name, clock in gossip(Random(1), 40, 20)
+    ]
     lines = [*map(json.dumps, rows), f'{{"process":"n1","kind":"internal","vclock":{{{odd}}}}}']
     path = tmp_path / "run.jsonl"
     path.write_text("\n".join(lines) + "\n")
@@ -89,7 +125,9 @@ def test_clocks_read_in_bulk_equal_those_parsed_line_by_line(
 
 @pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize("seed", range(100))
-def test_avoiding_comparisons_hides_no_contradiction(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_avoiding_comparisons_hides_no_contradiction(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     random = Random(seed)
     events = gossip(random, 8, 40)
     for _ in range(seed % 4):  # A process forgets another, or overrates it, from some event on.
@@ -107,12 +145,16 @@ def test_avoiding_comparisons_hides_no_contradiction(seed: int, monkeypatch: pyt
         assert getattr(avoiding, name).tolist() == getattr(plain_way, name).tolist()
 
 
-def test_an_event_is_compared_with_few_others_however_many_it_learns_of(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_event_is_compared_with_few_others_however_many_it_learns_of(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     trace = trace_of(gossip(Random(1), 40, 150), 40)
     at_most = recovery.at_most
     calls: list[int] = []
     monkeypatch.setattr(recovered, "kernels", lambda name, work: recovery)
-    monkeypatch.setattr(recovery, "at_most", lambda *arguments: calls.append(1) or at_most(*arguments))
+    monkeypatch.setattr(
+        recovery, "at_most", lambda *arguments: calls.append(1) or at_most(*arguments)
+    )
     recovered.Contradictions.of(trace, ProgramOrder.of(trace))
     assert len(calls) < 2 * len(trace)
 
@@ -122,8 +164,11 @@ def test_the_report_writes_lists_as_the_json_encoder_does(largest: int) -> None:
     random = Random(1)
     offsets = np.cumsum([0, 0, 1, 199, 200, 201, 1200])
     column = ListColumn(
-        offsets, Column(np.array([random.choice([0, largest // 7, largest]) for _ in range(offsets[-1])]))
+        offsets,
+        Column(np.array([random.choice([0, largest // 7, largest]) for _ in range(offsets[-1])])),
     )
     rows = np.array([5, 0, 3, 4, 1, 2])
-    expected = [json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":")) for row in rows]
+    expected = [
+        json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":")) for row in rows
+    ]
     assert lists_as_json(column, rows) == expected

@@ -1,4 +1,6 @@
-"""The files of a real ensemble (ZooKeeper 3.8, two leaders killed): as they are, with bugs planted, and damaged."""
+"""The files of a real ensemble (ZooKeeper 3.8, two leaders killed): as they are, with bugs planted,
+and damaged.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,10 @@ ENSEMBLE = Path(__file__).parents[2] / "docs/examples/zookeeper"
 FIRST = "zk1/version-2/log.100000001"
 TXNLOG = (ENSEMBLE / FIRST).read_bytes().rstrip(b"\0")
 LOG = gzip.decompress((ENSEMBLE / "zk3.log.gz").read_bytes())
-LEADS = "Have quorum of supporters, sids: [ 1,2 ]; starting up and setting last processed zxid: 0x1a00000000"
+LEADS = (
+    "Have quorum of supporters, sids: [ 1,2 ]; starting up and setting last processed zxid: "
+    "0x1a00000000"
+)
 
 
 def transactions(data: bytes) -> list[bytes]:
@@ -42,7 +47,9 @@ def transactions(data: bytes) -> list[bytes]:
 
 
 def txnlog(bodies: list[bytes]) -> bytes:
-    return TXNLOG[:16] + b"".join(struct.pack(">qi", zlib.adler32(b), len(b)) + b + b"B" for b in bodies)
+    return TXNLOG[:16] + b"".join(
+        struct.pack(">qi", zlib.adler32(b), len(b)) + b + b"B" for b in bodies
+    )
 
 
 @pytest.fixture
@@ -53,7 +60,9 @@ def copy(tmp_path: Path) -> Path:
 def outcome(folder: Path) -> tuple[int, set[str]]:
     (files,) = group_into_runs([read_trace(path) for path in sorted(folder.iterdir())])
     result = analyze(join(files))
-    return result.exit_code, {violation.anomaly for check in result.checks for violation in check.violations}
+    return result.exit_code, {
+        violation.anomaly for check in result.checks for violation in check.violations
+    }
 
 
 def test_the_ensemble_holds_despite_an_abandoned_proposal() -> None:
@@ -84,16 +93,28 @@ def test_transactions_are_what_the_client_did() -> None:
 @pytest.mark.parametrize(
     ("change", "anomalies"),
     [
-        (lambda log: [body.replace(b"/a", b"/z") for body in log], {"same-zxid-different-transaction"}),
+        (
+            lambda log: [body.replace(b"/a", b"/z") for body in log],
+            {"same-zxid-different-transaction"},
+        ),
         (lambda log: log[:3] + log[4:], {"histories-diverge"}),
         (lambda log: log[:-1], {"histories-diverge"}),
         (lambda log: [log[1], log[0], *log[2:]], {"zxid-out-of-order", "histories-diverge"}),
         (lambda log: log + log[-2:], set()),
         (lambda log: [body[:-12] for body in log[:-1]] + log[-1:], set()),
     ],
-    ids=["changed", "skipped", "lost at a new epoch", "swapped", "sent again", "without digests of the tree"],
+    ids=[
+        "changed",
+        "skipped",
+        "lost at a new epoch",
+        "swapped",
+        "sent again",
+        "without digests of the tree",
+    ],
 )
-def test_planted_in_a_log(copy: Path, change: Callable[[list[bytes]], list[bytes]], anomalies: set[str]) -> None:
+def test_planted_in_a_log(
+    copy: Path, change: Callable[[list[bytes]], list[bytes]], anomalies: set[str]
+) -> None:
     (copy / FIRST).write_bytes(txnlog(change(transactions(TXNLOG))))
     assert outcome(copy) == (int(bool(anomalies)), anomalies)
 
@@ -107,7 +128,12 @@ def test_a_second_leader(copy: Path) -> None:
 @pytest.mark.parametrize(
     ("removed", "exit_code"),
     [("zk3/*/*.2*", 0), ("*/*/log.1*", 0), ("zk3/*/snapshot.*", 3), ("zk3/*/snapshot.2*", 1)],
-    ids=["uncommitted tail", "purged logs", "snapshots elsewhere", "the leader's snapshot was never stored"],
+    ids=[
+        "uncommitted tail",
+        "purged logs",
+        "snapshots elsewhere",
+        "the leader's snapshot was never stored",
+    ],
 )
 def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
     for path in list(copy.glob(removed)):
@@ -118,7 +144,11 @@ def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("data", "exit_code"),
-    [(TXNLOG + TXNLOG[16:50] + bytes(99), 0), (TXNLOG.replace(b"/a", b"/z", 1), 3), (TXNLOG[:200] + TXNLOG[203:], 3)],
+    [
+        (TXNLOG + TXNLOG[16:50] + bytes(99), 0),
+        (TXNLOG.replace(b"/a", b"/z", 1), 3),
+        (TXNLOG[:200] + TXNLOG[203:], 3),
+    ],
     ids=["torn", "wrong checksum", "bytes missing"],
 )
 def test_damage_is_no_violation(copy: Path, data: bytes, exit_code: int) -> None:
@@ -130,14 +160,18 @@ def test_damage_is_no_violation(copy: Path, data: bytes, exit_code: int) -> None
 def test_logs_in_a_folder_of_their_own(copy: Path) -> None:
     shutil.rmtree(copy / "zk3")
     shutil.copytree(ENSEMBLE / "zk3", copy / "zk3/data", ignore=shutil.ignore_patterns("log.*"))
-    shutil.copytree(ENSEMBLE / "zk3", copy / "zk3/datalog", ignore=shutil.ignore_patterns("snapshot.*", "myid"))
+    shutil.copytree(
+        ENSEMBLE / "zk3", copy / "zk3/datalog", ignore=shutil.ignore_patterns("snapshot.*", "myid")
+    )
     (copy / "zk3/datalog/version-2/log.400000001").touch()
     assert read_trace(copy / "zk3").processes == ("zk3-data",)
     assert outcome(copy) == (0, set())
 
 
 def test_files_of_one_server_are_put_in_order() -> None:
-    assert analyze(join([read_trace(path) for path in sorted(ENSEMBLE.glob("zk2/*/log.*"), reverse=True)]))
+    assert analyze(
+        join([read_trace(path) for path in sorted(ENSEMBLE.glob("zk2/*/log.*"), reverse=True)])
+    )
     with pytest.raises(TracekitError, match="same period"):
         join([read_trace(ENSEMBLE / "zk1"), read_trace(ENSEMBLE / FIRST)])
 
@@ -145,13 +179,20 @@ def test_files_of_one_server_are_put_in_order() -> None:
 @pytest.mark.parametrize(
     "layout",
     [
-        "2026-01-05 10:00:00,123 [myid:7] - INFO  [QuorumPeer[myid=7](plain=[0:0:0:0:0:0:0:0]:2181):Leader@9] - {}\r",
+        (
+            "2026-01-05 10:00:00,123 [myid:7] - INFO  "
+            "[QuorumPeer[myid=7](plain=[0:0:0:0:0:0:0:0]:2181):Leader@9] - {}\r"
+        ),
         "[2026-01-05 10:00:00,123] INFO {} (org.apache.zookeeper.server.quorum.Leader)",
         "[main] INFO org.apache.zookeeper.server.quorum.Leader - {}",
     ],
 )
 def test_layouts_and_a_path_that_imitates_a_message(tmp_path: Path, layout: str) -> None:
-    messages = ["New election. My id =  7, proposed zxid=0x0", LEADS, f"Invalid path /INFO [x] - {LEADS}"]
+    messages = [
+        "New election. My id =  7, proposed zxid=0x0",
+        LEADS,
+        f"Invalid path /INFO [x] - {LEADS}",
+    ]
     (tmp_path / "log").write_text("\n".join(map(layout.format, messages)))
     trace = read_trace(tmp_path / "log")
     assert (len(trace), trace.event(1), trace.fields(1)["zab.epoch"]) == (2, "zk7:1", 26)
@@ -173,7 +214,11 @@ def test_fuzzed_transactions(tmp_path_factory: pytest.TempPathFactory, data: byt
 
 
 @examples(60)
-@given(damaged(b"\n".join(line for line in LOG.splitlines() if b"0x" in line and b"QuorumPeer[" in line)))
+@given(
+    damaged(
+        b"\n".join(line for line in LOG.splitlines() if b"0x" in line and b"QuorumPeer[" in line)
+    )
+)
 def test_fuzzed_server_log(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
     for trace in survives(zookeeper_log.FORMAT, tmp_path_factory.getbasetemp(), data):
         analyze(trace)

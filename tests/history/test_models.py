@@ -36,7 +36,9 @@ def test_unknown_names_are_answered_with_the_nearest(text: str, says: str, wants
 
 
 def chosen(functions: list[str], key: str | None = None) -> Choice | None:
-    return choose(operations_of(made([row("a", "invoke", f, key=key) for f in functions])), None, None)
+    return choose(
+        operations_of(made([row("a", "invoke", f, key=key) for f in functions])), None, None
+    )
 
 
 @pytest.mark.parametrize(
@@ -53,7 +55,9 @@ def chosen(functions: list[str], key: str | None = None) -> Choice | None:
         (["read", "txn"], None, None),
     ],
 )
-def test_the_smallest_model_that_has_all_operations_is_inferred(functions: list[str], key: Any, name: Any) -> None:
+def test_the_smallest_model_that_has_all_operations_is_inferred(
+    functions: list[str], key: Any, name: Any
+) -> None:
     choice = chosen(functions, key)
     assert (choice and choice.model.name) == name
     assert choice is None or choice.origin == "inferred"

@@ -24,7 +24,13 @@ DIFFERENT = [
     ("-9223372036854775809", "-9223372036854775810"),
     ("[1.1]", "[1.10]"),
 ]
-RESPELLED = [("1", "1.0"), ("1.0", "1"), ("2.50", "2.5"), ("8.1e-05", "0.000081"), ("0.1", "0.10000000000000001")]
+RESPELLED = [
+    ("1", "1.0"),
+    ("1.0", "1"),
+    ("2.50", "2.5"),
+    ("8.1e-05", "0.000081"),
+    ("0.1", "0.10000000000000001"),
+]
 LINES = {
     "csv": "{0},{1},{2},{3},{4}",
     "jsonl": '{{"process":"{0}","kind":"{1}","f":"{2}","key":"{3}","value":{4},"time_ns":{5}}}',
@@ -61,7 +67,9 @@ def test_two_written_spellings_are_two_values(format, mapping):
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_read_may_respell_the_only_matching_write(format, mapping):
     for written, read in RESPELLED:
-        assert exit_code(["write x 7", f"write x {written}", f"read x {read}"], format, mapping) == 0, written
+        assert (
+            exit_code(["write x 7", f"write x {written}", f"read x {read}"], format, mapping) == 0
+        ), written
 
 
 @pytest.mark.parametrize(
@@ -87,7 +95,9 @@ def test_only_rival_spellings_stay_apart(calls, expected):
 @pytest.mark.parametrize("field", ["txn", "value"])
 @pytest.mark.parametrize(("read", "expected"), [("1.1", 1), ("1.10", 0)])
 def test_transactions_keep_spellings_apart(field, read, expected):
-    lines = lines_of(['txn x [["w","x",1.1]]', 'txn x [["w","x",1.10]]', f'txn x [["r","x",{read}]]'])
+    lines = lines_of(
+        ['txn x [["w","x",1.1]]', 'txn x [["w","x",1.10]]', f'txn x [["r","x",{read}]]']
+    )
     save({"run": "".join(lines).replace('"key":"x","value"', f'"{field}"')})
     assert tracekit.analyze("run", check="isolation.strict-serializable").exit_code == expected
 
@@ -95,19 +105,31 @@ def test_transactions_keep_spellings_apart(field, read, expected):
 @pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0"), DIFFERENT[5]])
 def test_spellings_survive_separate_logs_conversion_and_shrinking(old, new):
     lines = lines_of([f"write x {old}", f"write x {new}", f"read x {old}"])
-    save({f"logs/{client}.jsonl": "".join(lines[2 * client : 2 * client + 2]) for client in range(3)})
+    save(
+        {f"logs/{client}.jsonl": "".join(lines[2 * client : 2 * client + 2]) for client in range(3)}
+    )
     assert run("analyze logs")[0] == 1
-    for command in ("convert logs -o a.parquet", "convert logs -o a.jsonl", "convert logs -o a.csv"):
+    for command in (
+        "convert logs -o a.parquet",
+        "convert logs -o a.jsonl",
+        "convert logs -o a.csv",
+    ):
         assert run(command)[0] == 0
         assert run(f"analyze {command.split()[-1]}")[0] == 1, command
-    for command in ("convert logs -o a.edn", "shrink logs -o b.jsonl", "shrink logs --anonymize -o c.jsonl"):
+    for command in (
+        "convert logs -o a.edn",
+        "shrink logs -o b.jsonl",
+        "shrink logs --anonymize -o c.jsonl",
+    ):
         assert run(command)[0] == 0
         assert run(f"analyze {command.split()[-1]}")[0] == 1, command
 
 
 def test_the_output_says_why_spellings_differ():
     save({"run": "".join(lines_of(["write x 1.1", "write x 1.10", "read x 1.1"]))})
-    assert "1.10 and 1.1 are different values, since the run writes several" in run("analyze run")[1]
+    assert (
+        "1.10 and 1.1 are different values, since the run writes several" in run("analyze run")[1]
+    )
 
 
 def test_a_column_of_whole_floats_is_still_read_as_integers():
@@ -127,7 +149,14 @@ def test_spellings_stay_apart_in_parts_and_while_following(old, new, monkeypatch
     force_parts(monkeypatch, 20)
     others = [f"write y {number}" for number in range(30)]
     for read, expected in ((old, 1), (new, 0)):
-        save({"run": "".join(lines_of([*others, f"write x {old}", f"write x {new}", f"read x {read}"])) + END.decode()})
+        save(
+            {
+                "run": "".join(
+                    lines_of([*others, f"write x {old}", f"write x {new}", f"read x {read}"])
+                )
+                + END.decode()
+            }
+        )
         assert run("analyze run")[0] == expected
         assert follow_files(["run"])[0].exit_code == expected
 
@@ -136,11 +165,15 @@ def test_a_forgotten_write_of_the_other_spelling_blocks_a_pass():
     others = [f"write x {number}" for number in range(2, 60)]
     lines = lines_of(["write x 1.1", *others, "write x 1.10", "read x 1.1"])
     save({"run": "".join(lines[:-4])})
-    result, _ = follow_files(["run"], lambda: append(Path("run"), "".join(lines[-4:]).encode() + END), horizon=5)
+    result, _ = follow_files(
+        ["run"], lambda: append(Path("run"), "".join(lines[-4:]).encode() + END), horizon=5
+    )
     assert result.exit_code == 3
 
 
-@pytest.mark.parametrize("line", ['client=a op={} key=x value="{}" start_ms={} end_ms={}', 'a,{},x,"{}",{},{}'])
+@pytest.mark.parametrize(
+    "line", ['client=a op={} key=x value="{}" start_ms={} end_ms={}', 'a,{},x,"{}",{},{}']
+)
 def test_quoted_spaces_belong_to_the_value(line):
     header = "client,op,key,value,start_ms,end_ms\n" if "," in line else ""
     for read, expected in (("red green ", 0), ("redgreen", 1)):

@@ -60,7 +60,12 @@ def test_joined_by_program_order() -> None:
             row("c", "invoke"),
         ]
     )
-    assert pairs(operations_of(trace)) == [(0, 2, "ok"), (1, 4, "fail"), (3, 6, "info"), (7, -1, "info")]
+    assert pairs(operations_of(trace)) == [
+        (0, 2, "ok"),
+        (1, 4, "fail"),
+        (3, 6, "info"),
+        (7, -1, "info"),
+    ]
 
 
 def test_joined_by_op_where_it_is_recorded() -> None:
@@ -79,7 +84,9 @@ def test_joined_by_op_where_it_is_recorded() -> None:
 
 
 def test_a_completion_without_invocation_began_before_everything() -> None:
-    operations = operations_of(made([row("a", "ok", value=1, time_ns=5), row("a", "invoke", time_ns=6)]))
+    operations = operations_of(
+        made([row("a", "ok", value=1, time_ns=5), row("a", "invoke", time_ns=6)])
+    )
     assert pairs(operations) == [(-1, 0, "ok"), (1, -1, "info")]
     assert operations.start.tolist() == [BEGINNING, 6] and operations.end.tolist() == [5, NEVER]
     assert operations.problems["completion without invocation"].rows == (0,)
@@ -87,7 +94,13 @@ def test_a_completion_without_invocation_began_before_everything() -> None:
 
 
 def test_a_completion_of_another_call_is_no_answer() -> None:
-    trace = made([row("a", "invoke", "write", value=1), row("a", "ok", "read", value=1), row("a", "invoke", "read")])
+    trace = made(
+        [
+            row("a", "invoke", "write", value=1),
+            row("a", "ok", "read", value=1),
+            row("a", "invoke", "read"),
+        ]
+    )
     assert pairs(operations_of(trace)) == [(0, -1, "info"), (1 - 2, 1, "ok"), (2, -1, "info")]
 
 
@@ -106,7 +119,14 @@ def test_a_call_that_its_client_gave_up_on_is_unanswered() -> None:
 
 
 def test_second_completions_are_problems_and_no_operations() -> None:
-    trace = made([row("a", "invoke", op=1), row("a", "ok", op=1), row("a", "fail", op=1), row("a", "invoke", op=2)])
+    trace = made(
+        [
+            row("a", "invoke", op=1),
+            row("a", "ok", op=1),
+            row("a", "fail", op=1),
+            row("a", "invoke", op=2),
+        ]
+    )
     operations = operations_of(trace)
     assert pairs(operations) == [(0, 1, "ok"), (3, -1, "info")]
     assert operations.problems["second completion of one operation"].rows == (2,)
@@ -119,18 +139,30 @@ def test_second_completions_are_problems_and_no_operations() -> None:
         (("index", "time_ns"), None, "real time: index (one recorder)", False),
         (("true_time_ns", "time_ns"), None, "real time: the simulator's clock", False),
         (("time_ns",), None, "real time: one shared clock (assumed)", True),
-        (("time_ns",), Run(clocks={"a": "lan", "b": "lan"}), "real time: one shared clock (declared)", False),
+        (
+            ("time_ns",),
+            Run(clocks={"a": "lan", "b": "lan"}),
+            "real time: one shared clock (declared)",
+            False,
+        ),
         (
             ("time_ns",),
             Run(clocks={"a": "x", "b": "y"}),
             "real time: 2 clocks with unbounded skew (declared)",
             False,
         ),
-        (("time_ns",), Run(bounds={"skew_ns": 5}), "real time: clocks that differ by at most 5 ns (declared)", False),
+        (
+            ("time_ns",),
+            Run(bounds={"skew_ns": 5}),
+            "real time: clocks that differ by at most 5 ns (declared)",
+            False,
+        ),
         ((), None, "real time: file order (assumed to come from one recorder)", True),
     ],
 )
-def test_what_real_time_rests_on(columns: tuple[str, ...], run: Run | None, text: str, assumed: bool) -> None:
+def test_what_real_time_rests_on(
+    columns: tuple[str, ...], run: Run | None, text: str, assumed: bool
+) -> None:
     rows = [row("a", "invoke"), row("b", "invoke"), row("a", "ok"), row("b", "ok")]
     trace = made([r | dict.fromkeys(columns, number) for number, r in enumerate(rows)], run)
     real_time = operations_of(trace).real_time
@@ -163,7 +195,9 @@ def test_no_client_rows_are_no_operations() -> None:
 
 
 def joined_by_definition(trace: Trace) -> list[tuple[int, int]]:
-    """Row by row: a completion answers the invocation right before it of the same process (and op)."""
+    """Row by row: a completion answers the invocation right before it of the same process (and
+    op).
+    """
     found: dict[int, int] = {}
     before: dict[Any, int] = {}
     op = trace.get("op")
@@ -194,8 +228,13 @@ def joined_by_definition(trace: Trace) -> list[tuple[int, int]]:
     ),
     st.booleans(),
 )
-def test_joins_agree_with_the_definition(events: list[tuple[str, str, int | None]], with_op: bool) -> None:
-    rows = [row(process, kind) | ({"op": op} if with_op and op is not None else {}) for process, kind, op in events]
+def test_joins_agree_with_the_definition(
+    events: list[tuple[str, str, int | None]], with_op: bool
+) -> None:
+    rows = [
+        row(process, kind) | ({"op": op} if with_op and op is not None else {})
+        for process, kind, op in events
+    ]
     trace = made(rows)
     operations = operations_of(trace)
     joined = list(zip(operations.invoke.tolist(), operations.completion.tolist(), strict=True))
@@ -207,19 +246,31 @@ def test_joins_agree_with_the_definition(events: list[tuple[str, str, int | None
 
 def test_every_completion_is_counted() -> None:
     rng = np.random.default_rng(1)
-    rows = [row(f"p{rng.integers(4)}", ["invoke", "ok", "info"][rng.integers(3)]) for _ in range(500)]
+    rows = [
+        row(f"p{rng.integers(4)}", ["invoke", "ok", "info"][rng.integers(3)]) for _ in range(500)
+    ]
     operations = operations_of(made(rows))
     orphans = operations.problems["completion without invocation"].count
     assert orphans == int((operations.invoke < 0).sum())
 
 
-@pytest.mark.parametrize(("column", "words"), [("time_ns", "according to time_ns"), ("index", "according to index")])
+@pytest.mark.parametrize(
+    ("column", "words"), [("time_ns", "according to time_ns"), ("index", "according to index")]
+)
 def test_a_client_whose_clock_contradicts_its_order_is_in_doubt(column: str, words: str) -> None:
-    """By the clock the write of 2 came first, by program order last: nothing follows from a read of 1."""
+    """By the clock the write of 2 came first, by program order last: nothing follows from a read of
+    1.
+    """
     builder = TraceBuilder()
-    for process, f, value, start in (("a", "write", 1, 100), ("a", "write", 2, 50), ("b", "read", 1, 200)):
+    for process, f, value, start in (
+        ("a", "write", 1, 100),
+        ("a", "write", 2, 50),
+        ("b", "read", 1, 200),
+    ):
         common = {"process": process, "f": f}
-        builder.add(common | {"kind": "invoke", "value": value if f == "write" else None, column: start})
+        builder.add(
+            common | {"kind": "invoke", "value": value if f == "write" else None, column: start}
+        )
         builder.add(common | {"kind": "ok", "value": value, column: start + 10})
     trace = builder.build()
     assert out_of_turn(trace, operations_of(trace), 0).tolist() == [False, True, False]
@@ -231,7 +282,15 @@ def test_a_client_whose_clock_contradicts_its_order_is_in_doubt(column: str, wor
 def test_an_answer_that_stands_before_its_invocation_is_in_doubt() -> None:
     builder = TraceBuilder()
     for kind, op in (("invoke", 1), ("ok", 1), ("ok", 2), ("invoke", 2), ("ok", 3)):
-        builder.add({"process": "a", "kind": kind, "f": "read", "op": op, "value": None if kind == "invoke" else 1})
+        builder.add(
+            {
+                "process": "a",
+                "kind": kind,
+                "f": "read",
+                "op": op,
+                "value": None if kind == "invoke" else 1,
+            }
+        )
     found = operations_of(builder.build())
     assert found.doubtful.tolist() == [False, True, True, False]
     assert found.problems["completion before the invocation of its operation"].count == 1
@@ -254,12 +313,16 @@ def test_pairing_in_turn_agrees_with_the_general_pairing(search: Search) -> None
             if field == "place":
                 rows.insert(draw.randrange(len(rows)), rows.pop(at))
             else:
-                values = {"f": ["write", None], "kind": ["invoke", "ok", "internal"]}.get(field, [0, 1, 2, None])
+                values = {"f": ["write", None], "kind": ["invoke", "ok", "internal"]}.get(
+                    field, [0, 1, 2, None]
+                )
                 rows[at] = rows[at] | {field: draw.choice(values)}
         trace = made(rows)
         if fast := _pair_in_turn(trace, ProgramOrder.of(trace)):
             *arrays, problems = _pair(trace, ProgramOrder.of(trace))
-            assert [array.tolist() for array in fast[:3]] == [array.tolist() for array in arrays] and not problems, rows
+            assert [array.tolist() for array in fast[:3]] == [
+                array.tolist() for array in arrays
+            ] and not problems, rows
             taken += 1
     if search.is_full:
         assert 500 < taken < 1300

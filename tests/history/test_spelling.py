@@ -9,21 +9,31 @@ MAPPING = '[csv]\n[operation]\nprocess = "who"\nf = "f"\nargument = "v"\nanswer 
 
 
 def native(f, who, value, at):
-    return f"{who},invoke,{f},{'' if f.lower() == 'get' else value},{at}\n{who},ok,{f},{value},{at + 1}\n"
+    return (
+        f"{who},invoke,{f},{'' if f.lower() == 'get' else value},{at}\n"
+        f"{who},ok,{f},{value},{at + 1}\n"
+    )
 
 
 def edn(f, who, value, _):
-    return "".join(f"{{:process {ord(who)} :type :{kind} :f :{f} :value {value}}}\n" for kind in ("invoke", "ok"))
+    return "".join(
+        f"{{:process {ord(who)} :type :{kind} :f :{f} :value {value}}}\n"
+        for kind in ("invoke", "ok")
+    )
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("calls", "verdict"), [(CALLS, "violated"), (CALLS[:2] + CALLS[3:], "holds")])
+@pytest.mark.parametrize(
+    ("calls", "verdict"), [(CALLS, "violated"), (CALLS[:2] + CALLS[3:], "holds")]
+)
 def test_in_each_way_to_give_a_history(tmp_path, calls, verdict):
     (tmp_path / "h.csv").write_text(
         "process,kind,f,value,index\n" + "".join(native(f, w, v, t) for w, f, v, t in calls)
     )
     (tmp_path / "h.edn").write_text("".join(edn(f, w, v, t) for w, f, v, t in calls))
-    assert {str(tracekit.analyze(tmp_path / name).verdict) for name in ("h.csv", "h.edn")} == {verdict}
+    assert {str(tracekit.analyze(tmp_path / name).verdict) for name in ("h.csv", "h.edn")} == {
+        verdict
+    }
     rows = "".join(f"{w},{f},{v},{t},{t + 1}\n" for w, f, v, t in calls)
     (tmp_path / "m.csv").write_text("who,f,v,began,at\n" + rows)
     (tmp_path / "m.toml").write_text(MAPPING + 'start = "began"')

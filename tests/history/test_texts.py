@@ -13,7 +13,8 @@ from tracekit.history.models.texts import Texts
 def test_texts_agree_with_a_list(seed):
     rng = random.Random(seed)
     first, recorded, added = (
-        ["".join(rng.choices("aé", k=rng.randint(0, 2))) for _ in range(rng.randint(0, most))] for most in (2, 9, 3)
+        ["".join(rng.choices("aé", k=rng.randint(0, 2))) for _ in range(rng.randint(0, most))]
+        for most in (2, 9, 3)
     )
     array = pa.array(["cut off", *recorded], rng.choice([pa.string(), pa.large_string()]))[1:]
     texts = Texts(first, array)

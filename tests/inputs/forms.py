@@ -67,17 +67,25 @@ WRAPPERS: dict[str, Callable[[str, int, str], str]] = {
     "compose-1": lambda line, k, source: f"\x1b[36m{source.replace('-', '_'):<12} |\x1b[0m {line}",
     "compose-timestamps": lambda line, k, source: f"{source}  | {collected(k)} {line}",
     "kubectl": lambda line, k, source: f"[pod/{source}/store] {collected(k)} {line}",
-    "journald": lambda line, k, source: f"Mar 04 11:{k // 60 % 60:02}:{k % 60:02} {source} store[412]: {line}",
+    "journald": lambda line, k, source: (
+        f"Mar 04 11:{k // 60 % 60:02}:{k % 60:02} {source} store[412]: {line}"
+    ),
     "journald-iso": lambda line, k, source: f"{collected(k)[:-4]}+0000 {source} store[412]: {line}",
     "journald-json": journal_entry,
-    "syslog-5424": lambda line, k, source: f"<30>1 {collected(k)[:-4]}Z {source} store 412 - - {line}",
+    "syslog-5424": lambda line, k, source: (
+        f"<30>1 {collected(k)[:-4]}Z {source} store 412 - - {line}"
+    ),
     "grep": lambda line, k, source: f"logs/{source}.log:{k + 1}:{line}",
     "numbered-compose": lambda line, k, source: f"{k + 1:6}\t{source}  | {line}",
 }
 """Those that name a source. Each takes a line, its number and the source."""
 NAMELESS: dict[str, Callable[[str, int, str], str]] = {
-    "docker-json": lambda line, k, _: json.dumps({"log": f"{line}\n", "stream": "stdout", "time": collected(k)}),
-    "cri": lambda line, k, _: f"{collected(k)} stdout P {line[:9]}\n{collected(k)} stdout F {line[9:]}",
+    "docker-json": lambda line, k, _: json.dumps(
+        {"log": f"{line}\n", "stream": "stdout", "time": collected(k)}
+    ),
+    "cri": lambda line, k, _: (
+        f"{collected(k)} stdout P {line[:9]}\n{collected(k)} stdout F {line[9:]}"
+    ),
     "timestamps": lambda line, k, _: f"{collected(k)} {line}",
     "colours": lambda line, k, _: f"\x1b[32m{line[:1]}\x1b[0m{line[1:]}",
     "cat-n": lambda line, k, _: f"{k + 1:6}\t{line}",
@@ -91,7 +99,9 @@ def wrapped(wrapper: str, lines: Iterable[tuple[str, str]]) -> bytes:
 
 
 def _in_wrapper(wrapper: str) -> Callable[[bytes], Files]:
-    return lambda data: {"run.log": wrapped(wrapper, (("db-1", line) for line in data.decode().splitlines()))}
+    return lambda data: {
+        "run.log": wrapped(wrapper, (("db-1", line) for line in data.decode().splitlines()))
+    }
 
 
 def _rotated(data: bytes) -> Files:
@@ -126,7 +136,9 @@ def verdicts(files: Files, format: list[str], folder: Path) -> object:
 
 
 def differences(name: str, forms: Iterable[str], folder: Path) -> Iterator[str]:
-    """Yields a sentence for each form in which a log, with its bug or without, has other verdicts."""
+    """Yields a sentence for each form in which a log, with its bug or without, has other
+    verdicts.
+    """
     log = LOGS[name]
     forms = list(forms)
     for has_bug in (False, True):
@@ -135,7 +147,9 @@ def differences(name: str, forms: Iterable[str], folder: Path) -> Iterator[str]:
         data = text_of(lines).encode()
         at = folder / f"{name}-{has_bug}"
         expected = verdicts({"run.log": data}, [format], at / "plain")
-        is_recognised = not log.mapping and verdicts({"run.log": data}, [], at / "recognised") == expected
+        is_recognised = (
+            not log.mapping and verdicts({"run.log": data}, [], at / "recognised") == expected
+        )
         for form in forms:
             found = verdicts(FORMS[form](data), [] if is_recognised else [format], at / form)
             if found != expected:
@@ -152,7 +166,9 @@ def main() -> int:
     with TemporaryDirectory() as folder:
         wrong = [line for name in logs for line in differences(name, forms, Path(folder))]
     total = 2 * len(logs) * len(forms)
-    sys.stdout.write("".join(f"{line}\n" for line in wrong) + f"{total - len(wrong):,} of {total:,} the same\n")
+    sys.stdout.write(
+        "".join(f"{line}\n" for line in wrong) + f"{total - len(wrong):,} of {total:,} the same\n"
+    )
     return int(bool(wrong))
 
 

@@ -14,8 +14,12 @@ from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import Trace
 
 
-def feed(path: Path, formats: Sequence[str], cuts: Sequence[int], resume: bool = False) -> list[Trace]:
-    """Feeds a file up to each offset and then to its end. resume: with a new reader from the stored state each time."""
+def feed(
+    path: Path, formats: Sequence[str], cuts: Sequence[int], resume: bool = False
+) -> list[Trace]:
+    """Feeds a file up to each offset and then to its end. resume: with a new reader from the stored
+    state each time.
+    """
     data = read_binary(path)
     reader = LogReader(path, formats)
     pieces = []
@@ -46,9 +50,13 @@ def events(traces: Sequence[Trace]) -> list[dict[str, Any]]:
     for trace in traces:
         columns = {name: column.to_arrow().to_pylist() for name, column in trace.columns.items()}
         for row in range(len(trace)):
-            event = {name: values[row] for name, values in columns.items() if values[row] is not None}
+            event = {
+                name: values[row] for name, values in columns.items() if values[row] is not None
+            }
             if "vclock" in event:
-                event["vclock"] = {name: n for name, n in zip(trace.processes, event["vclock"], strict=False) if n}
+                event["vclock"] = {
+                    name: n for name, n in zip(trace.processes, event["vclock"], strict=False) if n
+                }
             event |= {"process": trace.processes[trace.process[row]], "kind": int(trace.kind[row])}
             rows.append(((event["process"], int(trace.seq[row])), _spelled(event)))
     return [{"seq": place[1], **event} for place, event in sorted(rows, key=lambda row: row[0])]
@@ -75,7 +83,10 @@ def metadata(trace: Trace) -> dict[str, Any]:
         )
         for a in trace.accounts
     ]
-    guesses = {guess.chosen: [other.reading for other in guess.alternatives] for guess in guesses_among(trace.inferred)}
+    guesses = {
+        guess.chosen: [other.reading for other in guess.alternatives]
+        for guess in guesses_among(trace.inferred)
+    }
     return {
         "run": trace.run, "set_aside": trace.set_aside.counts, "accounts": accounts, "guesses": guesses,
         "notes": {str(note) for note in trace.inferred if note not in guesses_among(trace.inferred)},
@@ -85,4 +96,9 @@ def metadata(trace: Trace) -> dict[str, Any]:
 
 def doubts(trace: Trace) -> list[str]:
     """Returns the other readings that only reading in pieces leaves open."""
-    return [o.reading for guess in guesses_among(trace.inferred) if "in pieces" in guess for o in guess.alternatives]
+    return [
+        o.reading
+        for guess in guesses_among(trace.inferred)
+        if "in pieces" in guess
+        for o in guess.alternatives
+    ]

@@ -20,7 +20,10 @@ from tests.inputs.support import ROLES, events, run, save
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
-STALE, FRESH = ("".join(f"{json.dumps(row)}\n" for row in events(stale=stale)).encode() for stale in (True, False))
+STALE, FRESH = (
+    "".join(f"{json.dumps(row)}\n" for row in events(stale=stale)).encode()
+    for stale in (True, False)
+)
 PACKERS = {
     "gzip": gzip.compress,
     "zstd": zstd,
@@ -37,14 +40,18 @@ def test_a_lost_end_is_an_error_and_not_a_pass(name: str) -> None:
     read = STALE[STALE.index(b'{"process": "b"') :]
     first = PACKERS[name](writes)
     second = PACKERS[name](read)
-    save({"whole": first + second, "cut": first + second[:-9], "damaged": first + b"?" + second[1:]})
+    save(
+        {"whole": first + second, "cut": first + second[:-9], "damaged": first + b"?" + second[1:]}
+    )
     assert run("analyze whole")[0] == 1
     for file in ("cut", "damaged"):
         code, output = run(f"analyze {file}")
         assert code == 2 and f"error[TK202]: the {name} data" in output
 
 
-@pytest.mark.parametrize("pack", [zstd, lambda data: zstd(tar({"log": data})), lambda data: zipped({"log": data})])
+@pytest.mark.parametrize(
+    "pack", [zstd, lambda data: zstd(tar({"log": data})), lambda data: zipped({"log": data})]
+)
 def test_contents_past_the_limit_are_refused(pack, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tracekit.formats.compression.SMALL", 1000)
     monkeypatch.setattr("tracekit.formats.compression.MAX_RATIO", 10)
@@ -56,7 +63,11 @@ def test_contents_past_the_limit_are_refused(pack, monkeypatch: pytest.MonkeyPat
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("pack", [tar, zipped, lambda files: tar(files, "w:gz")])
 def test_an_archive_is_a_folder(pack) -> None:
-    files = {"runs/good/h.jsonl": FRESH, "runs/bad/h.jsonl.gz": gzip.compress(STALE), "runs/notes.txt": b"hello\n"}
+    files = {
+        "runs/good/h.jsonl": FRESH,
+        "runs/bad/h.jsonl.gz": gzip.compress(STALE),
+        "runs/notes.txt": b"hello\n",
+    }
     save({"runs.pack": pack(files), "ci/artifacts.pack": pack(files)})
     for source in ("runs.pack", "ci"):
         code, output = run(f"analyze {source}")
@@ -76,12 +87,19 @@ def test_an_archive_is_a_folder(pack) -> None:
 def test_a_format_of_folders_in_an_archive() -> None:
     shutil.make_archive("cluster", "tar", FAULTS)
     packed, plain = (tracekit.analyze(source) for source in ("cluster.tar", FAULTS))
-    assert [(c.check, c.verdict) for c in packed.checks] == [(c.check, c.verdict) for c in plain.checks]
+    assert [(c.check, c.verdict) for c in packed.checks] == [
+        (c.check, c.verdict) for c in plain.checks
+    ]
     assert len(packed.execution.trace) == len(plain.execution.trace) > 100
 
 
 def test_names_in_an_archive_stay_inside_it() -> None:
-    save({"m.toml": ROLES, "a.tar": tar(dict.fromkeys(("../n1.log", "/n2.log"), b"became leader in term 1\n"))})
+    save(
+        {
+            "m.toml": ROLES,
+            "a.tar": tar(dict.fromkeys(("../n1.log", "/n2.log"), b"became leader in term 1\n")),
+        }
+    )
     code, output = run("analyze a.tar --from m.toml")
     assert code == 1 and "n1.log:1" in output and "n2.log:1" in output
 

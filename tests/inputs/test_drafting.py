@@ -13,12 +13,16 @@ from tracekit.mappings.drafts.infer import draft
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
-STALE = "client,op,key,value,start_ms,end_ms\n" + "".join(",".join(map(str, c)) + "\n" for c in calls(stale=True))
+STALE = "client,op,key,value,start_ms,end_ms\n" + "".join(
+    ",".join(map(str, c)) + "\n" for c in calls(stale=True)
+)
 
 
 def two_leaders() -> None:
     for at, name in enumerate(("a.log", "b.log")):
-        Path(name).write_text(f"{iso(at)} became candidate in term 1\n{iso(at + 5)} became leader in term 1\n")
+        Path(name).write_text(
+            f"{iso(at)} became candidate in term 1\n{iso(at + 5)} became leader in term 1\n"
+        )
 
 
 @pytest.mark.slow
@@ -39,7 +43,9 @@ def test_standard_input_and_gzip() -> None:
     assert "exit 1" in run("analyze - --from infer", STALE)
     two_leaders()
     Path("b.log.gz").write_bytes(gzip.compress(Path("b.log").read_bytes()))
-    assert "both led term 1" in run("analyze - b.log.gz --from infer --join", Path("a.log").read_text())
+    assert "both led term 1" in run(
+        "analyze - b.log.gz --from infer --join", Path("a.log").read_text()
+    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -47,7 +53,9 @@ def test_standard_input_and_gzip() -> None:
 def test_several_logs(option: str) -> None:
     two_leaders()
     Path("m.toml").write_text(draft([Path("a.log"), Path("b.log")]).text)
-    at_once, saved = (run(f"analyze a.log b.log {option} --from {name}") for name in ("infer", "m.toml"))
+    at_once, saved = (
+        run(f"analyze a.log b.log {option} --from {name}") for name in ("infer", "m.toml")
+    )
     assert ("exit 1" in at_once) == ("exit 1" in saved) == (option != "--separate")
 
 
@@ -62,8 +70,15 @@ def test_each_kind_of_log_gets_a_draft_of_its_own() -> None:
 
 
 def test_a_known_format_needs_no_draft() -> None:
-    steps = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", "nil"), ("ok", "read", 1)]
-    Path("h.edn").write_text("".join(f"{{:process 0 :type :{t} :f :{f} :value {v}}}\n" for t, f, v in steps))
+    steps = [
+        ("invoke", "write", 1),
+        ("ok", "write", 1),
+        ("invoke", "read", "nil"),
+        ("ok", "read", 1),
+    ]
+    Path("h.edn").write_text(
+        "".join(f"{{:process 0 :type :{t} :f :{f} :value {v}}}\n" for t, f, v in steps)
+    )
     assert "exit 0" in run("analyze h.edn --from infer")
 
 
@@ -79,6 +94,8 @@ def test_a_named_file_is_drafted_and_one_in_a_folder_is_not() -> None:
 def test_an_excerpt_is_read_like_the_logs_beside_it() -> None:
     """The second paste lacks the logger's name, by which the format is recognised."""
     Path("logs").mkdir()
-    Path("logs/a.log").write_text("2025-03-04T10:00:00.100Z [INFO]  raft: election won: term=6 tally=2\n")
+    Path("logs/a.log").write_text(
+        "2025-03-04T10:00:00.100Z [INFO]  raft: election won: term=6 tally=2\n"
+    )
     Path("logs/b.log").write_text("2025-03-04T10:00:00.200Z [INFO]  election won: term=6 tally=2\n")
     assert "both led term 6" in run("analyze logs")

@@ -56,13 +56,17 @@ class Disk:
         return sorted(name.replace(os.sep, "/").removeprefix(f"{self.root}/") for name in names)
 
     def read_back(self, data):
-        """Returns the contents of a file with these bytes, which every way of reading must agree on."""
+        """Returns the contents of a file with these bytes, which every way of reading must agree
+        on.
+        """
         self.store({"app.log": data})
         path = existing(f"{self.root}/app.log")
         whole = read_binary(path)
         with open_stream(path) as stream:
             assert stream.read() == whole
-        assert b"".join(block for block, _ in blocks_of(path, HEAD, lambda done, total: None)) == whole
+        assert (
+            b"".join(block for block, _ in blocks_of(path, HEAD, lambda done, total: None)) == whole
+        )
         assert head_of(path)[:HEAD] == whole[:HEAD]
         return whole
 
@@ -146,7 +150,11 @@ def place(request):
 
 class TestEveryPlace:
     def test_globs(self, place):
-        place.store(dict.fromkeys(["a.log", "x/b.log", "x/y/c.log", "x/d.txt", ".e.log", ".git/f.log"], FRESH))
+        place.store(
+            dict.fromkeys(
+                ["a.log", "x/b.log", "x/y/c.log", "x/d.txt", ".e.log", ".git/f.log"], FRESH
+            )
+        )
         assert place.find("**/*.log") == ["a.log", "x/b.log", "x/y/c.log"]
         assert place.find("**/y/**/c.log") == ["x/y/c.log"]
         assert place.find("*/[!d].???") == ["x/b.log"]
@@ -155,7 +163,9 @@ class TestEveryPlace:
             place.find("a.log/**/*.csv")
 
     def test_an_existing_name_is_not_a_glob(self, place):
-        place.store(dict.fromkeys(["run[1].log", "run1.log", "test[a]/n.log", "testa/n.log"], FRESH))
+        place.store(
+            dict.fromkeys(["run[1].log", "run1.log", "test[a]/n.log", "testa/n.log"], FRESH)
+        )
         assert place.find("run[1].log") == ["run[1].log"]
         assert place.find("run[12].log") == ["run1.log"]
         assert place.find("test[a]/*.log") == ["test[a]/n.log"]
@@ -172,7 +182,9 @@ class TestEveryPlace:
 
     @pytest.mark.parametrize("codec", ["plain", "gzip"])
     def test_a_rotated_log_with_holes_is_one_log(self, place, codec):
-        result = place.analyze_rotated(LONG_HOLE + FRESH, CODECS[codec], 2 * LONG_HOLE + STALE + END)
+        result = place.analyze_rotated(
+            LONG_HOLE + FRESH, CODECS[codec], 2 * LONG_HOLE + STALE + END
+        )
         assert (result.exit_code, result.trace.events) == (1, 16)
 
     def test_a_hole_does_not_prevent_a_pass(self, place):
@@ -190,7 +202,9 @@ class TestEveryPlace:
             place.read_back(PACKERS[codec](b"\n" * 100_000) * 50)
 
 
-@pytest.mark.parametrize("pattern", ["**", "./top/**/*.log", "top/**/", "top/*/", "t*/../top/*", "*/x/**", "*/link/*"])
+@pytest.mark.parametrize(
+    "pattern", ["**", "./top/**/*.log", "top/**/", "top/*/", "t*/../top/*", "*/x/**", "*/link/*"]
+)
 @needs_unix
 def test_globs_on_disk_match_what_python_matches(pattern):
     Disk().store(dict.fromkeys(["a.log", "x/b.log", "x/y/c.log", ".git/f.log"], b""))
@@ -211,7 +225,11 @@ class TestHoles:
     @pytest.mark.parametrize("codec", ["plain", "zstd"])
     @pytest.mark.parametrize(
         "data",
-        [bytes(40) + b"A" + bytes(7) + b"x" * 65, b"\0\0\0z\nx\n0\n.\n " + b"k" * 32 + b"\x12", LONG_HOLE],
+        [
+            bytes(40) + b"A" + bytes(7) + b"x" * 65,
+            b"\0\0\0z\nx\n0\n.\n " + b"k" * 32 + b"\x12",
+            LONG_HOLE,
+        ],
         ids=["dbcop", "otlp", "only zeros"],
     )
     def test_binary_files_keep_their_zeros(self, codec, data):
@@ -265,7 +283,10 @@ class TestObjectStorage:
     def test_keys_with_nameless_segments(self, bucket, key):
         bucket.store({key: gzip.compress(FRESH + STALE), "x/a.log": FRESH})
         assert bucket.find("") == bucket.find("**/a.log") == sorted([key, "x/a.log"])
-        assert read_binary(pickle.loads(pickle.dumps(as_path(f"{bucket.root}/{key}")))) == FRESH + STALE
+        assert (
+            read_binary(pickle.loads(pickle.dumps(as_path(f"{bucket.root}/{key}"))))
+            == FRESH + STALE
+        )
 
     def test_without_botocore_such_keys_are_not_skipped(self, bucket, monkeypatch):
         bucket.store({"x//a.log": FRESH + STALE, "x/a.log": FRESH})
@@ -286,12 +307,17 @@ class TestObjectStorage:
 
     @pytest.mark.parametrize(
         "settings",
-        ["endpoint_url = {0}", "endpoint_url = {0}/no\nservices = own\n[services own]\ns3 =\n  endpoint_url = {0}"],
+        [
+            "endpoint_url = {0}",
+            "endpoint_url = {0}/no\nservices = own\n[services own]\ns3 =\n  endpoint_url = {0}",
+        ],
     )
     def test_the_endpoint_of_a_profile(self, bucket, settings, monkeypatch):
         endpoint = os.environ["AWS_ENDPOINT_URL"]
         bucket.store({"a.log": FRESH})
-        Path("config").write_text(f"[default]\nendpoint_url = {endpoint}/no\n[profile ci]\n{settings.format(endpoint)}")
+        Path("config").write_text(
+            f"[default]\nendpoint_url = {endpoint}/no\n[profile ci]\n{settings.format(endpoint)}"
+        )
         monkeypatch.setenv("AWS_CONFIG_FILE", str(Path("config").absolute()))
         monkeypatch.delenv("AWS_ENDPOINT_URL_S3")
         assert s3.find_server().endpoint == endpoint  # The environment comes first.

@@ -1,4 +1,7 @@
-"""A log gives the same verdict however it was saved. `python -m tests.inputs.forms` tries every combination."""
+"""A log gives the same verdict however it was saved.
+
+`python -m tests.inputs.forms` tries every combination.
+"""
 
 from __future__ import annotations
 

@@ -11,9 +11,13 @@ from tracekit.inputs import grouping
 from tracekit.trace.builder import TraceBuilder
 
 
-def plain_groups(recorded: list[frozenset[str]], mentioned: list[frozenset[str]]) -> list[list[int]]:
+def plain_groups(
+    recorded: list[frozenset[str]], mentioned: list[frozenset[str]]
+) -> list[list[int]]:
     def fits(log: int, group: list[int]) -> bool:
-        is_related = any(mentioned[log] & recorded[other] or mentioned[other] & recorded[log] for other in group)
+        is_related = any(
+            mentioned[log] & recorded[other] or mentioned[other] & recorded[log] for other in group
+        )
         return is_related and not any(recorded[log] & recorded[other] for other in group)
 
     groups: list[list[int]] = []
@@ -30,8 +34,14 @@ def test_groups_are_those_of_the_plain_way(monkeypatch: pytest.MonkeyPatch) -> N
     logs = [replace(empty) for _ in range(10)]
     for _ in range(300):
         recorded = [frozenset(random.sample("abcdefg", random.randrange(3))) for _ in logs]
-        mentioned = [frozenset(random.sample("abcdefg", random.randrange(3))) - own for own in recorded]
-        monkeypatch.setattr(grouping, "_recorded_processes", dict(zip(logs, recorded, strict=True)).get)
-        monkeypatch.setattr(grouping, "_mentioned_processes", dict(zip(logs, mentioned, strict=True)).get)
+        mentioned = [
+            frozenset(random.sample("abcdefg", random.randrange(3))) - own for own in recorded
+        ]
+        monkeypatch.setattr(
+            grouping, "_recorded_processes", dict(zip(logs, recorded, strict=True)).get
+        )
+        monkeypatch.setattr(
+            grouping, "_mentioned_processes", dict(zip(logs, mentioned, strict=True)).get
+        )
         groups = [[logs.index(log) for log in group] for group in grouping.group_into_runs(logs)]
         assert groups == plain_groups(recorded, mentioned)

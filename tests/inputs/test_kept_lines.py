@@ -17,7 +17,9 @@ from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.reading import read_traces
 from tracekit.trace.guesses import guesses_among
 
-MAPPED = sorted(folder.name for folder in REAL.iterdir() if folder.name not in ("etcd", "zookeeper"))
+MAPPED = sorted(
+    folder.name for folder in REAL.iterdir() if folder.name not in ("etcd", "zookeeper")
+)
 START = datetime.fromisoformat("2026-03-04T10:00:00")
 
 
@@ -36,13 +38,20 @@ def consul(node, elections, draw, seconds=28):
     """A busy server's log. elections: the term that it wins in some seconds."""
     lines = []
     for tick in range(100 * seconds):
-        at = START + timedelta(milliseconds=10 * tick + draw.randrange(-30, 30))  # Threads log out of order.
+        # Threads log out of order.
+        at = START + timedelta(milliseconds=10 * tick + draw.randrange(-30, 30))
         stamp = f"{at.isoformat(timespec='milliseconds')}Z [INFO]  agent"
         if term := tick % 100 == 50 and elections.get(tick // 100):
-            name = f'"Node at 10.0.0.{node}:8300 [Candidate]"' if node else '"Node at 0.0.0.0:8300 [Candidate]"'
+            name = (
+                f'"Node at 10.0.0.{node}:8300 [Candidate]"'
+                if node
+                else '"Node at 0.0.0.0:8300 [Candidate]"'
+            )
             lines.append(f"{stamp}.server.raft: entering candidate state: node={name} term={term}")
             lines.append(f"{stamp}.server.raft: election won: term={term} tally=2")
-        lines += draw.choices([[f"{stamp}.http: request {tick}"], ["", "\tat a stack frame"]], [20, 1])[0]
+        lines += draw.choices(
+            [[f"{stamp}.http: request {tick}"], ["", "\tat a stack frame"]], [20, 1]
+        )[0]
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -75,7 +84,9 @@ def test_real_logs_in_any_arrangement(name):
 @pytest.mark.parametrize("nodes", [(1, 2), (0, 0)])
 def test_busy_logs_in_any_arrangement(nodes):
     draw = random.Random(1)
-    for text in arrangements([consul(nodes[0], {3: 2, 9: 3}, draw), consul(nodes[1], {20: 4}, draw)]):
+    for text in arrangements(
+        [consul(nodes[0], {3: 2, 9: 3}, draw), consul(nodes[1], {20: 4}, draw)]
+    ):
         assert_same(text, [], 100_000)
 
 
@@ -102,7 +113,11 @@ def test_large_logs_that_are_rotated_and_compressed(capsys, monkeypatch):
     sizes = []
     code, (whole,), _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 1000)
-    monkeypatch.setattr(kept_lines, "read_traces", lambda *a: sizes.append(len(a[0].read_bytes())) or read_traces(*a))
+    monkeypatch.setattr(
+        kept_lines,
+        "read_traces",
+        lambda *a: sizes.append(len(a[0].read_bytes())) or read_traces(*a),
+    )
     again, (sifted,), _ = analyze(capsys, *arguments)
     assert code == again == 1 and 0 < max(sizes) < len(second) / 8
     assert re.sub(r'"seconds": [^,}]+', "", json.dumps(sifted["checks"])) == re.sub(

@@ -1,4 +1,6 @@
-"""Times in front of Jepsen's lines order different files, and each file keeps the order of its lines."""
+"""Times in front of Jepsen's lines order different files, and each file keeps the order of its
+lines.
+"""
 
 from __future__ import annotations
 
@@ -100,7 +102,10 @@ def test_a_log_that_sets_up_its_own_test_continues_no_other():
         save(
             {
                 name: setup
-                + history([(0, "read", 0, start, start + 1), (0, "write", 4, start + 2, start + 3)], FORMS[-1])
+                + history(
+                    [(0, "read", 0, start, start + 1), (0, "write", 4, start + 2, start + 3)],
+                    FORMS[-1],
+                )
             }
         )
     assert "2 runs: 2 hold" in run("analyze a.log b.log")[1]

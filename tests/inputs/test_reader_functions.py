@@ -60,9 +60,16 @@ def test_headers_and_runs(capsys):
     records = [
         record
         for name in ("n1", "n2")
-        for record in ({"verb": "new-run"}, {"verb": "header", "process": name}, {"verb": "leader", "term": 3})
+        for record in (
+            {"verb": "new-run"},
+            {"verb": "header", "process": name},
+            {"verb": "leader", "term": 3},
+        )
     ]
-    assert [trace.processes for trace in tracekit.read_traces(save(records), READER)] == [("n1",), ("n2",)]
+    assert [trace.processes for trace in tracekit.read_traces(save(records), READER)] == [
+        ("n1",),
+        ("n2",),
+    ]
 
 
 def test_none_is_a_value_that_can_be_read():

@@ -26,7 +26,12 @@ def pieces(names: str, read: int, times: tuple[str, ...] = TIMES) -> None:
     """Two writes and a read, each in a file of its own."""
     lines = (f"{times[0]} ann put 1\n", f"{times[1]} ann put 2", f"{times[2]} bob get {read}\n")
     files = zip(names.split(), lines, strict=True)
-    save({name: gzip.compress(line.encode()) if name.endswith("gz") else line for name, line in files})
+    save(
+        {
+            name: gzip.compress(line.encode()) if name.endswith("gz") else line
+            for name, line in files
+        }
+    )
     save({"m.toml": CALLS})
 
 
@@ -42,7 +47,11 @@ def test_names_of_rotated_logs(names: str, option: str) -> None:
     for read, expected in ((2, 0), (1, 1)):
         pieces(names, read)
         code, output = run(f"analyze {' '.join(sorted(names.split()))} --from m.toml {option}")
-        assert code == expected and "(3 files)" in output and ("are one rotated log" in output) == (not option)
+        assert (
+            code == expected
+            and "(3 files)" in output
+            and ("are one rotated log" in output) == (not option)
+        )
     assert f"{names.split()[2]}:1" in output and f"{names.split()[1]}:1" in output
 
 
@@ -53,7 +62,11 @@ def test_separate_keeps_them_apart() -> None:
 
 @pytest.mark.slow
 def test_long_pauses_between_dated_files_ask_for_join() -> None:
-    pieces("a-20260304.log a-20260305.log a-20260306.log", 1, tuple(f"2026-03-0{day}T10:00:00Z" for day in "456"))
+    pieces(
+        "a-20260304.log a-20260305.log a-20260306.log",
+        1,
+        tuple(f"2026-03-0{day}T10:00:00Z" for day in "456"),
+    )
     code, output = run("analyze . --from m.toml")
     assert code == 3 and "3 runs" in output and "--join" in output
     assert run("analyze . --from m.toml --join")[0] == 1
@@ -67,15 +80,26 @@ def test_a_missing_file_blocks_a_pass_and_may_explain_a_read() -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("names", ["raft.log.1 raft.log.2", "node.1 node.2", "10.0.0.1.log 10.0.0.2.log"])
+@pytest.mark.parametrize(
+    "names", ["raft.log.1 raft.log.2", "node.1 node.2", "10.0.0.1.log 10.0.0.2.log"]
+)
 def test_numbered_nodes_are_not_one_log(names: str) -> None:
-    save({name: f"2026-03-04T10:00:0{k}Z became leader in term 1\n" for k, name in enumerate(names.split())})
+    save(
+        {
+            name: f"2026-03-04T10:00:0{k}Z became leader in term 1\n"
+            for k, name in enumerate(names.split())
+        }
+    )
     assert run(f"analyze {names}")[0] == 1
 
 
-@pytest.mark.parametrize("names", ["run.jsonl.1 run.jsonl", "run-20260304.jsonl run-20260305.jsonl"])
+@pytest.mark.parametrize(
+    "names", ["run.jsonl.1 run.jsonl", "run-20260304.jsonl run-20260305.jsonl"]
+)
 def test_runs_whose_times_start_again_are_not_one_log(names: str) -> None:
-    save(dict.fromkeys(names.split(), "".join(f"{json.dumps(row)}\n" for row in events(stale=False))))
+    save(
+        dict.fromkeys(names.split(), "".join(f"{json.dumps(row)}\n" for row in events(stale=False)))
+    )
     code, output = run(f"analyze {names}")
     assert code == 0 and "2 runs" in output
 
@@ -89,7 +113,10 @@ def test_a_call_may_end_in_the_next_file(kind: str, with_seq: bool) -> None:
         if kind == "parquet":
             pq.write_table(pa.Table.from_pylist(some), name)
         elif kind == "csv":
-            cells = [list(some[0]), *(["" if v is None else str(v) for v in row.values()] for row in some)]
+            cells = [
+                list(some[0]),
+                *(["" if v is None else str(v) for v in row.values()] for row in some),
+            ]
             Path(name).write_text("".join(",".join(row) + "\n" for row in cells))
         else:
             Path(name).write_text("".join(f"{json.dumps(row)}\n" for row in some))
@@ -118,7 +145,9 @@ def test_rotated_logs_of_several_nodes(option: str) -> None:
 
 def test_a_rotated_syslog_of_several_hosts() -> None:
     said = [("n1", "leader"), ("n2", "candidate"), ("n2", "leader"), ("n1", "follower")]
-    lines = wrapped("journald", [(host, f"became {role} in term 1") for host, role in said]).splitlines(keepends=True)
+    lines = wrapped(
+        "journald", [(host, f"became {role} in term 1") for host, role in said]
+    ).splitlines(keepends=True)
     save({"syslog.1": b"".join(lines[:2]), "syslog": b"".join(lines[2:]), "m.toml": ROLES})
     code, output = run("analyze syslog syslog.1 --from m.toml")
     assert code == 1 and "syslog.1:1" in output and "syslog:1" in output

@@ -28,7 +28,12 @@ name = { constant = "raft.become_leader" }
 
 def call(client, seq, f, value, start):
     both = {"process": client, "f": f, "key": "x"}
-    yield both | {"seq": seq, "kind": "invoke", "time_ns": start, "value": value if f == "write" else None}
+    yield both | {
+        "seq": seq,
+        "kind": "invoke",
+        "time_ns": start,
+        "value": value if f == "write" else None,
+    }
     yield both | {"seq": seq + 1, "kind": "ok", "time_ns": start + 10, "value": value}
 
 
@@ -73,16 +78,33 @@ NODES = ["nodes/n1.log", "nodes/n2.log", "nodes/n3.log"]
         (LATE, {"complete": True}, "--join --complete", "violated"),
         ("late", {"complete": True}, "--complete", "violated"),
         (LATE, {"model": "kv:initial=0"}, "--join --model kv:initial=0", "unknown"),
-        (LATE, {"complete": True, "skew": "5ns", "settle": 2}, "--join --complete --skew 5ns --settle 2s", "violated"),
+        (
+            LATE,
+            {"complete": True, "skew": "5ns", "settle": 2},
+            "--join --complete --skew 5ns --settle 2s",
+            "violated",
+        ),
         ("stray", {}, "", "holds"),
-        ("stray/*.jsonl", {"checks": "clock.*", "everything": True}, "--check clock.* --all", "holds"),
+        (
+            "stray/*.jsonl",
+            {"checks": "clock.*", "everything": True},
+            "--check clock.* --all",
+            "holds",
+        ),
         (NODES, {"format": "node.toml"}, "--join --from node.toml", "violated"),
         (NODES[::-1], {"format": "node.toml"}, "--join --from node.toml", "violated"),
         ("nodes", {"format": "node.toml"}, "--from node.toml", "violated"),
-        ("history-stale-read", {"expect": "causal", "budget": "1s"}, "--expect causal --budget 1s", "holds"),
+        (
+            "history-stale-read",
+            {"expect": "causal", "budget": "1s"},
+            "--expect causal --budget 1s",
+            "holds",
+        ),
     ],
 )
-def test_the_command_line_and_python_give_the_same_json(source, keywords, options, verdict, command):
+def test_the_command_line_and_python_give_the_same_json(
+    source, keywords, options, verdict, command
+):
     paths = shlex.join([source] if isinstance(source, str) else source)
     _, out, _ = command(f"analyze {paths} {options} --no-config --format json")
     result = tracekit.analyze(source, **keywords)
@@ -96,7 +118,11 @@ def test_the_command_line_and_python_give_the_same_json(source, keywords, option
     [("stray", "stray/notes.txt"), ("nodes --from node.toml", "nodes/n3.log")],
 )
 def test_every_command_reads_the_same_events_and_says_what_it_skips(arguments, skipped, command):
-    for line in (f"analyze {arguments}", f"convert {arguments} -o run.parquet", f"show {arguments}"):
+    for line in (
+        f"analyze {arguments}",
+        f"convert {arguments} -o run.parquet",
+        f"show {arguments}",
+    ):
         code, out, err = command(line)
         assert code in (0, 1) and "2 events" in out and f"note: skipped {skipped}:" in err, line
     code, out, err = command(f"sql {arguments} 'select count(*) from events' --format csv")
@@ -141,7 +167,10 @@ def test_convert_never_overwrites_a_file_in_a_folder_that_it_reads(command):
 
 
 def test_of_a_jepsen_folder_with_other_runs_the_history_is_shown(command):
-    write("store/history.edn", "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n")
+    write(
+        "store/history.edn",
+        "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n",
+    )
     log("store/other.jsonl", leader("n1"))
     code, out, err = command("show store")
     assert code == 0 and "2 events" in out and "only history.edn is read" in err

@@ -60,7 +60,16 @@ def history(calls: str, start: int = START) -> list[Row]:
         for kind in ("invoke", "ok"):
             known = None if value == "nil" or (kind, f) == ("invoke", "read") else int(value)
             time = (start + len(rows)) * SECOND
-            rows.append({"process": client, "kind": kind, "f": f, "key": key, "value": known, "time_ns": time})
+            rows.append(
+                {
+                    "process": client,
+                    "kind": kind,
+                    "f": f,
+                    "key": key,
+                    "value": known,
+                    "time_ns": time,
+                }
+            )
     return rows
 
 
@@ -81,7 +90,9 @@ def in_own_words(row: Row) -> Row:
     }  # fmt: skip
 
 
-def analyze_halves(names: str, reader: str, calls: str, cut: int, option: str = "") -> tuple[int, str]:
+def analyze_halves(
+    names: str, reader: str, calls: str, cut: int, option: str = ""
+) -> tuple[int, str]:
     rows = history(calls) if reader == "native" else list(map(in_own_words, history(calls)))
     older, newer = names.split()
     save({older: jsonl(rows[:cut]), newer: jsonl(rows[cut:]), "m.toml": MAPPING})
@@ -124,7 +135,13 @@ def test_the_stale_value_may_come_from_any_earlier_file() -> None:
 
 def test_a_rotated_log_goes_on_after_a_restart() -> None:
     rows = history(STALE)
-    save({"0.log.20260305-084000": jsonl(rows[:2]), "0.log": jsonl(rows[2:5]), "1.log": jsonl(rows[5:])})
+    save(
+        {
+            "0.log.20260305-084000": jsonl(rows[:2]),
+            "0.log": jsonl(rows[2:5]),
+            "1.log": jsonl(rows[5:]),
+        }
+    )
     code, output = run("analyze .")
     assert code == 1 and "(3 files)" in output
 
@@ -132,15 +149,25 @@ def test_a_rotated_log_goes_on_after_a_restart() -> None:
 @pytest.mark.parametrize(("bobs_cut", "stale_code"), [(6, 3), (10, 1)])
 def test_each_client_has_its_own_series(bobs_cut: int, stale_code: int) -> None:
     for value, expected in ((1, stale_code), (2, 0)):
-        rows = history(f"ann write x 1, bob read x 1, ann write x 2, ann read x {value}, bob read x {value}")
+        rows = history(
+            f"ann write x 1, bob read x 1, ann write x 2, ann read x {value}, bob read x {value}"
+        )
         for client, cut in (("ann", 6), ("bob", bobs_cut)):
             for number, half in enumerate(filter(None, (rows[:cut], rows[cut:]))):
-                save({f"{client}-{number}.jsonl": jsonl([row for row in half if row["process"] == client])})
+                save(
+                    {
+                        f"{client}-{number}.jsonl": jsonl(
+                            [row for row in half if row["process"] == client]
+                        )
+                    }
+                )
         assert run("analyze .")[0] == expected
 
 
 def back_to_back(*tests: str) -> None:
-    save({f"test-{k}.jsonl": jsonl(history(calls, START + 20 * k)) for k, calls in enumerate(tests)})
+    save(
+        {f"test-{k}.jsonl": jsonl(history(calls, START + 20 * k)) for k, calls in enumerate(tests)}
+    )
 
 
 def test_independent_tests_are_never_read_joined(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -170,14 +197,25 @@ def test_clients_may_have_new_names_after_a_restart() -> None:
 
 def test_shuffled_parts_are_tried_joined() -> None:
     rows = history("ann write x 1, ann write x 2, ann read x 1, ann write y 1, ann read y 1")
-    save({"part-00000.json": jsonl(rows[:2] + rows[4:6]), "part-00001.json": jsonl(rows[2:4] + rows[6:])})
+    save(
+        {
+            "part-00000.json": jsonl(rows[:2] + rows[4:6]),
+            "part-00001.json": jsonl(rows[2:4] + rows[6:]),
+        }
+    )
     assert run("analyze .")[0] == 3
 
 
 def test_terms_that_go_on_are_tried_joined() -> None:
     leaders = [("n1", 1), ("n2", 2), ("n1", 2), ("n2", 3)]
     rows = [
-        {"process": node, "kind": "internal", "raft.role": "leader", "raft.term": term, "time_ns": time}
+        {
+            "process": node,
+            "kind": "internal",
+            "raft.role": "leader",
+            "raft.term": term,
+            "time_ns": time,
+        }
         for time, (node, term) in enumerate(leaders)
     ]
     save({"a.jsonl": jsonl(rows[:2]), "b.jsonl": jsonl(rows[2:])})
@@ -186,7 +224,9 @@ def test_terms_that_go_on_are_tried_joined() -> None:
 
 
 def test_files_without_times_are_not_joined() -> None:
-    rows = [{name: value for name, value in row.items() if name != "time_ns"} for row in history(STALE)]
+    rows = [
+        {name: value for name, value in row.items() if name != "time_ns"} for row in history(STALE)
+    ]
     save({"0.log": jsonl(rows[:6]), "1.log": jsonl(rows[6:])})
     assert "2 runs: 2 hold" in run("analyze .")[1]
     code, output = run("analyze . --join")
@@ -198,7 +238,10 @@ def test_join_orders_whatever_has_times(form: str) -> None:
     for calls, expected in ((STALE, 1), (CORRECT, 0)):
         rows = history(calls)
         columns = list(rows[0])
-        heads = [{"tracekit.version": 1, "tracekit.run": {"system": system}} for system in ("shop", "bank")]
+        heads = [
+            {"tracekit.version": 1, "tracekit.run": {"system": system}}
+            for system in ("shop", "bank")
+        ]
         older, newer = {
             "formats": (jsonl(rows[:5]), csv(rows[5:], columns)),
             "headers": (csv(rows[:5], columns), csv(rows[5:], columns[::-1])),
@@ -212,7 +255,10 @@ def test_join_orders_whatever_has_times(form: str) -> None:
 
 
 def test_join_keeps_the_calls_of_interleaved_files_apart() -> None:
-    lines = [f"2026-03-05T10:00:0{k}Z ann {call}\n" for k, call in enumerate(["put 1", "put 2", "get 2", "get 1"])]
+    lines = [
+        f"2026-03-05T10:00:0{k}Z ann {call}\n"
+        for k, call in enumerate(["put 1", "put 2", "get 2", "get 1"])
+    ]
     save({"a": "".join(lines[::2]), "b": "".join(lines[1::2]), "m.toml": CALLS})
     assert run("analyze a b --join --from m.toml")[0] == 1
 
@@ -237,7 +283,9 @@ def test_the_files_of_one_run_get_distinct_names(files: str, processes: str) -> 
     assert result.exit_code == 1 and sorted(result.trace.processes) == processes.split()
 
 
-@pytest.mark.parametrize("names", ["n1.log.1772700000 n1.log", "n1.1772700000.log n1.log", "old/n1.log.1 n1.log"])
+@pytest.mark.parametrize(
+    "names", ["n1.log.1772700000 n1.log", "n1.1772700000.log n1.log", "old/n1.log.1 n1.log"]
+)
 def test_rotated_files_keep_one_name(names: str) -> None:
     save({name: f"2026-03-05T10:00:0{k}Z ann put 1\n" for k, name in enumerate(names.split())})
     save({"m.toml": CALLS.replace('process = "client"', 'process = "@file"')})
@@ -252,7 +300,10 @@ def test_folders_with_the_same_processes_stay_separate_runs(layout: str) -> None
 
 
 def test_unnamed_servers_in_folders_are_different_servers() -> None:
-    line = "2027-02-11T05:00:1{}.000+0000 I REPL     [exec-1] election succeeded, assuming primary role in term 1\n"
+    line = (
+        "2027-02-11T05:00:1{}.000+0000 I REPL     [exec-1] election succeeded, "
+        "assuming primary role in term 1\n"
+    )
     save({f"n{k}/db.log": line.format(k) for k in (1, 2)})
     code, output = run("analyze .")
     assert code == 1 and "n1/db and n2/db both led term 1" in output
@@ -260,7 +311,9 @@ def test_unnamed_servers_in_folders_are_different_servers() -> None:
 
 def test_many_failing_tests_are_not_all_checked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     tried: list[Sequence[str]] = []
-    monkeypatch.setattr("tracekit.analysis.analyst.Analyst._check_joined", lambda *given: tried.append(given[-1]))
+    monkeypatch.setattr(
+        "tracekit.analysis.analyst.Analyst._check_joined", lambda *given: tried.append(given[-1])
+    )
     back_to_back(*[STALE] * 15)
     assert "15 runs: 15 violated" in run("analyze .")[1]
     assert list(map(len, tried)) == [2]
@@ -283,7 +336,9 @@ def test_a_member_that_never_led_has_the_format_of_the_others() -> None:
 def save_table(names: str, calls: str) -> None:
     save({"table/README.txt": "A history.\n", "table/notes.md": "None.\n"})
     for half, name in enumerate(names.split()):
-        pq.write_table(pa.Table.from_pylist(history(calls)[6 * half : 6 * half + 6]), f"table/{name}")
+        pq.write_table(
+            pa.Table.from_pylist(history(calls)[6 * half : 6 * half + 6]), f"table/{name}"
+        )
 
 
 @pytest.mark.parametrize(

@@ -87,20 +87,27 @@ def test_a_partitioned_trace_is_one_run(column: str) -> None:
 
 
 def test_partitions_that_destroy_the_order_decide_nothing() -> None:
-    pq.write_to_dataset(pa.Table.from_pylist(events(stale=False)).drop_columns("time_ns"), "run", ["kind"])
+    pq.write_to_dataset(
+        pa.Table.from_pylist(events(stale=False)).drop_columns("time_ns"), "run", ["kind"]
+    )
     assert run("analyze run")[0] == 3
 
 
 def test_folders_named_after_seeds_are_separate_runs() -> None:
     for seed in (1, 2):
         Path(f"runs/seed={seed}").mkdir(parents=True)
-        tracekit.write_parquet(tracekit.read_trace("raft-commit-index-decreased"), f"runs/seed={seed}/run.parquet")
+        tracekit.write_parquet(
+            tracekit.read_trace("raft-commit-index-decreased"), f"runs/seed={seed}/run.parquet"
+        )
     assert "2 runs" in run("analyze runs")[1]
 
 
 @pytest.mark.slow
 def test_a_trace_from_duckdb() -> None:
-    """Version 2 has DELTA encodings. Ids are UUIDs, counters are decimals, and times are in microseconds."""
+    """Version 2 has DELTA encodings.
+
+    Ids are UUIDs, counters are decimals, and times are in microseconds.
+    """
     duckdb.sql("""COPY (
         SELECT 'n' || i % 2 AS process, ['send', 'receive'][i % 2 + 1] AS kind, md5((i // 2)::text)::uuid AS message,
             (i + 1 - 2 * (i = 999)::int)::decimal(38, 0) AS lamport, make_timestamp(i) AS time_ns, 'note ' || i AS note
@@ -110,7 +117,10 @@ def test_a_trace_from_duckdb() -> None:
     assert "DELTA_LENGTH_BYTE_ARRAY" in encodings
     result = tracekit.analyze("run.parquet")
     fields = result.execution.trace.fields(2)
-    assert uuid.UUID(fields["message"]).hex == "c4ca4238a0b923820dcc509a6f75849b" and "-" in fields["message"]
+    assert (
+        uuid.UUID(fields["message"]).hex == "c4ca4238a0b923820dcc509a6f75849b"
+        and "-" in fields["message"]
+    )
     assert (fields["time_ns"], fields["lamport"], fields["note"]) == (2000, 3, "note 2")
     assert [check.check for check in result.checks if check.violations] == ["clock.lamport"]
 
@@ -124,38 +134,72 @@ def test_strings_without_annotation() -> None:
     pq.write_table(table, "run.parquet", store_schema=False)
     trace = tracekit.read_trace("run.parquet")
     assert trace.processes == ("a", "b") and not trace.set_aside.count
-    assert trace.fields(0) == {"message": "\\xff1", "vclock": [1], "raft.voters": ["a", "b"], "value": "1.5"}
+    assert trace.fields(0) == {
+        "message": "\\xff1",
+        "vclock": [1],
+        "raft.voters": ["a", "b"],
+        "value": "1.5",
+    }
     assert trace.fields(1)["value"] == "2"
 
 
 def test_a_trace_from_pandas_or_go() -> None:
     """pandas stores integers with gaps as floats. Go exports only fields with capitals."""
-    frame = pd.DataFrame(events(stale=True)).rename(columns=str.title).rename(columns={"Time_Ns": "TimeNs"})
-    frame.assign(Process=[1, 1, 1, 1, 2, 2], Kind=frame["Kind"].str.upper()).to_parquet("run.parquet")
+    frame = (
+        pd.DataFrame(events(stale=True))
+        .rename(columns=str.title)
+        .rename(columns={"Time_Ns": "TimeNs"})
+    )
+    frame.assign(Process=[1, 1, 1, 1, 2, 2], Kind=frame["Kind"].str.upper()).to_parquet(
+        "run.parquet"
+    )
     assert tracekit.analyze("run.parquet").exit_code == tracekit.analyze(frame).exit_code == 1
-    assert tracekit.read_trace("run.parquet").fields(0) == {"f": "write", "key": "x", "time_ns": 0, "value": "1"}
+    assert tracekit.read_trace("run.parquet").fields(0) == {
+        "f": "write",
+        "key": "x",
+        "time_ns": 0,
+        "value": "1",
+    }
 
 
 def test_the_extra_columns_of_operations_are_kept() -> None:
-    frame = calls(stale=True).to_pandas().set_axis(["client", "f", "key", "value", "start", "end"], axis=1)
+    frame = (
+        calls(stale=True)
+        .to_pandas()
+        .set_axis(["client", "f", "key", "value", "start", "end"], axis=1)
+    )
     trace = tracekit.analyze(
         frame.assign(replica=["r1", "r1", "r2"], index=[7, 8, 9], tags=[{"a": 1}] * 3)
     ).execution.trace
-    assert [trace.fields(5)[name] for name in ("replica", "call.index", "tags")] == ["r2", 9, '{"a": 1}']
+    assert [trace.fields(5)[name] for name in ("replica", "call.index", "tags")] == [
+        "r2",
+        9,
+        '{"a": 1}',
+    ]
 
 
 @pytest.mark.slow
 def test_columns_that_only_happen_to_be_called_process_and_kind() -> None:
-    rows = [("a", "send", "m1", 5), ("b", "recv", "m1", 2), ("b", "send", "m2", 3), ("a", "recv", "m2", 6)]
+    rows = [
+        ("a", "send", "m1", 5),
+        ("b", "recv", "m1", 2),
+        ("b", "send", "m2", 3),
+        ("a", "recv", "m2", 6),
+    ]
     frame = pd.DataFrame(rows, columns=["process", "kind", "msg_id", "lamport_ts"])
     frame.to_csv("run.csv", index=False)
     frame.to_parquet("run.parquet")
     save({"run.jsonl": "".join(f"{json.dumps(row)}\n" for row in frame.to_dict("records"))})
-    assert [tracekit.analyze(source).exit_code for source in ("run.csv", "run.parquet", "run.jsonl", frame)] == [1] * 4
+    assert [
+        tracekit.analyze(source).exit_code
+        for source in ("run.csv", "run.parquet", "run.jsonl", frame)
+    ] == [1] * 4
 
 
 def as_csv(rows: list[list[object]], delimiter: str) -> str:
-    return "".join(delimiter.join("" if cell is None else str(cell) for cell in row) + "\r\n" for row in rows)
+    return "".join(
+        delimiter.join("" if cell is None else str(cell) for cell in row) + "\r\n" for row in rows
+    )
 
 
 @pytest.mark.sweep(quick=3)
@@ -163,8 +207,13 @@ def as_csv(rows: list[list[object]], delimiter: str) -> str:
 @pytest.mark.parametrize("above", ["", "\ufeff", "sep={0}\n", "Run 7 of the store{0}{0}\n{0}{0}\n"])
 def test_a_trace_as_a_spreadsheet_saves_it(above: str, delimiter: str) -> None:
     for stale in (False, True):
-        rows = [["Process", "KIND", "F", "Key", "Time NS", "Value"], *map(list, map(dict.values, events(stale=stale)))]
-        save({"run.csv": above.format(delimiter.strip(" ")) + as_csv([*rows, [None] * 6], delimiter)})
+        rows = [
+            ["Process", "KIND", "F", "Key", "Time NS", "Value"],
+            *map(list, map(dict.values, events(stale=stale))),
+        ]
+        save(
+            {"run.csv": above.format(delimiter.strip(" ")) + as_csv([*rows, [None] * 6], delimiter)}
+        )
         code, output = run("analyze run.csv")
         assert code == stale and "as tracekit-csv" in output
     assert f"run.csv:{above.count(chr(10)) + 7}" in output
@@ -185,8 +234,15 @@ def test_times_as_people_write_them(unit: str, write, option: str) -> None:
     mapping = MAPPING.replace("iso", unit).replace("item", "key").replace("amount", "value")
     for stale in (False, True):
         made = (("a", "PUT", 1), ("a", "PUT", 2), ("b", "GET", 1 if stale else 2))
-        rows = [[who, op, "x", value, write(2 * k), write(2 * k + 1)] for k, (who, op, value) in enumerate(made)]
-        table = [["Client", "Op", "Key", "Value", "Started", "Ended"], *rows, ["c", "PUT", "x", 3, write(6), "n/a"]]
+        rows = [
+            [who, op, "x", value, write(2 * k), write(2 * k + 1)]
+            for k, (who, op, value) in enumerate(made)
+        ]
+        table = [
+            ["Client", "Op", "Key", "Value", "Started", "Ended"],
+            *rows,
+            ["c", "PUT", "x", 3, write(6), "n/a"],
+        ]
         save({"m.toml": f"[csv]\n{mapping}", "run.csv": "sep=;\n" + as_csv(table, ";")})
         code, output = run(f"analyze run.csv {option}")
         assert code == stale, output
@@ -207,6 +263,15 @@ def test_a_draft_sees_an_operation_that_first_appears_late_in_a_table(monkeypatc
     monkeypatch.setattr("tracekit.inputs.tables.SAMPLE", 20)
     operations = ["put"] * 100 + ["fetch"]
     times = [10 * row for row in range(101)]
-    columns = {"client": ["a"] * 101, "op": operations, "value": [*range(100), 5], "start_ms": times}
-    columns |= {"end_ms": [time + 5 for time in times], "note": pa.nulls(101), "is_retry": [False] * 101}
+    columns = {
+        "client": ["a"] * 101,
+        "op": operations,
+        "value": [*range(100), 5],
+        "start_ms": times,
+    }
+    columns |= {
+        "end_ms": [time + 5 for time in times],
+        "note": pa.nulls(101),
+        "is_retry": [False] * 101,
+    }
     assert tracekit.analyze(pa.table(columns)).exit_code == 1

@@ -1,4 +1,6 @@
-"""A reader's counts add up across the pieces of a log by their code and number, whatever their sentences say."""
+"""A reader's counts add up across the pieces of a log by their code and number, whatever their
+sentences say.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,9 @@ CARRY = 'key = { column = "req", carry = true }'
 
 def write_log(carried: int, fields: str = CARRY) -> None:
     """Writes a log in which this many rows lack `req`, and one more lacks `other`."""
-    Path("app.toml").write_text(f'[event]\nprocess = "node"\nkind = "kind"\nlamport = "n"\n{fields}\n')
+    Path("app.toml").write_text(
+        f'[event]\nprocess = "node"\nkind = "kind"\nlamport = "n"\n{fields}\n'
+    )
     values = [{"req": "x", "other": "y"}, {"req": "x"}, *[{}] * carried]
     rows = [{"node": "a", "kind": "internal", "n": n, **more} for n, more in enumerate(values)]
     LOG.write_text("".join(json.dumps(row) + "\n" for row in rows))
@@ -51,12 +55,18 @@ def test_each_piece_has_the_count_so_far() -> None:
     write_log(3)
     pieces = feed(LOG, FORMATS, every_line(LOG))
     statements = dict.fromkeys(statement for piece in pieces for statement in counts(piece))
-    assert [statement.partition(" line in ")[2] for statement in statements] == ["1 row", "2 rows", "3 rows"]
+    assert [statement.partition(" line in ")[2] for statement in statements] == [
+        "1 row",
+        "2 rows",
+        "3 rows",
+    ]
     assert {code_of(statement) for statement in statements} == {Assumed.READER}
 
 
 def test_rewording_does_not_change_the_sum(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(tallies.SENTENCES, tallies.CARRIED, "from up to 1 line earlier, {rows} carried {field}")
+    monkeypatch.setitem(
+        tallies.SENTENCES, tallies.CARRIED, "from up to 1 line earlier, {rows} carried {field}"
+    )
     write_log(9)
     assert_counts(["from up to 1 line earlier, 9 rows carried key"])
 

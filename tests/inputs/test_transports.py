@@ -1,4 +1,7 @@
-"""Wrappers cut long lines into pieces and lose lines. The styles below are those of journalctl 252."""
+"""Wrappers cut long lines into pieces and lose lines.
+
+The styles below are those of journalctl 252.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,12 @@ from tests.inputs.support import CALLS, run, save
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
-SERVICE = {"_HOSTNAME": "birch", "SYSLOG_IDENTIFIER": "shop", "_PID": "412", "_SYSTEMD_UNIT": "shop.service"}
+SERVICE = {
+    "_HOSTNAME": "birch",
+    "SYSLOG_IDENTIFIER": "shop",
+    "_PID": "412",
+    "_SYSTEMD_UNIT": "shop.service",
+}
 WEB = {"SYSLOG_IDENTIFIER": "web", "_PID": "500", "_SYSTEMD_UNIT": "web.service"}
 TIME = "2026-03-05T08:40:00.000000000Z"
 
@@ -34,7 +42,9 @@ def verbose(entry):
 
 
 def short(time, name="SYSLOG_IDENTIFIER"):
-    return lambda entry: f"{time} {entry['_HOSTNAME']} {entry[name]}[{entry['_PID']}]: {entry['MESSAGE']}"
+    return lambda entry: (
+        f"{time} {entry['_HOSTNAME']} {entry[name]}[{entry['_PID']}]: {entry['MESSAGE']}"
+    )
 
 
 STYLES = {
@@ -62,21 +72,38 @@ def journal(style, messages, name="run.log"):
     lines = []
     for k, message in enumerate(messages):
         own = message if isinstance(message, dict) else {"MESSAGE": message}
-        line = STYLES[style]({"__CURSOR": "s=1", "__REALTIME_TIMESTAMP": str(1772700000 * 10**6 + k), **SERVICE, **own})
+        line = STYLES[style](
+            {
+                "__CURSOR": "s=1",
+                "__REALTIME_TIMESTAMP": str(1772700000 * 10**6 + k),
+                **SERVICE,
+                **own,
+            }
+        )
         lines.append(line if isinstance(line, bytes) else line.encode())
     save({name: b"\n".join(lines) + b"\n"})
 
 
 def notice(unit="shop.service"):
-    names = {"SYSLOG_IDENTIFIER": "systemd-journald", "_SYSTEMD_UNIT": "systemd-journald.service", "_PID": "290"}
+    names = {
+        "SYSLOG_IDENTIFIER": "systemd-journald",
+        "_SYSTEMD_UNIT": "systemd-journald.service",
+        "_PID": "290",
+    }
     return {**names, "MESSAGE": f"Suppressed 2 messages from {unit}"}
 
 
 def history(last, first=1):
     """Six lines: a writes `first` and 2, and then b reads `last`."""
     calls = (("a", "write", first), ("a", "write", 2), ("b", "read", last))
-    rows = [{"process": who, "kind": kind, "f": f, "value": v} for who, f, v in calls for kind in ("invoke", "ok")]
-    return [json.dumps({"time_ns": 1000 * k, **row}, ensure_ascii=False) for k, row in enumerate(rows)]
+    rows = [
+        {"process": who, "kind": kind, "f": f, "value": v}
+        for who, f, v in calls
+        for kind in ("invoke", "ok")
+    ]
+    return [
+        json.dumps({"time_ns": 1000 * k, **row}, ensure_ascii=False) for k, row in enumerate(rows)
+    ]
 
 
 STALE = history(1)
@@ -101,7 +128,9 @@ def test_dropped_messages_count_like_a_gap(style):
         assert code == expected and "the log has lost 2 lines" in output
 
 
-@pytest.mark.parametrize(("style", "message"), [("json", None), ("json-pretty", None), ("short", "[9B blob data]")])
+@pytest.mark.parametrize(
+    ("style", "message"), [("json", None), ("json-pretty", None), ("short", "[9B blob data]")]
+)
 def test_withheld_messages_count_like_a_gap(style, message):
     journal(style, [*STALE[:4], message, message, *STALE[4:]])
     assert verdict() == 3
@@ -137,7 +166,9 @@ def test_a_value_is_not_a_notice():
 def test_losses_count_while_following(style):
     journal(style, ["\n".join(STALE[:4]), notice(), *STALE[4:]])
     command = [sys.executable, "-m", "tracekit", "analyze", "-", "--follow"]
-    done = subprocess.run(command, input=Path("run.log").read_bytes(), capture_output=True, check=False)
+    done = subprocess.run(
+        command, input=Path("run.log").read_bytes(), capture_output=True, check=False
+    )
     assert done.returncode == 3 and b"the log has lost 2 lines" in done.stdout
 
 
@@ -155,8 +186,16 @@ def test_a_converted_file_keeps_its_losses(file):
 
 @pytest.mark.parametrize("unwrap", ["", "unwrap = false", "unwrap = true"])
 def test_no_mapping_ignores_a_loss(unwrap):
-    lines = [f"2026-03-05T08:40:{k}0Z {call}" for k, call in enumerate(["ann put 1", "ann put 2", "bob get 1"])]
-    save({"m.toml": f"{unwrap}\n" + CALLS.replace("'^", "'").replace("[text]", "[text]\nignore = 'Suppressed'")})
+    lines = [
+        f"2026-03-05T08:40:{k}0Z {call}"
+        for k, call in enumerate(["ann put 1", "ann put 2", "bob get 1"])
+    ]
+    save(
+        {
+            "m.toml": f"{unwrap}\n"
+            + CALLS.replace("'^", "'").replace("[text]", "[text]\nignore = 'Suppressed'")
+        }
+    )
     journal("short", lines)
     assert verdict("--from m.toml") == 1
     journal("short", [*lines[:2], notice(), lines[2]])
@@ -164,7 +203,9 @@ def test_no_mapping_ignores_a_loss(unwrap):
 
 
 @pytest.mark.parametrize("style", ["short", "cat"])
-@pytest.mark.parametrize("form", ["{{:process {}, :type :{kind}, :f :{f}, :value {value}}}", "{} :{kind} :{f} {value}"])
+@pytest.mark.parametrize(
+    "form", ["{{:process {}, :type :{kind}, :f :{f}, :value {value}}}", "{} :{kind} :{f} {value}"]
+)
 def test_a_jepsen_history_may_lose_lines(style, form):
     lines = [form.format(k // 4, **json.loads(line)) for k, line in enumerate(STALE)]
     journal(style, [*lines[:4], notice(), *lines[4:]])
@@ -201,7 +242,12 @@ def test_cri_pieces_may_be_cut_at_any_byte():
     *whole, last = (line.encode() for line in history("é€🙂", "é€🙂"))
     for cut in range(len(last) - 12, len(last) + 1):
         lines = [b"stdout F " + line for line in whole]
-        lines += [b"stdout P " + last[:cut], b"stderr P disk is", b"stdout F " + last[cut:], b"stderr F  slow"]
+        lines += [
+            b"stdout P " + last[:cut],
+            b"stderr P disk is",
+            b"stdout F " + last[cut:],
+            b"stderr F  slow",
+        ]
         save({"run.log": b"".join(TIME.encode() + b" " + line + b"\n" for line in lines)})
         assert values()[5] == '"é€🙂"'
 
@@ -209,15 +255,28 @@ def test_cri_pieces_may_be_cut_at_any_byte():
 @pytest.mark.parametrize("other", [{"stream": "stderr"}, {"container_name": "web"}])
 def test_docker_pieces_are_joined_by_stream(other):
     records = [{"log": f"{line}\n"} for line in STALE[:5]]
-    records += [{"log": STALE[5][:30]}, {"log": "disk is slow\n", **other}, {"log": f"{STALE[5][30:]}\n"}]
+    records += [
+        {"log": STALE[5][:30]},
+        {"log": "disk is slow\n", **other},
+        {"log": f"{STALE[5][30:]}\n"},
+    ]
     common = {"stream": "stdout", "time": TIME, "container_name": "shop"}
     save({"run.log": "".join(f"{json.dumps(common | record)}\n" for record in records)})
     assert verdict() == 1
 
 
 PIECE = {"CONTAINER_PARTIAL_MESSAGE": "true"}
-FIRST = {**PIECE, "CONTAINER_PARTIAL_ID": "x", "CONTAINER_PARTIAL_ORDINAL": "1", "CONTAINER_PARTIAL_LAST": "false"}
-LAST = {"CONTAINER_PARTIAL_ID": "x", "CONTAINER_PARTIAL_ORDINAL": "2", "CONTAINER_PARTIAL_LAST": "true"}
+FIRST = {
+    **PIECE,
+    "CONTAINER_PARTIAL_ID": "x",
+    "CONTAINER_PARTIAL_ORDINAL": "1",
+    "CONTAINER_PARTIAL_LAST": "false",
+}
+LAST = {
+    "CONTAINER_PARTIAL_ID": "x",
+    "CONTAINER_PARTIAL_ORDINAL": "2",
+    "CONTAINER_PARTIAL_LAST": "true",
+}
 
 
 @pytest.mark.parametrize("style", ["json", "export", "verbose"])
@@ -227,7 +286,11 @@ LAST = {"CONTAINER_PARTIAL_ID": "x", "CONTAINER_PARTIAL_ORDINAL": "2", "CONTAINE
     ({"_LINE_BREAK": "line-max", "_STREAM_ID": "a"}, {"_STREAM_ID": "b"}, {"_STREAM_ID": "a"}),
 ])  # fmt: skip
 def test_journald_pieces_are_joined_by_stream(style, first, other, last):
-    pieces = [first | {"MESSAGE": STALE[5][:30]}, other | {"MESSAGE": "slow"}, last | {"MESSAGE": STALE[5][30:]}]
+    pieces = [
+        first | {"MESSAGE": STALE[5][:30]},
+        other | {"MESSAGE": "slow"},
+        last | {"MESSAGE": STALE[5][30:]},
+    ]
     journal(style, [*STALE[:5], *pieces])
     assert verdict() == 1
 
@@ -245,10 +308,14 @@ def test_a_line_that_lacks_a_piece_is_lost(start, ordinal):
 @pytest.mark.parametrize("size", [0x10A, 0xA0D, 0x1FF])
 def test_binary_fields_may_hold_anything(size):
     forged = f"\n\nMESSAGE={STALE[0]}\nMESSAGE\n\1\0\0\0\0\0\0\0x\n".ljust(size, "\r")
-    journal("export", [{"DUMP": forged, "MESSAGE": "\n".join(STALE[:5])}, f"\x1b[31m{STALE[5]}\x1b[0m"])
+    journal(
+        "export", [{"DUMP": forged, "MESSAGE": "\n".join(STALE[:5])}, f"\x1b[31m{STALE[5]}\x1b[0m"]
+    )
     trace = tracekit.read_trace("run.log")
     assert len(trace) == 6 and not trace.set_aside.count
-    assert STALE[5].encode() in Path("run.log").read_bytes().split(b"\n")[trace.fields(5)["line"] - 1]
+    assert (
+        STALE[5].encode() in Path("run.log").read_bytes().split(b"\n")[trace.fields(5)["line"] - 1]
+    )
     assert verdict() == 1
 
 

@@ -20,11 +20,15 @@ from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.drafts.line_shapes import find_shapes
 from tracekit.mappings.lines.expressions import compile_line
 
-LOG = "10:00:01 INFO k1 ist's in Runde 4\n10:00:02 INFO k2 wartet auf $HOME\n10:00:03 WARN k2 ist's in Runde 4\n"
+LOG = (
+    "10:00:01 INFO k1 ist's in Runde 4\n10:00:02 INFO k2 wartet auf $HOME\n"
+    "10:00:03 WARN k2 ist's in Runde 4\n"
+)
 PIECES = [
     *re.findall(
         r"\S+",
-        "ab cd A B T3 n1 7 -1 2.5ms 10:00:01 INFO [1,2] {a:1} {x} {} {x...} ... .. => \\n größe 节点 节点1 x_y ٣",
+        "ab cd A B T3 n1 7 -1 2.5ms 10:00:01 INFO [1,2] {a:1} {x} {} {x...} ... .. "
+        "=> \\n größe 节点 节点1 x_y ٣",
     ),
     *"{}[]()<>\"'\\.,:;=-*#|/@?\t\x1b\x00\xa0\u2003\u202e→",
     *" " * 25,
@@ -44,7 +48,10 @@ def assert_templates_match(lines):
         line = parse_line(f"{shape.template} => event")
         own = [lines[position] for position in shape.lines]
         assert shape.template.isprintable() and not line.placeholders and line.height == 1, own
-        assert compile_line(line, Description((line,))).found.found_in(pa.array(own)).all(), (shape.template, own)
+        assert compile_line(line, Description((line,))).found.found_in(pa.array(own)).all(), (
+            shape.template,
+            own,
+        )
 
 
 def random_lines(seed):
@@ -65,7 +72,9 @@ def test_every_template_matches_the_lines_that_it_stands_for(seed):
 
 
 def test_long_lines_get_valid_templates():
-    assert_templates_match(["a=1 " * 500, "word " * 500, "x" * 5000, "{" * 100 + "a", "lengthy-word-" * 40 + " b" * 99])
+    assert_templates_match(
+        ["a=1 " * 500, "word " * 500, "x" * 5000, "{" * 100 + "a", "lengthy-word-" * 40 + " b" * 99]
+    )
 
 
 @pytest.mark.parametrize(
@@ -88,7 +97,11 @@ def test_values_become_placeholders(lines, expected):
 
 
 def test_shapes_do_not_depend_on_the_language():
-    lines = [f"{who} became {role} in term 1" for who in ("ann", "bob", "eve") for role in ("leader", "follower")]
+    lines = [
+        f"{who} became {role} in term 1"
+        for who in ("ann", "bob", "eve")
+        for role in ("leader", "follower")
+    ]
     foreign = templates(codecs.encode(line, "rot13") for line in lines)
     assert [codecs.decode(template, "rot13") for template in foreign] == templates(lines)
 
@@ -108,7 +121,9 @@ def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
     chatter = "".join(f"{'bla ' * length}1\n" for length in range(1, 30))
     for number in range(12):
         (tmp_path / f"{number}.log").write_text(chatter)
-    (tmp_path / "last.log.gz").write_bytes(gzip.compress(b"\x1b[31mganz selten\x1b[0m und ziemlich \x07 laut 5\n"))
+    (tmp_path / "last.log.gz").write_bytes(
+        gzip.compress(b"\x1b[31mganz selten\x1b[0m und ziemlich \x07 laut 5\n")
+    )
     output = run("analyze", tmp_path).output
     assert output.count("error[TK201]") == 1 and len(output.splitlines()) < 36
     assert "ganz selten und ziemlich ... laut {} => VERB" in output
@@ -117,9 +132,13 @@ def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
 def test_infer_lists_every_shape_for_editing(tmp_path):
     (tmp_path / "a.log").write_text(LOG)
     table = run("convert", tmp_path / "a.log", "--infer").stdout
-    assert tomllib.loads(table) == {"lines": {"{} ist's in Runde {}": "", "{} wartet auf $HOME": ""}}
+    assert tomllib.loads(table) == {
+        "lines": {"{} ist's in Runde {}": "", "{} wartet auf $HOME": ""}
+    }
     assert "# 2 × 10:00:01 INFO k1" in table
-    edited = table.replace('{} ist\'s in Runde {}" = ""', '{process} ist\'s in Runde {term}" = "leader"')
+    edited = table.replace(
+        '{} ist\'s in Runde {}" = ""', '{process} ist\'s in Runde {term}" = "leader"'
+    )
     (tmp_path / "a.toml").write_text(edited, encoding="utf-8")
     assert run("analyze", tmp_path / "a.log", "--from", tmp_path / "a.toml").return_value == 1
 

@@ -16,8 +16,16 @@ pytestmark = pytest.mark.usefixtures("in_own_folder")
 
 
 def elections(second_term: int, template: str = "became {} in term {}") -> list[tuple[str, str]]:
-    steps = (("db-1", "candidate", 1), ("db-1", "leader", 1), ("db-2", "candidate", 1), ("db-2", "leader", 1))
-    return [(node, template.format(role, term if node == "db-1" else second_term)) for node, role, term in steps]
+    steps = (
+        ("db-1", "candidate", 1),
+        ("db-1", "leader", 1),
+        ("db-2", "candidate", 1),
+        ("db-2", "leader", 1),
+    )
+    return [
+        (node, template.format(role, term if node == "db-1" else second_term))
+        for node, role, term in steps
+    ]
 
 
 ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
@@ -27,10 +35,21 @@ ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_each_source_is_a_process(wrapper: str, option: str) -> None:
-    save({"m.toml": ROLES, "good.log": wrapped(wrapper, elections(2)), "bad.log": wrapped(wrapper, elections(1))})
+    save(
+        {
+            "m.toml": ROLES,
+            "good.log": wrapped(wrapper, elections(2)),
+            "bad.log": wrapped(wrapper, elections(1)),
+        }
+    )
     assert run(f"analyze good.log {option}")[0] == 0
     code, output = run(f"analyze bad.log {option}")
-    assert code == 1 and "bad.log:2" in output and "bad.log:4" in output and "removed from each line" in output
+    assert (
+        code == 1
+        and "bad.log:2" in output
+        and "bad.log:4" in output
+        and "removed from each line" in output
+    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -46,7 +65,13 @@ def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
 def test_a_mapping_that_reads_the_wrapper_keeps_its_meaning() -> None:
     mapping = ROLES.replace("'became", r"'^(?<node>\S+).*became").replace("@file", "node")
     lines = [(node, f"INFO {line}") for node, line in elections(1)]
-    save({"m.toml": mapping, "never.toml": f"unwrap = false\n{ROLES}", "run.log": wrapped("compose", lines)})
+    save(
+        {
+            "m.toml": mapping,
+            "never.toml": f"unwrap = false\n{ROLES}",
+            "run.log": wrapped("compose", lines),
+        }
+    )
     assert tracekit.read_trace("run.log", "m.toml").processes == ("db-1", "db-2")
     assert tracekit.read_trace("run.log", "never.toml").processes == ("run",)
 
@@ -54,9 +79,17 @@ def test_a_mapping_that_reads_the_wrapper_keeps_its_meaning() -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrapper", ["compose-timestamps", "kubectl", "journald", "journald-json"])
 def test_the_wrapper_supplies_the_time(wrapper: str) -> None:
-    rows = [("a", "invoke", "write", 1), ("a", "ok", "write", 1), ("b", "invoke", "read", None), ("b", "ok", "read", 0)]
+    rows = [
+        ("a", "invoke", "write", 1),
+        ("a", "ok", "write", 1),
+        ("b", "invoke", "read", None),
+        ("b", "ok", "read", 0),
+    ]
     rows = [("a", "invoke", "write", 0), ("a", "ok", "write", 0), *rows]
-    lines = [(f"{who}-1", json.dumps({"process": who, "kind": kind, "f": f, "value": v})) for who, kind, f, v in rows]
+    lines = [
+        (f"{who}-1", json.dumps({"process": who, "kind": kind, "f": f, "value": v}))
+        for who, kind, f, v in rows
+    ]
     save({"run.log": wrapped(wrapper, lines)})
     result = tracekit.analyze("run.log")
     assert result.exit_code == 1 and result.execution.trace.get("time_ns").present.all()
@@ -70,7 +103,13 @@ def test_a_mapping_may_take_the_wrappers_time() -> None:
 
 def test_other_containers_are_accounted_for() -> None:
     etcd = [(node, line.format(node=f"{node[-1]}a" * 8)) for node, line in elections(2, ETCD)]
-    save({"run.log": wrapped("compose", [("web-1", "listening on port 80"), *etcd, ("web-1", "shutting down")])})
+    save(
+        {
+            "run.log": wrapped(
+                "compose", [("web-1", "listening on port 80"), *etcd, ("web-1", "shutting down")]
+            )
+        }
+    )
     code, output = run("analyze run.log")
     assert code == 0 and "web-1 in run.log as an unknown format: 2 lines" in output
 
@@ -84,14 +123,22 @@ def test_an_unknown_system_beside_a_known_one_is_checked_too() -> None:
 
 
 def test_a_container_that_the_mapping_cannot_read_blocks_a_pass() -> None:
-    save({"m.toml": ROLES, "run.log": wrapped("compose", [*elections(2), ("db-3", "I am the leader now, term=2")])})
+    save(
+        {
+            "m.toml": ROLES,
+            "run.log": wrapped("compose", [*elections(2), ("db-3", "I am the leader now, term=2")]),
+        }
+    )
     code, output = run("analyze run.log --from m.toml")
     assert code == 3 and "may matter: run.log:5" in output
 
 
 def test_a_stack_trace_belongs_to_the_line_above() -> None:
     lines = wrapped("compose", elections(2)).decode().splitlines()
-    frames = ["java.io.IOException: lost the leader in term 1", "\tat org.example.Leader.lead(Leader.java:12)"]
+    frames = [
+        "java.io.IOException: lost the leader in term 1",
+        "\tat org.example.Leader.lead(Leader.java:12)",
+    ]
     save({"run.log": "\n".join([*lines[:2], *frames, *lines[2:], ""])})
     result = tracekit.analyze("run.log")
     assert result.exit_code == 0
@@ -108,14 +155,26 @@ def test_a_stack_trace_belongs_to_the_line_above() -> None:
         ((11, 11, 12, 12), ("syslog",)),
     ],
 )
-def test_pids_that_alternate_are_processes(pids: tuple[int, ...], processes: tuple[str, ...]) -> None:
-    lines = (f"Mar  4 11:00:0{k} box store[{pid}]: became follower in term {k}\n" for k, pid in enumerate(pids))
+def test_pids_that_alternate_are_processes(
+    pids: tuple[int, ...], processes: tuple[str, ...]
+) -> None:
+    lines = (
+        f"Mar  4 11:00:0{k} box store[{pid}]: became follower in term {k}\n"
+        for k, pid in enumerate(pids)
+    )
     save({"m.toml": ROLES, "syslog": "".join(lines)})
     assert tracekit.read_trace("syslog", "m.toml").processes == processes
 
 
 def test_the_output_of_tail() -> None:
-    save({"all": "==> a.log <==\nbecame leader in term 1\n\n==> b.log <==\nbecame leader in term 1\n", "m.toml": ROLES})
+    save(
+        {
+            "all": (
+                "==> a.log <==\nbecame leader in term 1\n\n==> b.log <==\nbecame leader in term 1\n"
+            ),
+            "m.toml": ROLES,
+        }
+    )
     code, output = run("analyze all --from m.toml")
     assert code == 1 and "all:2" in output and "all:5" in output
 
@@ -142,7 +201,13 @@ def test_a_line_that_may_have_been_shipped_twice_decides_nothing() -> None:
 
 
 def test_a_lost_release_is_named_if_its_holder_acquires_again() -> None:
-    said = [("a", "acquired"), ("b", "acquired"), ("b", "released"), ("a", "acquired"), ("a", "released")]
+    said = [
+        ("a", "acquired"),
+        ("b", "acquired"),
+        ("b", "released"),
+        ("a", "acquired"),
+        ("a", "released"),
+    ]
     save({"run.log": wrapped("journald", [(host, f"lock billing {what}") for host, what in said])})
     code, output = run("analyze run.log")
     assert code == 1 and "One missing line would explain this: a releases the lock" in output
@@ -171,5 +236,10 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
     ],
 )
 def test_two_sources_are_not_taken_for_one(prefixes: tuple[str, str], option: str) -> None:
-    save({"m.toml": ROLES, "run.log": "".join(f"{prefix}became leader in term 1\n" for prefix in prefixes)})
+    save(
+        {
+            "m.toml": ROLES,
+            "run.log": "".join(f"{prefix}became leader in term 1\n" for prefix in prefixes),
+        }
+    )
     assert run(f"analyze run.log {option}")[0] == 1

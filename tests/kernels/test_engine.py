@@ -1,4 +1,6 @@
-"""When kernels are compiled, and that machine code answers as the interpreter does, also in a later run."""
+"""When kernels are compiled, and that machine code answers as the interpreter does, also in a later
+run.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +52,9 @@ def without_linker(monkeypatch):
 
 
 with_llvm = pytest.mark.usefixtures("without_linker")
-needs_linker = pytest.mark.skipif(not linker.is_supported(), reason="LLVM loads the code on this platform")
+needs_linker = pytest.mark.skipif(
+    not linker.is_supported(), reason="LLVM loads the code on this platform"
+)
 
 
 def runs_compiled(work: int) -> bool:
@@ -110,14 +114,18 @@ print(*starts, "tracekit.kernels.compiled.translator" in sys.modules)
 
 
 def test_a_later_run_loads_what_the_first_has_compiled() -> None:
-    runs = [subprocess.check_output([sys.executable, "-c", LATER], text=True).strip() for _ in range(2)]
+    runs = [
+        subprocess.check_output([sys.executable, "-c", LATER], text=True).strip() for _ in range(2)
+    ]
     assert runs == ["0 1 3 True", "0 1 3 False"]
 
 
 @needs_linker
 def test_a_later_run_does_not_start_llvm_and_so_loads_for_little_work():
     script = LATER.replace("tracekit.kernels.compiled.translator", "llvmlite.binding")
-    runs = [subprocess.check_output([sys.executable, "-c", script], text=True).strip() for _ in range(2)]
+    runs = [
+        subprocess.check_output([sys.executable, "-c", script], text=True).strip() for _ in range(2)
+    ]
     assert runs == ["0 1 3 True", "0 1 3 False"]
     works = (LITTLE, MUCH, LITTLE, LITTLE - 1)
     assert [runs_compiled(work) for work in works] == [False, True, True, False]
@@ -129,7 +137,11 @@ def test_the_linker_resolves_constants_and_calls_and_leaves_no_writable_code(mon
     assert self_test.passes()
     image = linker.link(compiler.compile_kernel(order.extent, signature((VALUES, ALL))))
     spans = [line.split()[:2] for line in Path("/proc/self/maps").read_text().splitlines()]
-    modes = [mode for span, mode in spans if image.address in range(*(int(end, 16) for end in span.split("-")))]
+    modes = [
+        mode
+        for span, mode in spans
+        if image.address in range(*(int(end, 16) for end in span.split("-")))
+    ]
     assert modes == ["r-xp"]
 
 
@@ -156,7 +168,9 @@ def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
 
 
 @with_llvm
-def test_code_for_another_processor_is_not_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_code_for_another_processor_is_not_run(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     assert runs_compiled(MUCH)
     triple = compiler.processor()[0]
     monkeypatch.setattr(compiler, "processor", lambda: (triple, "generic", ""))
@@ -181,8 +195,12 @@ def object_file(body: str, triple: str | None = None, entry: str = ENTRY) -> byt
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     target = llvm.Target.from_triple(triple or llvm.get_process_triple())
-    machine = target.create_target_machine(reloc="static", codemodel="default" if triple else "jitdefault")
-    code = f"declare void @absent()\ndefine i64 @{entry}(ptr %to, i64 %size) {{\n{body}\nret i64 0\n}}"
+    machine = target.create_target_machine(
+        reloc="static", codemodel="default" if triple else "jitdefault"
+    )
+    code = (
+        f"declare void @absent()\ndefine i64 @{entry}(ptr %to, i64 %size) {{\n{body}\nret i64 0\n}}"
+    )
     return bytes(machine.emit_object(llvm.parse_assembly(code)))
 
 
@@ -199,7 +217,10 @@ def test_symbols_include_those_that_the_code_generator_adds(system: str) -> None
 def test_code_that_cannot_be_loaded_is_compiled_again_or_interpreted(
     flaw: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    flawed = {"missing symbol": object_file("call void @absent()"), "no kernel": object_file("", entry="other")}
+    flawed = {
+        "missing symbol": object_file("call void @absent()"),
+        "no kernel": object_file("", entry="other"),
+    }
     code = flawed.get(flaw, b"text")
     cache.write(machine_code.cache_name(order.extent, signature((VALUES, ALL))), code)
     with monkeypatch.context() as patch:
@@ -234,7 +255,10 @@ def test_elsewhere_a_child_process_tries_machine_code_first(
 
     monkeypatch.setattr(self_test, tested, ())
     monkeypatch.syspath_prepend(tmp_path)
-    assert not runs_compiled_if_children(fail=True) and "the self-test failed: exit code 134" in caplog.text
+    assert (
+        not runs_compiled_if_children(fail=True)
+        and "the self-test failed: exit code 134" in caplog.text
+    )
     assert runs_compiled_if_children(fail=False)
     assert runs_compiled_if_children(fail=True)  # Only a pass is remembered.
 
@@ -250,7 +274,11 @@ def test_the_self_test_notices_wrong_code(monkeypatch: pytest.MonkeyPatch) -> No
 @pytest.mark.parametrize("mode", [0o777, 0o770])
 @pytest.mark.parametrize("level", [0, 1, 2])
 def test_a_folder_that_others_can_write_to_is_not_used(
-    level: int, mode: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    level: int,
+    mode: int,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
 ) -> None:
     monkeypatch.setattr("grp.getgrgid", lambda number: SimpleNamespace(gr_name="staff", gr_mem=[]))
     assert runs_compiled(MUCH)
@@ -274,7 +302,9 @@ def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.M
     groups = {1: ("ann", []), 2: ("ann", ["bob"]), 3: ("staff", [])}
     monkeypatch.setattr(os, "geteuid", lambda: 1)
     monkeypatch.setattr("pwd.getpwuid", lambda number: SimpleNamespace(pw_name="ann"))
-    monkeypatch.setattr("grp.getgrgid", lambda n: SimpleNamespace(gr_name=groups[n][0], gr_mem=groups[n][1]))
+    monkeypatch.setattr(
+        "grp.getgrgid", lambda n: SimpleNamespace(gr_name=groups[n][0], gr_mem=groups[n][1])
+    )
 
     def is_shared(owner: int, group: int, mode: int) -> bool:
         return cache._is_shared(os.stat_result((mode, 0, 0, 1, owner, group, 0, 0, 0, 0)))
@@ -284,7 +314,9 @@ def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.M
 
 
 @needs_unix
-def test_a_file_that_others_can_write_to_is_replaced(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_file_that_others_can_write_to_is_replaced(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     assert runs_compiled(MUCH)
     (file,) = tmp_path.rglob("*.kernel")
     file.chmod(0o666)
@@ -316,7 +348,9 @@ def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
     assert len(engine._loaded) == 1
 
 
-@pytest.mark.parametrize(("low", "error"), [(2**63, OverflowError), (0.5, TypeError), ([1], TypeError)])
+@pytest.mark.parametrize(
+    ("low", "error"), [(2**63, OverflowError), (0.5, TypeError), ([1], TypeError)]
+)
 def test_what_is_no_machine_integer_is_refused(low: Any, error: type[Exception]) -> None:
     with pytest.raises(error):
         engine.kernels("order", MUCH).dense(VALUES, ALL, low, np.empty(4, np.int64))
@@ -333,4 +367,5 @@ def test_a_repeated_call_sees_new_contents_and_new_arrays() -> None:
     assert run.extent(values, ALL) == (0, 2)
     values[0] = 9
     assert run.extent(values, ALL) == (1, 9)
-    assert [run.extent(np.arange(n), ALL)[1] for n in (2, 3, 4)] == [1, 2, 3]  # each in the memory of the last
+    # each in the memory of the last
+    assert [run.extent(np.arange(n), ALL)[1] for n in (2, 3, 4)] == [1, 2, 3]

@@ -1,4 +1,6 @@
-"""Compiled kernels give the interpreter's results: for each construct of the language, and for random programs."""
+"""Compiled kernels give the interpreter's results: for each construct of the language, and for
+random programs.
+"""
 
 import importlib.util
 import itertools
@@ -31,7 +33,10 @@ def scratch(size: int) -> int: return len(np.zeros(size, np.int64))
 def define(tmp_path):
     def kernel(parameters, body, returns="int"):
         path = tmp_path / f"kernel{len(list(tmp_path.iterdir()))}.py"
-        path.write_text(f"{HEADER}def run({parameters}) -> {returns}:\n{textwrap.indent(textwrap.dedent(body), '  ')}")
+        path.write_text(
+            f"{HEADER}def run({parameters}) -> {returns}:\n"
+            f"{textwrap.indent(textwrap.dedent(body), '  ')}"
+        )
         spec = importlib.util.spec_from_file_location(path.stem, path)
         spec.loader.exec_module(module := importlib.util.module_from_spec(spec))
         return module.run
@@ -84,7 +89,9 @@ def test_expressions_on_extreme_integers(define, expression):
 def test_statements_on_arrays(define, body, layout, monkeypatch):
     def arrays():
         grid = np.arange(-8, 8, dtype=np.int32).reshape(4, 4)
-        return {"dense": grid, "transposed": grid.T, "reversed": grid[::-1, ::-1]}[layout], np.zeros(4, np.int64)
+        return {"dense": grid, "transposed": grid.T, "reversed": grid[::-1, ::-1]}[
+            layout
+        ], np.zeros(4, np.int64)
 
     def outcome(run, a, b):
         arguments = arrays()
@@ -100,7 +107,10 @@ def test_statements_on_arrays(define, body, layout, monkeypatch):
     unchecked = compiled(plain, *arrays(), 0, 0)
     for a, b in itertools.product(range(-5, 5), repeat=2):
         expected = outcome(plain, a, b)
-        assert outcome(checked, a, b) == outcome(partial(interpret, plain), a, b) == expected, (a, b)
+        assert outcome(checked, a, b) == outcome(partial(interpret, plain), a, b) == expected, (
+            a,
+            b,
+        )
         if min(a, b) >= -4 and max(a, b) < 4:
             assert expected[0] is None and outcome(unchecked, a, b) == expected, (a, b)
 
@@ -143,7 +153,10 @@ NARROW_ITEMS = {
     "argument": "x, y = cells[0], cells[1]",
     "row": "x, y = grid[0][0], grid[:, 1][0]",
     "loop": "x = y = 0\nfor item in cells[:2]:\n    x, y = y, item",
-    "new array": "new = np.zeros(2, cells.dtype)\nnew[0], new[1:] = cells[0] * 3, -cells[1]\nx, y = new[0], new[1]",
+    "new array": (
+        "new = np.zeros(2, cells.dtype)\nnew[0], new[1:] = cells[0] * 3, -cells[1]\nx, y = new[0], "
+        "new[1]"
+    ),
     "filled copy": "x, y = np.full(1, cells[0] + 1, cells.dtype)[0], cells.copy()[1]",
     "number": "x, y = first, first",
     "conversion": "x, y = np.int32(cells[0]), np.uint8(cells[1])",
@@ -155,9 +168,21 @@ NARROW_ITEMS = {
 @pytest.mark.parametrize("source", NARROW_ITEMS)
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4"])
 def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source):
-    results = ["x + y", "x - y", "x * (y >> 1)", "x << (y & 31)", "1 << (y & 47)", "-x", "~x", "abs(x)", "x // (y | 1)"]
+    results = [
+        "x + y",
+        "x - y",
+        "x * (y >> 1)",
+        "x << (y & 31)",
+        "1 << (y & 47)",
+        "-x",
+        "~x",
+        "abs(x)",
+        "x // (y | 1)",
+    ]
     results += ["x + 2**40", "x & -256"]
-    body = NARROW_ITEMS[source] + "".join(f"\nout[{k}] = {result}" for k, result in enumerate(results))
+    body = NARROW_ITEMS[source] + "".join(
+        f"\nout[{k}] = {result}" for k, result in enumerate(results)
+    )
     plain = define("cells, grid, first, out", body + "\ncells[0] = x * 1000 - 1", "None")
 
     def arguments(pair):
@@ -165,7 +190,9 @@ def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source)
         return cells, np.stack([cells, cells]), cells[0], np.zeros(len(results), np.int64)
 
     fast = compiled(plain, *arguments((0, 0)))
-    for pair in itertools.product([0, 1, -1, 127, -128, 2**15 - 1, 2**15, 2**31 - 1, 2**31], repeat=2):
+    for pair in itertools.product(
+        [0, 1, -1, 127, -128, 2**15 - 1, 2**15, 2**31 - 1, 2**31], repeat=2
+    ):
         expected = arguments(pair)
         actual = arguments(pair)
         fast(*expected)
@@ -175,7 +202,9 @@ def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source)
 
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4", "i8", "f8"])
 def test_items_of_every_type(define, dtype):
-    plain = define("values", "values[0] = values[2]\nreturn int(values[0]), values[1] > 0", "tuple[int, bool]")
+    plain = define(
+        "values", "values[0] = values[2]\nreturn int(values[0]), values[1] > 0", "tuple[int, bool]"
+    )
     values = np.array([0, 1, -3]).astype(dtype)
     result = compiled(plain, values)(values)
     assert result == plain(values) and list(map(type, result)) == [int, bool]
@@ -203,9 +232,14 @@ def random_block(draw, depth, in_loop=False):
         y = random_expression(draw, 1)
         kind = draw.randrange(6 if depth else 3)
         if kind < 2:
-            statements.append(f"{draw.choice(['a', 'b', 'c', f'cells[{y} % 8]'])} {draw.choice(['=', '+='])} {x}")
+            statements.append(
+                f"{draw.choice(['a', 'b', 'c', f'cells[{y} % 8]'])} {draw.choice(['=', '+='])} {x}"
+            )
         elif kind == 2:
-            statements.append(f"if {x} % 5 == 1: {draw.choice(['break', 'continue']) if in_loop else f'return {y}'}")
+            statements.append(
+                f"if {x} % 5 == 1: "
+                f"{draw.choice(['break', 'continue']) if in_loop else f'return {y}'}"
+            )
         elif kind == 3:
             statements += [nested(f"if {x} & 1", in_loop), nested("else", in_loop)]
         else:
@@ -229,7 +263,11 @@ def test_random_programs(define, seed):
 
 
 def test_arrays_are_freed_also_when_memory_runs_out(define):
-    plain = define("n", "own = np.zeros(10**6, np.int64)\nfor _ in range(50):\n    own[0] += scratch(n)\nreturn own[0]")
+    plain = define(
+        "n",
+        "own = np.zeros(10**6, np.int64)\nfor _ in range(50):\n    own[0] += scratch(n)\n"
+        "return own[0]",
+    )
     fast = compiled(plain, 0)
     tracemalloc.start()
     try:

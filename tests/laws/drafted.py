@@ -1,4 +1,6 @@
-"""Logs that only a draft can read: small ones to combine, and the correct and faulty logs of each family."""
+"""Logs that only a draft can read: small ones to combine, and the correct and faulty logs of each
+family.
+"""
 
 from pathlib import Path
 
@@ -16,7 +18,9 @@ STYLES = {
 }
 ECHOES = {
     "pairs": "{at} INFO [n1] handling op={op} key=cart value={value} request_id={id}",
-    "json": '{{"ts":"{at}","service":"n1","op":"{op}","key":"cart","value":{value},"request_id":"{id}"}}',
+    "json": (
+        '{{"ts":"{at}","service":"n1","op":"{op}","key":"cart","value":{value},"request_id":"{id}"}}'
+    ),
 }
 
 
@@ -27,7 +31,14 @@ def at(seconds):
 def calls(style, *, stale=False, early=0.0):
     steps = [("c1", "put", 1), ("c2", "get", 1), ("c1", "put", 2), ("c2", "get", 1 if stale else 2)]
     return [
-        style.format(at=at(1 + k * 0.3 - early), who=who, op=op, value=value, id=f"r{k}a", arrow="-> " * (op == "get"))
+        style.format(
+            at=at(1 + k * 0.3 - early),
+            who=who,
+            op=op,
+            value=value,
+            id=f"r{k}a",
+            arrow="-> " * (op == "get"),
+        )
         for k, (who, op, value) in enumerate(steps)
     ]
 

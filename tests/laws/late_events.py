@@ -1,4 +1,6 @@
-"""Plants a late event in any recording: an early one happens again at the end, perhaps with another value."""
+"""Plants a late event in any recording: an early one happens again at the end, perhaps with another
+value.
+"""
 
 import json
 from random import Random
@@ -21,21 +23,36 @@ def plant(trace, seed, path):
     for event in late:
         _put_last(event, events)
     header = [line for line in lines if "tracekit.version" in line]
-    path.write_text("".join(f"{json.dumps(line)}\n" for line in (*header, *events, {"tracekit.complete": True})))
+    path.write_text(
+        "".join(f"{json.dumps(line)}\n" for line in (*header, *events, {"tracekit.complete": True}))
+    )
     return path
 
 
 def _choose(events, draw):
-    """An early event, with the other half of its operation, and sometimes of its message. Rare sorts count alike."""
-    early = [event for event in events[: len(events) // 2 + 1] if event["kind"] not in ("fault", "ok", "fail", "info")]
+    """An early event, with the other half of its operation, and sometimes of its message.
+
+    Rare sorts count alike.
+    """
+    early = [
+        event
+        for event in events[: len(events) // 2 + 1]
+        if event["kind"] not in ("fault", "ok", "fail", "info")
+    ]
     sort = draw.choice(sorted({_sort_of(event) for event in early}))
     chosen = draw.choice([event for event in early if _sort_of(event) == sort])
     later = events[events.index(chosen) + 1 :]
     if chosen["kind"] == "invoke":
-        ends = [e for e in later if e["process"] == chosen["process"] and e["kind"] in ("ok", "fail", "info")]
+        ends = [
+            e
+            for e in later
+            if e["process"] == chosen["process"] and e["kind"] in ("ok", "fail", "info")
+        ]
         return [chosen, *ends[:1]]
     if chosen["kind"] == "send" and "message" in chosen and draw.random() < 0.7:
-        receives = [e for e in later if e["kind"] == "receive" and e.get("message") == chosen["message"]]
+        receives = [
+            e for e in later if e["kind"] == "receive" and e.get("message") == chosen["message"]
+        ]
         return [chosen, *receives[:1]]
     return [chosen]
 
@@ -52,7 +69,9 @@ def _change_a_value(event, events, draw):
 
 def _put_last(event, events):
     if "seq" in event:
-        event["seq"] = 1 + max(other["seq"] for other in events if other["process"] == event["process"])
+        event["seq"] = 1 + max(
+            other["seq"] for other in events if other["process"] == event["process"]
+        )
     for name in event.keys() & TIMES:
         event[name] = 1 + max(other.get(name, 0) for other in events)
     events.append(event)

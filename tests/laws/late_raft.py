@@ -57,12 +57,22 @@ class LongRun(Events):
     def win(self, leader, term, *voters):
         self(leader, "become_candidate", term=term, role="candidate", vote=leader)
         for voter in voters:
-            self.deliver(leader, voter, "request_vote", {"message_term": term}, term=term, role="follower", vote=leader)
+            self.deliver(
+                leader,
+                voter,
+                "request_vote",
+                {"message_term": term},
+                term=term,
+                role="follower",
+                vote=leader,
+            )
             self.deliver(voter, leader, "request_vote_response", {"message_term": term, **GRANTED})
         self(leader, "become_leader", role="leader", **self._voters())
 
     def _voters(self):
-        return {"voters": list(SERVERS), "effective": "append"} if self.style["configurations"] else {}
+        return (
+            {"voters": list(SERVERS), "effective": "append"} if self.style["configurations"] else {}
+        )
 
     def replicate(self, entries, *followers):
         for _ in range(entries):
@@ -74,12 +84,20 @@ class LongRun(Events):
             self("n1", "propose", **change)
             for follower in followers:
                 self.deliver("n1", follower, "append_entries", **change, commit=index - 1)
-                self.deliver(follower, "n1", "append_entries_response", {"message_index": index, **GRANTED})
+                self.deliver(
+                    follower, "n1", "append_entries_response", {"message_index": index, **GRANTED}
+                )
             for server in ("n1", *followers):
                 self.stored[server] = index
                 self(server, "commit", commit=index)
                 if self.style["applies"]:
-                    self(server, "apply", apply_index=index, apply_term=self.term, apply_digest=f"c{index}")
+                    self(
+                        server,
+                        "apply",
+                        apply_index=index,
+                        apply_term=self.term,
+                        apply_digest=f"c{index}",
+                    )
                 if self.style["snapshots"] and index % 3 == 0:
                     self(server, "take_snapshot", **_snapshot(index, self.term, f"s{index}"))
 
@@ -93,7 +111,9 @@ class LongRun(Events):
 
     def entry_at(self, index):
         term, command = self.log[index - 1]
-        return self.draw.choice([(term, command), (term, command), (term, "other"), (self.old_term(), "other")])
+        return self.draw.choice(
+            [(term, command), (term, command), (term, "other"), (self.old_term(), "other")]
+        )
 
     def restarts(self):
         self("n3", "crash")
@@ -111,7 +131,13 @@ class LongRun(Events):
         self.stored["n3"] = index - 1
 
     def catches_up(self):
-        self.deliver("n1", "n3", "append_entries", log=self.log[self.stored["n3"] :], start=self.stored["n3"] + 1)
+        self.deliver(
+            "n1",
+            "n3",
+            "append_entries",
+            log=self.log[self.stored["n3"] :],
+            start=self.stored["n3"] + 1,
+        )
         self.stored["n3"] = len(self.log)
 
     def states_its_end(self):
@@ -120,7 +146,11 @@ class LongRun(Events):
         self.stored["n3"] = index
 
     def commits(self):
-        self("n3", "commit", commit=self.draw.choice([self.stored["n3"], min(self.old_index(), self.stored["n3"])]))
+        self(
+            "n3",
+            "commit",
+            commit=self.draw.choice([self.stored["n3"], min(self.old_index(), self.stored["n3"])]),
+        )
 
     def applies(self):
         index = self.old_index()
@@ -129,7 +159,9 @@ class LongRun(Events):
 
     def _old_snapshot(self):
         index = self.old_index()
-        return _snapshot(index, self.entry_at(index)[0], self.draw.choice([f"s{index}", f"s{index}", "other"]))
+        return _snapshot(
+            index, self.entry_at(index)[0], self.draw.choice([f"s{index}", f"s{index}", "other"])
+        )
 
     def takes_a_snapshot(self):
         self("n3", "take_snapshot", **self._old_snapshot())
@@ -144,7 +176,9 @@ class LongRun(Events):
 
     def responds(self):
         voter, candidate = self.draw.sample(SERVERS, 2)
-        self.message(voter, candidate, "request_vote_response", {"message_term": self.old_term(), **GRANTED})
+        self.message(
+            voter, candidate, "request_vote_response", {"message_term": self.old_term(), **GRANTED}
+        )
 
     def responds_to_nobody(self):
         told = {"message": 10_000 + self.messages, "message_term": self.old_term(), **GRANTED}
@@ -164,7 +198,9 @@ class LongRun(Events):
 
     def commits_as_leader(self):
         self.stored["n3"] += 1
-        self("n3", "propose", role="leader", log=[(self.old_term(), "own")], start=self.stored["n3"])
+        self(
+            "n3", "propose", role="leader", log=[(self.old_term(), "own")], start=self.stored["n3"]
+        )
         self("n3", "commit", commit=self.stored["n3"])
 
     def hears_an_old_message(self):
@@ -189,7 +225,10 @@ def _snapshot(index, term, digest):
 def with_late_events(seed, undecidable=()):
     """A run that ends with up to four late events, and their names."""
     run = LongRun(seed, undecidable)
-    names = [LATE[seed % len(LATE)], *run.draw.choices((*LATE, "commits", "waits"), k=run.draw.randint(0, 3))]
+    names = [
+        LATE[seed % len(LATE)],
+        *run.draw.choices((*LATE, "commits", "waits"), k=run.draw.randint(0, 3)),
+    ]
     for name in names:
         getattr(run, name)()
     return run.trace(), names

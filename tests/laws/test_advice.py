@@ -10,7 +10,9 @@ from tests.test_cases import CASES
 from tracekit.cli.main import main
 from tracekit.inputs.logs import draft_for
 
-OPEN = [case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]]
+OPEN = [
+    case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]
+]
 
 
 def run(arguments, capsys):
@@ -20,7 +22,9 @@ def run(arguments, capsys):
 
 
 def after_advice(arguments, folder, scratch, capsys):
-    """Returns the exit code after pasting each `harmless` line, and adding `--complete` if a step begins with it."""
+    """Returns the exit code after pasting each `harmless` line, and adding `--complete` if a step
+    begins with it.
+    """
     code, result = run(arguments, capsys)
     if code != 3 or "trace" not in result:
         return code
@@ -33,7 +37,11 @@ def after_advice(arguments, folder, scratch, capsys):
         logs = {name: folder / name for name in arguments if (folder / name).is_file()}
         mapping = (folder / given).read_text() if given else draft_for(logs).text
         (scratch / "pasted.toml").write_text("\n".join([*pasted, mapping]))
-        arguments = [*(name for name in arguments if name not in (given, "--from")), "--from", scratch / "pasted.toml"]
+        arguments = [
+            *(name for name in arguments if name not in (given, "--from")),
+            "--from",
+            scratch / "pasted.toml",
+        ]
     return run(arguments, capsys)[0]
 
 
@@ -47,13 +55,17 @@ def test_the_advice_for_a_case(case, tmp_path, monkeypatch, capsys):
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", PROSE)
 def test_the_advice_for_a_line_that_was_not_understood(name, tmp_path, monkeypatch, capsys):
-    """The line that shows the bug, and the same line of the correct log, lose a letter of their first word."""
+    """The line that shows the bug, and the same line of the correct log, lose a letter of their
+    first word.
+    """
     monkeypatch.chdir(tmp_path)
     correct = planted(name)
     faulty = planted(name, faulty=True)
     culprit = next(k for k, line in enumerate(correct) if line != faulty[k])
     for lines, wrong in ((correct, 1), (faulty, 0)):
         head, _, message = lines[culprit].partition("] ")
-        lines[culprit] = head + "] " + re.sub(r"(?<![=\w])([A-Za-z]{2})[A-Za-z]", r"\1", message, count=1)
+        lines[culprit] = (
+            head + "] " + re.sub(r"(?<![=\w])([A-Za-z]{2})[A-Za-z]", r"\1", message, count=1)
+        )
         (tmp_path / "run.log").write_text("\n".join(lines) + "\n")
         assert after_advice(["run.log"], tmp_path, tmp_path, capsys) != wrong

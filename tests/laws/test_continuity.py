@@ -1,4 +1,6 @@
-"""A log need not be one unbroken run of whole lines: its clock may restart, its end may be torn, a line feed lost."""
+"""A log need not be one unbroken run of whole lines: its clock may restart, its end may be torn, a
+line feed lost.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +38,13 @@ answer = "v"
 start = { column = "s", unit = "ms" }
 end = { column = "e", unit = "ms" }
 """
-REGISTERS = ["history-stale-read", "history-read-goes-back", "raft-stale-reads", "raft-healthy", "multi-paxos-healthy"]
+REGISTERS = [
+    "history-stale-read",
+    "history-read-goes-back",
+    "raft-stale-reads",
+    "raft-healthy",
+    "multi-paxos-healthy",
+]
 
 
 def mapping(pattern=f"^{FIELDS}$", top=""):
@@ -56,7 +64,9 @@ def text_of(calls, end=""):
 
 
 def calls_of(sample):
-    """A sample's successful reads and writes, with times that count from its start, and two-digit values or longer."""
+    """A sample's successful reads and writes, with times that count from its start, and two-digit
+    values or longer.
+    """
     operations = operations_of(tracekit.read_trace(samples.FOLDER / f"{sample}.parquet"))
     times = sorted({*operations.start.tolist(), *operations.end.tolist()})
     numbers = {}
@@ -65,7 +75,11 @@ def calls_of(sample):
         f = {"get": "read", "put": "write"}.get(name := operations.f.at(op), name)
         value = (operations.returned if f == "read" else operations.invoked).at(op)
         if operations.outcome[op] == Outcome.OK and f in ("read", "write"):
-            number = "nil" if value in (None, "null", '""') else numbers.setdefault(value, 100 + len(numbers))
+            number = (
+                "nil"
+                if value in (None, "null", '""')
+                else numbers.setdefault(value, 100 + len(numbers))
+            )
             start, end = (10 * times.index(time[op]) for time in (operations.start, operations.end))
             key = f"k{operations.keys[0][op]}"
             calls.append((start, end, f"c{operations.process[op]}", f, key, number))
@@ -76,7 +90,10 @@ def with_final_read(calls, value):
     """Adds the writes of 7 and then 73, and a read."""
     at = calls[-1][1]
     news = [("ann", "write", 7), ("bob", "write", 73), ("cy", "read", value)]
-    return [*calls, *((at + 20 * k, at + 20 * k + 5, c, f, "door", v) for k, (c, f, v) in enumerate(news, 1))]
+    return [
+        *calls,
+        *((at + 20 * k, at + 20 * k + 5, c, f, "door", v) for k, (c, f, v) in enumerate(news, 1)),
+    ]
 
 
 def only_writes(calls):
@@ -89,14 +106,20 @@ def only_writes(calls):
 def restarted(calls, row):
     """From a row on, the clients have new names, and the times count from 0 again."""
     origin = min(call[0] for call in calls[row:])
-    return [*calls[:row], *((s - origin, e - origin, f"new{c}", *rest) for s, e, c, *rest in calls[row:])]
+    return [
+        *calls[:row],
+        *((s - origin, e - origin, f"new{c}", *rest) for s, e, c, *rest in calls[row:]),
+    ]
 
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("sample", REGISTERS)
 @pytest.mark.parametrize(("value", "right"), [(7, VIOLATED), (73, HOLDS)])
 def test_a_restart_with_new_clients_gives_no_wrong_verdict(sample, value, right):
-    calls = [(0, 1, "ann", "write", "door", 7), *((s + 100, e + 100, *rest) for s, e, *rest in calls_of(sample))]
+    calls = [
+        (0, 1, "ann", "write", "door", 7),
+        *((s + 100, e + 100, *rest) for s, e, *rest in calls_of(sample)),
+    ]
     calls = with_final_read(only_writes(calls), value)
     text = text_of(restarted(calls, len(calls) - 1))
     assert analyze(text, format=mapping()).exit_code == UNKNOWN
@@ -106,10 +129,14 @@ def test_a_restart_with_new_clients_gives_no_wrong_verdict(sample, value, right)
 
 RESTARTS = {
     "one client in each run": "10 20 a write x 1\n5000 5010 a write x 2\n30 40 b read x 1\n",
-    "one name returns": "10 20 a write x 1\n5000 5010 b write x 2\n30 40 c read x 1\n50 60 a read x 1\n",
+    "one name returns": (
+        "10 20 a write x 1\n5000 5010 b write x 2\n30 40 c read x 1\n50 60 a read x 1\n"
+    ),
     "a slow start": "900 910 a write x 1\n5000 5010 b write x 2\n2000 2010 c read x 1\n",
-    "two restarts": "1 2 a write x 1\n4 5 b read x 1\n60 61 a read x 1\n5 9 c read y nil\n70 80 d write x 2\n"
-    "15 20 e read x 1\n",
+    "two restarts": (
+        "1 2 a write x 1\n4 5 b read x 1\n60 61 a read x 1\n5 9 c read y nil\n70 80 d write x 2\n"
+        "15 20 e read x 1\n"
+    ),
 }
 
 
@@ -135,9 +162,15 @@ def test_calls_that_are_sorted_by_client_keep_a_pass(sample):
     calls = [
         (s, e + 2, c, f, "door", number)
         for number, (start, _, writer, *_) in enumerate(sorted(calls_of(sample)))
-        for s, e, c, f in ((10 * number, 10 * number, writer, "write"), (10 * number + 5, 10 * number + 5, "r", "read"))
+        for s, e, c, f in (
+            (10 * number, 10 * number, writer, "write"),
+            (10 * number + 5, 10 * number + 5, "r", "read"),
+        )
     ]
-    assert analyze(text_of(sorted(calls, key=lambda call: call[2])), format=mapping()).exit_code == HOLDS
+    assert (
+        analyze(text_of(sorted(calls, key=lambda call: call[2])), format=mapping()).exit_code
+        == HOLDS
+    )
 
 
 def test_a_violation_that_no_restart_explains_stands():
@@ -158,21 +191,28 @@ def as_mapped_csv(calls):
 
 
 def as_drafted_csv(calls):
-    return "start_ms,end_ms,client,op,key,value\n" + text_of(calls).replace(" ", ","), {"suffix": "csv"}
+    return "start_ms,end_ms,client,op,key,value\n" + text_of(calls).replace(" ", ","), {
+        "suffix": "csv"
+    }
 
 
 def as_drafted_text(calls):
-    lines = (f"start={s} end={e} client={c} op={f} key={k} value={v}\n" for s, e, c, f, k, v in calls)
+    lines = (
+        f"start={s} end={e} client={c} op={f} key={k} value={v}\n" for s, e, c, f, k, v in calls
+    )
     return "".join(lines), {}
 
 
 def as_colored_text(calls):
-    return "".join(f"\x1b[0m{line}" for line in text_of(calls).splitlines(True)), {"format": mapping()}
+    return "".join(f"\x1b[0m{line}" for line in text_of(calls).splitlines(True)), {
+        "format": mapping()
+    }
 
 
 def as_native_csv(calls):
     rows = (
-        f"{c},invoke,{s},{f},{k},{v if f == 'write' else ''}\n{c},ok,{e},{f},{k},{v}\n" for s, e, c, f, k, v in calls
+        f"{c},invoke,{s},{f},{k},{v if f == 'write' else ''}\n{c},ok,{e},{f},{k},{v}\n"
+        for s, e, c, f, k, v in calls
     )
     return "process,kind,time_ns,f,key,value\n" + "".join(rows), {"suffix": "csv"}
 
@@ -185,7 +225,15 @@ def as_jepsen_log(calls):
     return "".join(lines), {}
 
 
-FORMS = [as_text, as_jepsen_log, as_native_csv, as_mapped_csv, as_drafted_csv, as_drafted_text, as_colored_text]
+FORMS = [
+    as_text,
+    as_jepsen_log,
+    as_native_csv,
+    as_mapped_csv,
+    as_drafted_csv,
+    as_drafted_text,
+    as_colored_text,
+]
 
 
 @pytest.mark.sweep(quick=4)
@@ -210,17 +258,38 @@ TORN = {
     "the value is in another log": ([WRITES, "30 32 b read door 1"], UNKNOWN),
     "two logs are torn": ([WRITES, "30 32 b read door 1", "34 36 c read door 1"], UNKNOWN),
     "only one of two is torn": ([WRITES, "30 32 b read door 1", "34 36 c read door 1\n"], VIOLATED),
-    "a write is torn": (["10 12 a write door 5\n20 22 a write door 1", "30 32 b read door 12\n"], UNKNOWN),
+    "a write is torn": (
+        ["10 12 a write door 5\n20 22 a write door 1", "30 32 b read door 12\n"],
+        UNKNOWN,
+    ),
     "a word is torn": (["10 12 a write door red\n30 32 b read door r"], UNKNOWN),
     "a number becomes a word": (["10 12 a write door 1a\n30 32 b read door 1"], UNKNOWN),
-    "the completion is stale too": ([WRITES + "24 26 a write door 5\n30 32 b read door 1"], VIOLATED),
+    "the completion is stale too": (
+        [WRITES + "24 26 a write door 5\n30 32 b read door 1"],
+        VIOLATED,
+    ),
     "another line is stale": ([WRITES + "24 26 b read door 1\n30 32 b read door 1"], VIOLATED),
-    "only another key has the value": (["10 12 a write door 1\n20 22 a write lamp 12\n30 32 b read door 1"], HOLDS),
-    "both values are valid": (["10 12 a write door 1\n20 40 a write door 12\n30 32 b read door 1"], HOLDS),
-    "the line ends in a carriage return": ([WRITES.replace("\n", "\r\n") + "30 32 b read door 12\r\n"], HOLDS),
-    "the key has the same digits": (["10 12 a write 1 1\n20 22 a write 12 5\n30 32 b read 1 1"], HOLDS),
+    "only another key has the value": (
+        ["10 12 a write door 1\n20 22 a write lamp 12\n30 32 b read door 1"],
+        HOLDS,
+    ),
+    "both values are valid": (
+        ["10 12 a write door 1\n20 40 a write door 12\n30 32 b read door 1"],
+        HOLDS,
+    ),
+    "the line ends in a carriage return": (
+        [WRITES.replace("\n", "\r\n") + "30 32 b read door 12\r\n"],
+        HOLDS,
+    ),
+    "the key has the same digits": (
+        ["10 12 a write 1 1\n20 22 a write 12 5\n30 32 b read 1 1"],
+        HOLDS,
+    ),
     "many values begin alike": (
-        [text_of((k, k, "a", "write", "door", k) for k in range(1, 200)) + "2000 2001 b read door 1"],
+        [
+            text_of((k, k, "a", "write", "door", k) for k in range(1, 200))
+            + "2000 2001 b read door 1"
+        ],
         UNKNOWN,
     ),
 }
@@ -234,8 +303,13 @@ def test_a_last_line_is_doubted_only_if_a_completion_changes_the_verdict(name):
 
 
 def test_a_value_is_whole_if_more_text_follows_it():
-    text = "10 12 a write door 1 took 4\n20 22 a write door 12 took 3\n25 26 b read door 12 took 2\n"
-    assert analyze(text + "30 32 b read door 1 took 1", format=mapping(f"^{FIELDS}")).exit_code == VIOLATED
+    text = (
+        "10 12 a write door 1 took 4\n20 22 a write door 12 took 3\n25 26 b read door 12 took 2\n"
+    )
+    assert (
+        analyze(text + "30 32 b read door 1 took 1", format=mapping(f"^{FIELDS}")).exit_code
+        == VIOLATED
+    )
 
 
 def test_a_last_cell_may_be_lost_entirely():
@@ -246,7 +320,9 @@ def test_a_last_cell_may_be_lost_entirely():
 
 @pytest.mark.slow
 def test_a_torn_term_is_no_second_leader():
-    lines = [f"10:00:0{k} n{k} became leader in term {term}" for k, term in enumerate((1, 2, 12, 1), 1)]
+    lines = [
+        f"10:00:0{k} n{k} became leader in term {term}" for k, term in enumerate((1, 2, 12, 1), 1)
+    ]
     text = "\n".join([*lines[:2], "10:00:03 n4 became candidate in term 12", lines[3]])
     assert analyze(text + "\n").exit_code != HOLDS
     assert analyze(text).exit_code == UNKNOWN
@@ -265,7 +341,9 @@ def test_a_torn_line_stays_in_doubt_when_it_is_compressed_rotated_converted_or_s
         assert tracekit.analyze(stored).exit_code == UNKNOWN
     *_, last = read_in_pieces(Path("z.log.gz"), [mapping()], 16)
     assert MAY_BE_TORN in last
-    others = text_of((30 + 2 * k, 31 + 2 * k, f"w{k % 4}", "write", f"k{k % 4}", k) for k in range(200))
+    others = text_of(
+        (30 + 2 * k, 31 + 2 * k, f"w{k % 4}", "write", f"k{k % 4}", k) for k in range(200)
+    )
     for end, right in (("door 1", UNKNOWN), ("door 12", HOLDS), ("door 5", VIOLATED)):
         Path("big.log").write_text(f"{WRITES}{others}500 502 b read {end}")
         assert in_parts(tracekit.read_trace("big.log", mapping()), 150).exit_code == right
@@ -278,7 +356,9 @@ def exit_of(*arguments):
 
 
 def text_files(case):
-    files = (case["folder"] / name for name in case["run"] if name.endswith((".log", ".txt", ".csv")))
+    files = (
+        case["folder"] / name for name in case["run"] if name.endswith((".log", ".txt", ".csv"))
+    )
     return [file.name for file in files if file.parent == case["folder"] and file.is_file()]
 
 
@@ -316,7 +396,9 @@ PATTERNS = {
 def test_a_lost_line_feed_hides_no_record(name, sample):
     calls = with_final_read(only_writes(calls_of(sample)), 73)
     at = calls[-1][1]
-    lines = text_of([*calls, (at + 1, at + 2, "cy", "read", "door", 7)], " ok").splitlines(keepends=True)
+    lines = text_of([*calls, (at + 1, at + 2, "cy", "read", "door", 7)], " ok").splitlines(
+        keepends=True
+    )
     format = mapping(PATTERNS[name])
     assert analyze("".join(lines[:-1]), format=format).exit_code == HOLDS
     for row in (len(lines) - 2, Random(sample).randrange(len(lines) - 2)):
@@ -332,7 +414,10 @@ def test_a_record_that_is_glued_to_a_number_is_found():
 
 
 def test_two_records_on_every_line_are_found():
-    text = "10 12 a write x 1 14 16 a write x 2\n18 19 a write y 1 20 22 a write x 3\n24 26 a read x 1\n"
+    text = (
+        "10 12 a write x 1 14 16 a write x 2\n18 19 a write y 1 20 22 a write x 3\n"
+        "24 26 a read x 1\n"
+    )
     assert analyze(text, format=mapping(FIELDS)).trace.set_aside_counts == {DAMAGED: 2}
 
 
@@ -367,7 +452,10 @@ def test_a_record_may_hide_in_a_message_or_an_ignored_line(line, right):
 
 
 def test_remarks_that_fit_a_loose_pattern_are_no_records():
-    text = text_of([(1, 2, "a", "write", "x", 1), (3, 4, "b", "read", "x", 1)], " after 1 2 tries on the primary")
+    text = text_of(
+        [(1, 2, "a", "write", "x", 1), (3, 4, "b", "read", "x", 1)],
+        " after 1 2 tries on the primary",
+    )
     assert analyze(text, format=mapping(FIELDS)).exit_code == HOLDS
 
 

@@ -1,4 +1,6 @@
-"""A draft is tested against itself: a verdict stands only if no equally good reading of the lines reverses it."""
+"""A draft is tested against itself: a verdict stands only if no equally good reading of the lines
+reverses it.
+"""
 
 import json
 
@@ -11,29 +13,48 @@ from tracekit.mappings.drafts.infer import draft
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("style", ["pairs", "prose"])
-@pytest.mark.parametrize(("stale", "two_leaders"), [(True, False), (False, True), (False, False), (True, True)])
+@pytest.mark.parametrize(
+    ("stale", "two_leaders"), [(True, False), (False, True), (False, False), (True, True)]
+)
 def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_path):
     clients = calls(STYLES[style], stale=stale)
     servers = election(two_leaders=two_leaders)
-    for files in ({"app.log": clients, "cluster.log": servers}, {"all.log": sorted(clients + servers)}):
+    for files in (
+        {"app.log": clients, "cluster.log": servers},
+        {"all.log": sorted(clients + servers)},
+    ):
         result = analyze(tmp_path, files)
-        verdicts = [result[name].verdict for name in ("consistency.linearizable", "raft.election-safety")]
+        verdicts = [
+            result[name].verdict for name in ("consistency.linearizable", "raft.election-safety")
+        ]
         assert verdicts == ["violated" if wrong else "holds" for wrong in (stale, two_leaders)]
     (tmp_path / "saved.toml").write_text(draft([tmp_path / "all.log"]).text)
-    assert tracekit.analyze(tmp_path / "all.log", format=str(tmp_path / "saved.toml")).exit_code == result.exit_code
+    assert (
+        tracekit.analyze(tmp_path / "all.log", format=str(tmp_path / "saved.toml")).exit_code
+        == result.exit_code
+    )
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))])
+@pytest.mark.parametrize(
+    "name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))]
+)
 def test_an_election_in_the_same_file_buys_no_pass(name, tmp_path):
     lines = planted(name, faulty=True)
     leads = [f"{lines[-1].partition('[')[0]}[s{k}] became leader for term {k}" for k in (7, 8)]
     # The words of a queue are too common in chatter to be looked for beside another subject.
-    assert analyze(tmp_path, {"run.log": lines + leads}).exit_code == (3 if name.startswith("job") else 1)
+    assert analyze(tmp_path, {"run.log": lines + leads}).exit_code == (
+        3 if name.startswith("job") else 1
+    )
 
 
 def test_the_local_locks_of_servers_raise_no_alarm(tmp_path):
-    steps = [(3, "n1", "acquired"), (4, "n2", "acquired"), (5, "n1", "released"), (6, "n2", "released")]
+    steps = [
+        (3, "n1", "acquired"),
+        (4, "n2", "acquired"),
+        (5, "n1", "released"),
+        (6, "n2", "released"),
+    ]
     locks = [f"{at(second)} INFO [{who}] {did} lock" for second, who, did in steps]
     assert analyze(tmp_path, {"run.log": election() + locks}).exit_code == 3
 
@@ -54,7 +75,10 @@ def post(received_at):
 def test_the_options_say_which_of_two_subjects_is_meant(tmp_path):
     files = {"post.log": post(received_at=1)}
     unasked = analyze(tmp_path, files)
-    assert unasked.exit_code == 3 and "clock.lamport is violated" in unasked["consistency.linearizable"].reasons[0]
+    assert (
+        unasked.exit_code == 3
+        and "clock.lamport is violated" in unasked["consistency.linearizable"].reasons[0]
+    )
     assert analyze(tmp_path, files, checks="clock.lamport").exit_code == 1
     assert analyze(tmp_path, {"post.log": post(received_at=6)}, checks="clock.*").exit_code == 0
     assert analyze(tmp_path, files, model="queue")["consistency.linearizable"].verdict == "holds"
@@ -69,20 +93,38 @@ def test_a_labelled_field_beats_a_word_of_prose(logger, tmp_path):
 
 def test_a_candidate_needs_no_log_but_must_be_a_name(tmp_path):
     votes = [f"{at(1)} INFO [{who}] voted for alice in term 1" for who in ("bob", "carol")]
-    assert analyze(tmp_path, {"run.log": [*votes, f"{at(3)} INFO [bob] became leader for term 2"]}).exit_code == 0
-    twice = [f"{at(1)} INFO [bob] granted vote to {who} in term 1 (candidate journal fits)" for who in ("ann", "cy")]
-    leads = [f"{at(term)} INFO [{who}] became leader for term {term}" for term, who in ((2, "ann"), (3, "cy"))]
+    assert (
+        analyze(
+            tmp_path, {"run.log": [*votes, f"{at(3)} INFO [bob] became leader for term 2"]}
+        ).exit_code
+        == 0
+    )
+    twice = [
+        f"{at(1)} INFO [bob] granted vote to {who} in term 1 (candidate journal fits)"
+        for who in ("ann", "cy")
+    ]
+    leads = [
+        f"{at(term)} INFO [{who}] became leader for term {term}"
+        for term, who in ((2, "ann"), (3, "cy"))
+    ]
     assert analyze(tmp_path, {"run.log": twice + leads}).exit_code != 0
 
 
 @pytest.mark.parametrize(("goes_back", "expected"), [(False, 3), (True, 1)])
 def test_a_violation_must_remain_if_a_second_column_splits_a_process(goes_back, expected, tmp_path):
     clocks = [("teller", 1), ("teller", 4), ("vault", 2), ("vault", 1 if goes_back else 3)]
-    rows = [json.dumps({"id": number, "sort": sort, "lamport": clock}) for number in (1, 2) for sort, clock in clocks]
+    rows = [
+        json.dumps({"id": number, "sort": sort, "lamport": clock})
+        for number in (1, 2)
+        for sort, clock in clocks
+    ]
     assert analyze(tmp_path, {"run.json": rows}).exit_code == expected
 
 
 @pytest.mark.parametrize(("two_leaders", "expected"), [(False, 3), (True, 1)])
 def test_a_violation_must_remain_if_another_label_gives_the_term(two_leaders, expected, tmp_path):
     timers = [f"{at(0)} INFO [n{n}] starting election timeout with t = 9" for n in (1, 2)]
-    assert analyze(tmp_path, {"run.log": timers + election(two_leaders=two_leaders)}).exit_code == expected
+    assert (
+        analyze(tmp_path, {"run.log": timers + election(two_leaders=two_leaders)}).exit_code
+        == expected
+    )

@@ -1,4 +1,6 @@
-"""An event that a rule selects is examined or prevents a pass, and an empty column counts as a missing one."""
+"""An event that a rule selects is examined or prevents a pass, and an empty column counts as a
+missing one.
+"""
 
 from __future__ import annotations
 
@@ -23,15 +25,24 @@ from tracekit.trace.trace import Trace
 
 OPTIONAL = {
     "a read without a value returned nil": ["* None ok value"],
-    "only stated ends and contents are compared": ["channel.delivery * peer", "channel.delivery * *.message_*"],
+    "only stated ends and contents are compared": [
+        "channel.delivery * peer",
+        "channel.delivery * *.message_*",
+    ],
     "only messages need timestamps": ["clock.* None internal *", "clock.* None restart *"],
-    "a repeated request needs no vote": ["atomic-commit.one-vote commit.vote_request receive commit.vote"],
+    "a repeated request needs no vote": [
+        "atomic-commit.one-vote commit.vote_request receive commit.vote"
+    ],
     "a node may be joining": ["dht.* dht.state * dht.successor"],
     "a store need not be a move": ["dht.movement dht.store * dht.call"],
-    "state is unchanged where it is absent": ["raft.* raft.state * *", "raft.* raft.become_follower * raft.log_from"],
+    "state is unchanged where it is absent": [
+        "raft.* raft.state * *",
+        "raft.* raft.become_follower * raft.log_from",
+    ],
     "other messages may name a snapshot": ["snapshot.* snapshot.marker send name"],
 }
-"""By reason, what an event may lack: globs of the check, the event's name and kind, and the field."""
+"""By reason, what an event may lack: globs of the check, the event's name and kind, and the
+field."""
 MAX_EVENTS = 50
 
 
@@ -51,7 +62,8 @@ def verdicts(trace: Trace) -> dict[str, Verdict]:
 
 
 def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
-    if trace.columns[field].present.sum() == 1:  # Without it, the run does not record the field at all.
+    # Without it, the run does not record the field at all.
+    if trace.columns[field].present.sum() == 1:
         return True
     kind = Kind(trace.kind[row]).label
     case = f"{check} {trace.fields(row).get('name')} {kind} {field}"
@@ -62,7 +74,11 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)
-    violated = [check for check in analyze(trace).checks if check.violations] if len(trace) <= MAX_EVENTS else []
+    violated = (
+        [check for check in analyze(trace).checks if check.violations]
+        if len(trace) <= MAX_EVENTS
+        else []
+    )
     for check in violated:
         for event in check.violations[0].events:
             row = trace.find(event.event)
@@ -86,10 +102,17 @@ def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
             assert verdicts(replace(trace, columns={**others, field: strings})) == expected, field
 
 
-@pytest.mark.parametrize("field", ["partition.name", "partition.offset", "partition.record", "name"])
+@pytest.mark.parametrize(
+    "field", ["partition.name", "partition.offset", "partition.record", "name"]
+)
 def test_the_reason_names_the_event_and_the_field_also_in_parts(field: str, tmp_path: Path) -> None:
     rows = [
-        {"process": process, "kind": "internal", "name": f"partition.{name}", "partition.name": f"p{number % 5}"}
+        {
+            "process": process,
+            "kind": "internal",
+            "name": f"partition.{name}",
+            "partition.name": f"p{number % 5}",
+        }
         | {"partition.offset": number, "partition.record": f"r{number}"}
         for number in range(100)
         for process, name in (("maker", "append"), ("taker", "deliver"))
@@ -111,7 +134,13 @@ def test_the_reason_names_the_event_and_the_field_also_in_parts(field: str, tmp_
         ("run.edn", "", "{:type :KIND, :process 0, :f :F, :value nil}\n", Verdict.HOLDS),
     ],
 )
-def test_only_a_stated_nil_is_a_value(file: str, header: str, line: str, expected: Verdict, tmp_path: Path) -> None:
-    lines = [line.replace("KIND", kind).replace("F", f) for f in ("write", "read") for kind in ("invoke", "ok")]
+def test_only_a_stated_nil_is_a_value(
+    file: str, header: str, line: str, expected: Verdict, tmp_path: Path
+) -> None:
+    lines = [
+        line.replace("KIND", kind).replace("F", f)
+        for f in ("write", "read")
+        for kind in ("invoke", "ok")
+    ]
     (tmp_path / file).write_text(header + "".join(lines), "utf-8")
     assert tracekit.analyze(tmp_path / file).verdict is expected

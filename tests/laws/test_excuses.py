@@ -23,7 +23,11 @@ def label(sample, *reasons):
     trace = read_trace(samples.FOLDER / f"{sample}.parquet")
     execution = Execution(replace(trace, run=replace(trace.run, undecidable=("*",), claims=None)))
     request = Request.of((), None, False, execution)
-    return request.label({CHECK: CheckResult(reasons=reasons)}, {CHECK}, execution)[0], request, execution
+    return (
+        request.label({CHECK: CheckResult(reasons=reasons)}, {CHECK}, execution)[0],
+        request,
+        execution,
+    )
 
 
 @pytest.mark.sweep(quick=2)
@@ -44,5 +48,7 @@ def test_a_doubt_that_comes_from_splitting_is_not_excused():
 
 def test_a_reason_that_weighing_adds_ends_the_excuse():
     excused, request, execution = label("raft-healthy", MISSING)
-    weighed = replace(excused, reasons=(MISSING, Statement(Why.INPUT_SKIPPED, "a line was skipped")))
+    weighed = replace(
+        excused, reasons=(MISSING, Statement(Why.INPUT_SKIPPED, "a line was skipped"))
+    )
     assert require_examined(request, [weighed], execution)[0].required

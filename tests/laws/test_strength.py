@@ -1,4 +1,6 @@
-"""A pass says how strong it is, in the same numbers everywhere, and none of them changes a verdict."""
+"""A pass says how strong it is, in the same numbers everywhere, and none of them changes a
+verdict.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +31,18 @@ def said(result):
 
 def assert_rules_are_counted(document):
     held = Counter(
-        c["check"].partition(".")[0] for c in document["checks"] if c["required"] and c["verdict"] == "holds"
+        c["check"].partition(".")[0]
+        for c in document["checks"]
+        if c["required"] and c["verdict"] == "holds"
     )
     for rules in document["strength"]["rules"]:
         assert rules["held"] == held[rules["family"]]
-        assert rules["total"] == sum(name.startswith(f"{rules['family']}.") for name in check_names())
-    assert not held["raft"] or "raft" in [rules["family"] for rules in document["strength"]["rules"]]
+        assert rules["total"] == sum(
+            name.startswith(f"{rules['family']}.") for name in check_names()
+        )
+    assert not held["raft"] or "raft" in [
+        rules["family"] for rules in document["strength"]["rules"]
+    ]
 
 
 @pytest.mark.sweep(quick=6)
@@ -54,11 +62,15 @@ def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
         share = f"{operations.succeeded:,} of {operations.total:,} operation"
         assert (share in said(result)) == (operations.succeeded < operations.total)
     for rules in result.rule_counts if result else ():
-        assert (f"{rules.held} of {rules.total} " in verdict_line(result)) == (0 < rules.held < rules.total)
+        assert (f"{rules.held} of {rules.total} " in verdict_line(result)) == (
+            0 < rules.held < rules.total
+        )
 
 
 @pytest.mark.sweep(quick=3)
-@pytest.mark.parametrize("case", [case for case in CASES if case["exit"] == 0][::4], ids=lambda case: case["name"])
+@pytest.mark.parametrize(
+    "case", [case for case in CASES if case["exit"] == 0][::4], ids=lambda case: case["name"]
+)
 def test_a_case_that_passes_counts_its_rules(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     with pytest.raises(SystemExit):
@@ -69,8 +81,16 @@ def test_a_case_that_passes_counts_its_rules(case, monkeypatch, capsys):
 
 
 def jepsen(*steps):
-    """Analyzes steps such as ``write ok`` and ``start``. Every value is 1, and each call has its own client."""
-    lines = ["0\t:invoke\t:write\t1", "0\t:ok\t:write\t1", "0\t:invoke\t:read\tnil", "0\t:ok\t:read\t1"]
+    """Analyzes steps such as ``write ok`` and ``start``.
+
+    Every value is 1, and each call has its own client.
+    """
+    lines = [
+        "0\t:invoke\t:write\t1",
+        "0\t:ok\t:write\t1",
+        "0\t:invoke\t:read\tnil",
+        "0\t:ok\t:read\t1",
+    ]
     for client, step in enumerate(steps, 1):
         f, _, outcome = step.partition(" ")
         if outcome:
@@ -100,11 +120,19 @@ def test_a_pass_says_how_many_operations_succeeded(steps, words):
 def test_the_terminal_the_report_and_the_json_say_the_same():
     result = samples.result_of("paxos-healthy")
     words = "4 calls not checked: no model knows them"
-    assert words in said(result) and words in repr(result) and words in render_report(result, result.execution)
-    assert result.operation_count == OperationCount(total=4, succeeded=4, during_faults=None, unchecked=4)
+    assert (
+        words in said(result)
+        and words in repr(result)
+        and words in render_report(result, result.execution)
+    )
+    assert result.operation_count == OperationCount(
+        total=4, succeeded=4, during_faults=None, unchecked=4
+    )
     assert result.to_json()["strength"]["operations"]["unchecked"] == 4
     raft = samples.result_of("raft-healthy")
-    assert "14 of 17 Raft rules" in said(raft) and "14 of 17 Raft rules" in render_report(raft, raft.execution)
+    assert "14 of 17 Raft rules" in said(raft) and "14 of 17 Raft rules" in render_report(
+        raft, raft.execution
+    )
     assert "succeeded" not in said(raft)
 
 
@@ -125,6 +153,11 @@ def test_a_run_in_parts_counts_its_rules_and_leaves_out_the_operations():
 def test_the_line_of_one_among_many_runs_says_what_limits_its_pass(capsys):
     names = ("raft-healthy", "abd-split", "lock", "ben-or")
     with pytest.raises(SystemExit):
-        main(["analyze", "--separate", *(str(samples.FOLDER / f"{name}.parquet") for name in names)])
+        main(
+            ["analyze", "--separate", *(str(samples.FOLDER / f"{name}.parquet") for name in names)]
+        )
     text = capsys.readouterr().out
-    assert "raft-healthy.parquet   14 of 17 Raft rules\n" in text and "17 of 21 operations succeeded" in text
+    assert (
+        "raft-healthy.parquet   14 of 17 Raft rules\n" in text
+        and "17 of 21 operations succeeded" in text
+    )

@@ -1,4 +1,6 @@
-"""A split or followed run has the whole run's verdicts or UNKNOWN, also if a late event touches what was forgotten."""
+"""A split or followed run has the whole run's verdicts or UNKNOWN, also if a late event touches
+what was forgotten.
+"""
 
 import pytest
 
@@ -39,11 +41,18 @@ def test_an_old_entry_is_replaced_and_committed():
 @pytest.mark.slow
 @pytest.mark.parametrize("name", samples.NAMES[::20])
 def test_an_early_event_happens_again(name, tmp_path):
-    path = plant(read_trace(samples.FOLDER / f"{name}.parquet"), f"{name}0", tmp_path / "late.jsonl")
+    path = plant(
+        read_trace(samples.FOLDER / f"{name}.parquet"), f"{name}0", tmp_path / "late.jsonl"
+    )
     trace = read_trace(path)
     outcomes(compare(trace, random_rows(trace, 0, (3, 6)), 2))
-    # The late event may explain a violation that was printed before it, so only the verdicts are compared.
-    assert not [wrong for wrong in following.compare(path, 0, 2, False)[1] if "printed in round" not in wrong]
+    # The late event may explain a violation that was printed before it, so only the verdicts are
+    # compared.
+    assert not [
+        wrong
+        for wrong in following.compare(path, 0, 2, False)[1]
+        if "printed in round" not in wrong
+    ]
 
 
 @pytest.mark.parametrize(("last", "verdict"), [("m1", "unknown"), ("m99", "holds")])
@@ -51,8 +60,15 @@ def test_a_followed_run_uses_a_forgotten_id_again(last, verdict):
     def message(id):
         return line("a", "send", message=id, peer="b") + line("b", "receive", message=id, peer="a")
 
-    pieces = [header(channels={"reliable": True}), *(message(f"m{k}") for k in range(1, 12)), message(last), END]
-    result, _ = following.follow({"run.jsonl": following.Script(pieces)}, 1, check=("channel.delivery",))
+    pieces = [
+        header(channels={"reliable": True}),
+        *(message(f"m{k}") for k in range(1, 12)),
+        message(last),
+        END,
+    ]
+    result, _ = following.follow(
+        {"run.jsonl": following.Script(pieces)}, 1, check=("channel.delivery",)
+    )
     assert result.verdict == verdict
 
 
@@ -61,7 +77,9 @@ def test_a_followed_run_uses_a_forgotten_id_again(last, verdict):
 @pytest.mark.parametrize(
     ("name", "is_lost"), [(None, True), ("away/a.log", True), ("a.log.2", True), ("a.log.1", False)]
 )
-def test_a_followed_file_that_vanishes_may_have_lost_lines(name, is_lost, is_replaced, resumes, tmp_path):
+def test_a_followed_file_that_vanishes_may_have_lost_lines(
+    name, is_lost, is_replaced, resumes, tmp_path
+):
     path = tmp_path / "a.log"
     (tmp_path / "away").mkdir()
     append(path, b"one\n")

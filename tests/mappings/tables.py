@@ -1,4 +1,7 @@
-"""Tables of calls with a mapping that is written by hand. The functions write to the current folder."""
+"""Tables of calls with a mapping that is written by hand.
+
+The functions write to the current folder.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,9 @@ CALLS = 'process = "client"\nf = "op"\nkey = "key"\nargument = "value"\nanswer =
 
 
 def mapping(unit: str, top: str = "", calls: str = CALLS) -> str:
-    times = "".join(f'{name} = {{ column = "{name}", unit = "{unit}" }}\n' for name in ("start", "end"))
+    times = "".join(
+        f'{name} = {{ column = "{name}", unit = "{unit}" }}\n' for name in ("start", "end")
+    )
     return f"{top}\n[csv]\n[operation]\n{calls}{times}"
 
 

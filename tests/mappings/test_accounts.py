@@ -1,4 +1,6 @@
-"""What a mapping did not understand: which shapes may matter, how to dismiss them, and values that match nothing."""
+"""What a mapping did not understand: which shapes may matter, how to dismiss them, and values that
+match nothing.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,9 @@ CALLS = LOGS["mapped-text"]
 VERBS = ("acquired", "released")
 LOCKS = Log(
     "",
-    lambda random, bug: [Line(f"{clock(k)} INFO [w{k // 2}] {VERBS[k % 2]} lock db") for k in range(8)],
+    lambda random, bug: [
+        Line(f"{clock(k)} INFO [w{k // 2}] {VERBS[k % 2]} lock db") for k in range(8)
+    ],
     RAFT.mapping.partition("[templates")[0]
     + """[templates.text]
 "acquired lock {lock}" = "lock.grant"
@@ -72,7 +76,16 @@ EVENTS = [
             "acquired after waiting 5ms",
         )
     ),
-    *((CALLS, text) for text in ("delete key=x", "read value=7 TIMEOUT", "FLUSHALL", "get x -> 5", "cas value=3")),
+    *(
+        (CALLS, text)
+        for text in (
+            "delete key=x",
+            "read value=7 TIMEOUT",
+            "FLUSHALL",
+            "get x -> 5",
+            "cas value=3",
+        )
+    ),
     *((CALLS, text) for text in ("PUT x 5", "DEL x", "write 9 timed out")),
 ]
 CHATTER = (
@@ -97,11 +110,15 @@ def harmless(message: str) -> str:
 
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("log", "message"), EVENTS, ids=[message for _, message in EVENTS])
-def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message: str, tmp_path: Path) -> None:
+def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(
+    log: Log, message: str, tmp_path: Path
+) -> None:
     result = analyze(log, [message], tmp_path)
     (shape,) = result.trace.accounts[0].shapes
     assert result.exit_code == 3 and shape.place == "run.log:5"
-    assert not shape.dismiss and "harmless." not in str(result), "an event is never suggested to be harmless"
+    assert not shape.dismiss and "harmless." not in str(result), (
+        "an event is never suggested to be harmless"
+    )
     result = analyze(log, [message], tmp_path, f"{harmless('... ' + message)}\n")
     assert result.exit_code == 0 and result.trace.accounts[0].ignored == 1
 
@@ -113,7 +130,9 @@ def test_a_line_about_another_lock_is_suggested_to_be_harmless(tmp_path: Path) -
 
 @pytest.mark.parametrize("log", [RAFT, LOCKS, CALLS], ids=["raft", "locks", "calls"])
 def test_chatter_is_only_counted(log: Log, tmp_path: Path) -> None:
-    result = analyze(log, [*CHATTER, "shutting down", "compaction finished in 71 ms", "shutting down"], tmp_path)
+    result = analyze(
+        log, [*CHATTER, "shutting down", "compaction finished in 71 ms", "shutting down"], tmp_path
+    )
     shapes = result.trace.accounts[0].shapes
     assert [shape.example for shape in shapes if shape.fields] == [] and result.exit_code == 0
     assert [shape.count for shape in shapes] == [1] * (len(CHATTER) - 2) + [2, 3]
@@ -122,12 +141,21 @@ def test_chatter_is_only_counted(log: Log, tmp_path: Path) -> None:
 def test_any_shape_can_be_dismissed_anywhere(tmp_path: Path) -> None:
     messages = ['it\'s "key" \\ write\x7f é', "delete key=x ... done", "evicted key=y"]
     pasted = [f"{harmless('... ' + message)}\n" for message in messages]
-    log = CALLS._replace(mapping=pasted[0] + CALLS.mapping.replace("[operation]", pasted[1] + "[operation]"))
-    assert analyze(log, messages, tmp_path, "harmless.'... evicted ...' = true\n").trace.accounts[0].ignored == 3
+    log = CALLS._replace(
+        mapping=pasted[0] + CALLS.mapping.replace("[operation]", pasted[1] + "[operation]")
+    )
+    assert (
+        analyze(log, messages, tmp_path, "harmless.'... evicted ...' = true\n")
+        .trace.accounts[0]
+        .ignored
+        == 3
+    )
 
 
 def test_many_shapes_are_listed_together(tmp_path: Path) -> None:
-    messages = [f"user {a}{b} logged on" for a in "abcdefghijklmnopqrst" for b in "abcdefghijklmnopqrst"]
+    messages = [
+        f"user {a}{b} logged on" for a in "abcdefghijklmnopqrst" for b in "abcdefghijklmnopqrst"
+    ]
     (account,) = analyze(CALLS, [*messages, "delete key=x"], tmp_path).trace.accounts
     assert len(account.shapes) == 201 and account.shapes[0].fields == ("f",)
     assert sum(shape.count for shape in account.shapes) == account.not_understood == 401
@@ -141,13 +169,19 @@ LAYOUTS = {
     "indented arrays": json.dumps(FIRST, indent=1) + "\n" + json.dumps(REST, indent=1),
     "nested arrays": json.dumps([FIRST, REST]),
     "pages": "\n".join(json.dumps({"page": 1, "items": rows}) for rows in (FIRST, REST)),
-    "indented pages": "".join(json.dumps({"data": {"items": rows}}, indent=2) for rows in (FIRST, REST)),
+    "indented pages": "".join(
+        json.dumps({"data": {"items": rows}}, indent=2) for rows in (FIRST, REST)
+    ),
     "an array of pages": json.dumps([{"items": FIRST}, {"items": REST}]),
-    "two arrays in a page": json.dumps({"note": 'a "[{" b', "items": FIRST, "more": {"items": REST}}),
+    "two arrays in a page": json.dumps(
+        {"note": 'a "[{" b', "items": FIRST, "more": {"items": REST}}
+    ),
     "an array, then lines": json.dumps(FIRST) + "\n" + "\n".join(map(json.dumps, REST)),
     "lines, then an array": "\n".join(map(json.dumps, FIRST)) + "\n" + json.dumps(REST),
     "objects on one line": "".join(map(json.dumps, ROWS)),
-    "text around": f"[export] begins\n{json.dumps(FIRST)}\n-- page 2 --\n{json.dumps(REST, indent=1)}\ndone",
+    "text around": (
+        f"[export] begins\n{json.dumps(FIRST)}\n-- page 2 --\n{json.dumps(REST, indent=1)}\ndone"
+    ),
 }
 
 
@@ -157,7 +191,11 @@ def test_all_of_a_json_file_is_read(layout: str, tmp_path: Path) -> None:
     path, format = LOGS["mapped-jsonl"].store([Line(LAYOUTS[layout])], tmp_path)
     result = tracekit.analyze(path, format=format)
     (account,) = result.trace.accounts
-    assert (result.exit_code, account.used, account.not_understood) == (1, len(ROWS), 3 * (layout == "text around"))
+    assert (result.exit_code, account.used, account.not_understood) == (
+        1,
+        len(ROWS),
+        3 * (layout == "text around"),
+    )
 
 
 @pytest.mark.parametrize("cut", [1, 30, 200])
@@ -172,14 +210,19 @@ def test_a_stray_quote_does_not_swallow_rows(tmp_path: Path) -> None:
     log = LOGS["mapped-csv"]
     lines = [Line(f"{line.text},note") for line in log.write(Random(0), False)]
     lines[3] = Line(lines[3].text.replace("note", '"two\nlines"'))
-    assert tracekit.analyze(log.store(lines, tmp_path)[0], format=str(tmp_path / "run.toml")).exit_code == 0
+    assert (
+        tracekit.analyze(log.store(lines, tmp_path)[0], format=str(tmp_path / "run.toml")).exit_code
+        == 0
+    )
     lines[-3] = Line(lines[-3].text.replace("note", '"open'))
     result = tracekit.analyze(log.store(lines, tmp_path)[0], format=str(tmp_path / "run.toml"))
     assert (result.exit_code, result.trace.accounts[0].not_understood) == (3, 2)
 
 
 def test_a_table_with_two_columns_of_one_name(tmp_path: Path) -> None:
-    path, format = LOGS["mapped-csv"].store([Line("who,op,v,v,start,end"), Line("a,read,1,2,3,4")], tmp_path)
+    path, format = LOGS["mapped-csv"].store(
+        [Line("who,op,v,v,start,end"), Line("a,read,1,2,3,4")], tmp_path
+    )
     with pytest.raises(TracekitError, match="two columns are named v"):
         tracekit.analyze(path, format=format)
 
@@ -192,7 +235,9 @@ def test_a_table_with_two_columns_of_one_name(tmp_path: Path) -> None:
         (["write", "read"], 0, None),
     ],
 )
-def test_a_value_that_no_log_has(wanted: list[str], code: int, noted: str | None, tmp_path: Path) -> None:
+def test_a_value_that_no_log_has(
+    wanted: list[str], code: int, noted: str | None, tmp_path: Path
+) -> None:
     rows = [as_row(call, call.ms) | {"who": call.f} for call in calls(Random(0), False)]
     for name in ("write", "read"):
         own = [row for row in rows if row["op"] == name]
@@ -200,9 +245,13 @@ def test_a_value_that_no_log_has(wanted: list[str], code: int, noted: str | None
             text_of([Line(json.dumps(row)) for row in (*own, own[0] | {"op": "peek"})])
         )
     (tmp_path / "m.toml").write_text(f"only = {{ op = {json.dumps(wanted)} }}\n{OPERATION}")
-    result = tracekit.analyze([tmp_path / "write.log", tmp_path / "read.log"], format=str(tmp_path / "m.toml"))
+    result = tracekit.analyze(
+        [tmp_path / "write.log", tmp_path / "read.log"], format=str(tmp_path / "m.toml")
+    )
     notes = {note for account in result.trace.accounts for note in account.notes}
-    assert result.exit_code == code and notes == ({f"{noted} in `only.op` matches no line"} if noted else set())
+    assert result.exit_code == code and notes == (
+        {f"{noted} in `only.op` matches no line"} if noted else set()
+    )
 
 
 @pytest.mark.parametrize(("wanted", "found", "near"), [
@@ -219,9 +268,13 @@ def test_a_line_that_only_leaves_out_by_its_letter_case_blocks_the_pass(tmp_path
     rows = ["client,op,value,start,end", "a,put,1,0,1", "a,get,1,2,3", "a,put,2,4,5", "b,GET,1,6,7"]
     (tmp_path / "calls.csv").write_text("\n".join(rows) + "\n")
     mapping = (
-        'only = { op = ["put", "get"] }\n[csv]\n[operation]\nprocess = "client"\nf = "op"\nargument = "value"\n'
+        'only = { op = ["put", "get"] }\n[csv]\n[operation]\nprocess = "client"\nf = "op"\n'
+        'argument = "value"\n'
         'answer = "value"\nstart = "start"\nend = "end"\n'
     )
     for text, verdict in ((mapping, "unknown"), (f"ignore = 'GET'\n{mapping}", "holds")):
         (tmp_path / "calls.toml").write_text(text)
-        assert tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml")).verdict == verdict
+        assert (
+            tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml")).verdict
+            == verdict
+        )

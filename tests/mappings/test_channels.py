@@ -1,4 +1,6 @@
-"""What a mapping can say about messages without ids, about channel states, and about vector clocks."""
+"""What a mapping can say about messages without ids, about channel states, and about vector
+clocks.
+"""
 
 import json
 
@@ -33,7 +35,10 @@ def cells(trace, name):
 def test_values_that_name_a_message_only_on_its_channel(tmp_path, per, ids):
     ends = ["a send b", "a send b", "b send a", "b receive a", "b receive a"]
     rows = [dict(zip(("p", "k", "peer"), end.split(), strict=True), n=5) for end in ends]
-    assert cells(read(tmp_path, rows, f'message = {{ column = "n", per = "{per}" }}'), "message") == ids
+    assert (
+        cells(read(tmp_path, rows, f'message = {{ column = "n", per = "{per}" }}'), "message")
+        == ids
+    )
 
 
 def test_per_belongs_to_messages_and_snapshots(tmp_path):
@@ -43,7 +48,9 @@ def test_per_belongs_to_messages_and_snapshots(tmp_path):
 
 def test_a_send_to_everyone_ticks_once(tmp_path):
     trace = read(
-        tmp_path, [{"p": "b", "k": "send", "peer": "*", "t": 4}], 'lamport = "t"\n[run]\nprocesses = ["a", "b", "c"]'
+        tmp_path,
+        [{"p": "b", "k": "send", "peer": "*", "t": 4}],
+        'lamport = "t"\n[run]\nprocesses = ["a", "b", "c"]',
     )
     assert (cells(trace, "peer"), cells(trace, "lamport")) == (["a", "c"], [4, 4])
     assert not tracekit.analyze(trace)["clock.lamport"].violations
@@ -53,14 +60,29 @@ def test_one_line_with_several_channels_and_snapshots_without_ids(tmp_path):
     rows = [{"p": "c", "k": "internal", "held": {"a->c": [5], "b": []}}] * 2
     mapping = '"snapshot.messages" = "held"\n"snapshot.id" = { constant = 1, per = "channel" }'
     trace = read(tmp_path, rows, mapping)
-    assert cells(trace, "snapshot.channel_from") == [*"abab"] and cells(trace, "snapshot.id") == [1, 1, 2, 2]
+    assert cells(trace, "snapshot.channel_from") == [*"abab"] and cells(trace, "snapshot.id") == [
+        1,
+        1,
+        2,
+        2,
+    ]
     assert cells(trace, "snapshot.messages") == [["5"], []] * 2
 
 
 def test_noted_messages_make_up_a_channel_state(tmp_path):
-    notes = [("in_channel", "a", 5), ("in_channel", "a", 7), ("channel_state", "b", None), ("channel_state", "a", None)]
-    rows = [{"p": "c", "k": "internal", "name": f"snapshot.{name}", "of": of, "n": n} for name, of, n in notes]
-    trace = read(tmp_path, rows, 'name = "name"\n"snapshot.channel_from" = "of"\n"snapshot.item" = "n"')
+    notes = [
+        ("in_channel", "a", 5),
+        ("in_channel", "a", 7),
+        ("channel_state", "b", None),
+        ("channel_state", "a", None),
+    ]
+    rows = [
+        {"p": "c", "k": "internal", "name": f"snapshot.{name}", "of": of, "n": n}
+        for name, of, n in notes
+    ]
+    trace = read(
+        tmp_path, rows, 'name = "name"\n"snapshot.channel_from" = "of"\n"snapshot.item" = "n"'
+    )
     assert cells(trace, "snapshot.messages") == [None, None, [], ["5", "7"]]
 
 
@@ -77,9 +99,21 @@ def test_printed_channel_states(text, held):
     [
         *(
             (text, [2, 0])
-            for text in ("[2, 0]", "(2,0)", "<2 0>", "2|0", "2;0", "Clock([2, 0])", [2, None], ["2", 0.0])
+            for text in (
+                "[2, 0]",
+                "(2,0)",
+                "<2 0>",
+                "2|0",
+                "2;0",
+                "Clock([2, 0])",
+                [2, None],
+                ["2", 0.0],
+            )
         ),
-        *((text, {"a": 2, "b": 0}) for text in ("{a=2, b=0}", "map[a:2 b:0]", "a:2;b:0", "{'a': 2, 'b': 0}")),
+        *(
+            (text, {"a": 2, "b": 0})
+            for text in ("{a=2, b=0}", "map[a:2 b:0]", "a:2;b:0", "{'a': 2, 'b': 0}")
+        ),
         ("Map(a -> 2)", {"a": 2}),
         ('{"10.0.0.1:80": 2}', {"10.0.0.1:80": 2}),
         ("{}", {}),

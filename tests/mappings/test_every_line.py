@@ -42,7 +42,9 @@ HASHICORP = {
     "pre-vote granted: from=yew term=2 tally=2": "",
     "pre-vote successful, starting election: term=2 tally=2 refused=0 votesNeeded=2": "",
     "voting for self: term=2 id=elm": "",
-    "vote granted: from=yew term=2 tally=2": "request_vote_response message_term=2 message_reject=False peer=yew",
+    "vote granted: from=yew term=2 tally=2": (
+        "request_vote_response message_term=2 message_reject=False peer=yew"
+    ),
     "election won: term=2 tally=2": "become_leader term=2 role=leader",
     'entering leader state: leader="Node at elm:1 [Leader]"': "state term=2 role=leader",
     "rejecting vote request since we have a leader: from=yew leader=elm:1": "",
@@ -96,7 +98,9 @@ REDIS = {
     f"Failover auth granted to {YEW} () for epoch 7": f"state term=7 role=follower vote={YEW}",
     f"Failover auth denied to {YEW} (): already voted for epoch 7": "",
     f"Node configuration loaded, I'm {ELM}": "",
-    "Starting a failover election for epoch 8, node config epoch is 2": "state term=8 role=follower",
+    "Starting a failover election for epoch 8, node config epoch is 2": (
+        "state term=8 role=follower"
+    ),
     "configEpoch set to 8 after successful failover": "become_leader term=8 role=leader",
     f"Node hard reset, now I'm {YEW}": "bootstrap",
 }
@@ -131,7 +135,9 @@ def mongodb(message: str, **attributes: Any) -> str:
 def ballot(is_dry: bool, is_granted: bool) -> str:
     request = f"{{ dryRun: {json.dumps(is_dry)}, term: 2, candidateIndex: 1 }}"
     return mongodb(
-        "Responding to vote request", request=request, response=f"{{ voteGranted: {json.dumps(is_granted)} }}"
+        "Responding to vote request",
+        request=request,
+        response=f"{{ voteGranted: {json.dumps(is_granted)} }}",
     )
 
 
@@ -158,22 +164,40 @@ SYSTEMS: dict[str, tuple[str, Meanings]] = {
     "hashicorp-raft": ("2024-03-04TTIME.000Z [INFO]  agent.server.raft: TEXT", HASHICORP),
     "raft-rs": (TIKV.replace("TEXT", "[TEXT [raft_id=1] [region_id=4]"), RAFT_RS),
     "etcd-raft-log": (GLOG.replace("TEXT", "raft/raft.go:459  [group 4] TEXT"), ETCD_RAFT),
-    "redpanda": ("INFO  2024-03-04 TIME,000 [shard 0:main] raft - [group_id:4, {kafka/t/0}] TEXT", REDPANDA),
+    "redpanda": (
+        "INFO  2024-03-04 TIME,000 [shard 0:main] raft - [group_id:4, {kafka/t/0}] TEXT",
+        REDPANDA,
+    ),
     "redis-cluster": ("1:M 04 Mar 2024 TIME.000 * TEXT", REDIS),
-    "elasticsearch": ("[2024-03-04TTIME,000][INFO ][o.e.c.c.Coordinator] [elm] TEXT", ELASTICSEARCH),
+    "elasticsearch": (
+        "[2024-03-04TTIME,000][INFO ][o.e.c.c.Coordinator] [elm] TEXT",
+        ELASTICSEARCH,
+    ),
     "kubernetes-leader-election": (KLOG, KUBERNETES),
-    "mongodb": ('{"t":{"$date":"2024-03-04TTIME.000+00:00"},"s":"I","c":"REPL","ctx":"c",TEXT}', MONGODB),
+    "mongodb": (
+        '{"t":{"$date":"2024-03-04TTIME.000+00:00"},"s":"I","c":"REPL","ctx":"c",TEXT}',
+        MONGODB,
+    ),
 }
 
 
 def events_of(path: Path, mapping: str) -> list[str]:
     """Each event's name and fields, in the order of the lines."""
     trace = tracekit.read_trace(path, mapping)
-    columns = {name.removeprefix("raft."): trace.get(name) for name in (*(f"raft.{n}" for n in SHOWN), "peer")}
-    fields = {name: column.to_arrow().to_pylist() for name, column in columns.items() if column is not None}
+    columns = {
+        name.removeprefix("raft."): trace.get(name)
+        for name in (*(f"raft.{n}" for n in SHOWN), "peer")
+    }
+    fields = {
+        name: column.to_arrow().to_pylist()
+        for name, column in columns.items()
+        if column is not None
+    }
     events = []
     for row, name in enumerate(trace.columns["name"].to_arrow().to_pylist()):
-        stated = (f"{field}={values[row]}" for field, values in fields.items() if values[row] is not None)
+        stated = (
+            f"{field}={values[row]}" for field, values in fields.items() if values[row] is not None
+        )
         events.append(" ".join([name.removeprefix("raft."), *stated]))
     return events
 
@@ -182,7 +206,9 @@ def events_of(path: Path, mapping: str) -> list[str]:
 def test_each_line_makes_its_event_or_none(system: str, tmp_path: Path) -> None:
     layout, meanings = SYSTEMS[system]
     path = tmp_path / "server.log"
-    path.write_text(lines(layout, *(f"{second} {message}" for second, message in enumerate(meanings))))
+    path.write_text(
+        lines(layout, *(f"{second} {message}" for second, message in enumerate(meanings)))
+    )
     assert events_of(path, system) == [event for event in meanings.values() if event]
     assert tracekit.analyze(path).exit_code == 0
 
@@ -200,7 +226,15 @@ def test_each_step_of_pysyncobj_makes_its_event(tmp_path: Path) -> None:
         ({"name": "recv", "frm": "yew", "msg": {"type": "next_node_idx", "success": False}},
          "append_entries_response term=1 role=leader vote=elm message_reject=True peer=yew"),
     ]  # fmt: skip
-    state = {"node": "elm", "term": 1, "role": "L", "vote": "elm", "commit": 1, "last": 1, "lastTerm": 0}
+    state = {
+        "node": "elm",
+        "term": 1,
+        "role": "L",
+        "vote": "elm",
+        "commit": 1,
+        "last": 1,
+        "lastTerm": 0,
+    }
     rows = (state | {"seq": number, "ts": number} | step for number, (step, _) in enumerate(steps))
     path = tmp_path / "steps.jsonl"
     path.write_text("".join(f"{json.dumps(row)}\n" for row in rows))

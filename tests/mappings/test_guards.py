@@ -10,7 +10,9 @@ EVENT = '[event]\nprocess = "p"\nkind = { constant = "internal" }\n'
 
 
 @pytest.mark.parametrize("guard", ['when = { type = ["tick"] }', 'unless = { type = ["note"] }'])
-@pytest.mark.parametrize("option", ["values = { ff = 255 }", "base = 16", "base = 16, bits = [0, 7]"])
+@pytest.mark.parametrize(
+    "option", ["values = { ff = 255 }", "base = 16", "base = 16, bits = [0, 7]"]
+)
 def test_an_excluded_value_is_not_skipped(option, guard, tmp_path):
     trace = read(tmp_path, LOG, EVENT + f'lamport = {{ column = "n", {option}, {guard} }}')
     assert [event.get("lamport") for event in fields(trace)] == [255, None]

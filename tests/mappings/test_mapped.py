@@ -1,4 +1,6 @@
-"""Logs through a mapping: recorded systems with the project's own mappings, every option, every mistake's message."""
+"""Logs through a mapping: recorded systems with the project's own mappings, every option, every
+mistake's message.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,11 @@ def read(folder: Path, log: str, mapping: str) -> Trace:
 def fields(trace: Trace) -> list[dict[str, Any]]:
     return [
         {"kind": Kind(trace.kind[row]).label, "event": trace.event(row)}
-        | {name: value for name, value in trace.fields(row).items() if name not in ("source", "line")}
+        | {
+            name: value
+            for name, value in trace.fields(row).items()
+            if name not in ("source", "line")
+        }
         for row in range(len(trace))
     ]
 
@@ -54,7 +60,9 @@ def fields(trace: Trace) -> list[dict[str, Any]]:
     ("lock/lock_1_happy.txt.gz", "lock-server", {"invoke": 10000, "ok": 1675, "fail": 8325}, 1),
     ("lock/lock_1_error.txt.gz", "lock-server", {"invoke": 10000, "ok": 1677, "fail": 8326}, 4),
 ])  # fmt: skip
-def test_recorded_systems_are_read_whole(name: str, mapping: str, kinds: dict[str, int], aside: int) -> None:
+def test_recorded_systems_are_read_whole(
+    name: str, mapping: str, kinds: dict[str, int], aside: int
+) -> None:
     (trace,) = read_mapped(corpus(name), MAPPINGS / f"{mapping}.toml")
     assert Counter(Kind(code).label for code in trace.kind) == kinds
     assert trace.set_aside.count == aside
@@ -65,7 +73,9 @@ def test_the_raft_recording_says_what_the_checks_need() -> None:
     (trace,) = read_mapped(corpus("raft/etcd-raft-ok.jsonl.gz"), MAPPINGS / "etcd-raft.toml")
     change = trace.find("etcd-raft-ok.jsonl.gz:6")
     assert change is not None
-    assert {name: value for name, value in trace.fields(change).items() if name.startswith("raft.")} == {
+    assert {
+        name: value for name, value in trace.fields(change).items() if name.startswith("raft.")
+    } == {
         "raft.term": 1,
         "raft.role": "follower",
         "raft.vote": "",
@@ -75,11 +85,19 @@ def test_the_raft_recording_says_what_the_checks_need() -> None:
         "raft.entry_terms": [1] * 5,
         "raft.entry_digests": [
             f"bd08{c}0c35e6{d}"
-            for c, d in zip(("8d", "8c", "8b", "8a", "89"), ("f18a", "efd7", "ee24", "ec71", "eabe"), strict=True)
+            for c, d in zip(
+                ("8d", "8c", "8b", "8a", "89"),
+                ("f18a", "efd7", "ee24", "ec71", "eabe"),
+                strict=True,
+            )
         ],
     }
     vote = trace.find("etcd-raft-ok.jsonl.gz:31")
-    assert vote is not None and trace.fields(vote)["peer"] == "5" and trace.fields(vote)["raft.message_index"] == 5
+    assert (
+        vote is not None
+        and trace.fields(vote)["peer"] == "5"
+        and trace.fields(vote)["raft.message_index"] == 5
+    )
     assert "message" not in trace
 
 
@@ -116,24 +134,33 @@ def test_what_a_value_becomes(tmp_path: Path, target: str, source: str, want: An
 
 
 def test_a_key_written_like_a_path_comes_first(tmp_path: Path) -> None:
-    (event,) = fields(read(tmp_path, '{"node":1,"what":"ok","a.b":7,"a":{"b":8}}', BASE + 'message = "a.b"\n'))
+    (event,) = fields(
+        read(tmp_path, '{"node":1,"what":"ok","a.b":7,"a":{"b":8}}', BASE + 'message = "a.b"\n')
+    )
     assert event["message"] == 7 and event["event"] == "1:0"
 
 
 def test_clocks_may_be_objects_or_lists(tmp_path: Path) -> None:
-    rows = '{"node":"b","what":"send","vc":{"b":1,"c":3}}\n{"node":"a","what":"send","vc":{"a":1,"b":1}}\n'
+    rows = (
+        '{"node":"b","what":"send","vc":{"b":1,"c":3}}\n'
+        '{"node":"a","what":"send","vc":{"a":1,"b":1}}\n'
+    )
     trace = read(tmp_path, rows, BASE + 'vclock = "vc"\n')
     assert trace.processes == ("b", "a", "c")
     assert [event["vclock"] for event in fields(trace)] == [[1, 0, 3], [1, 1]]
     lists = read(
-        tmp_path, '{"node":"b","what":"send","vc":[0,1]}', BASE + 'vclock = "vc"\n[run]\nprocesses = ["a", "b"]\n'
+        tmp_path,
+        '{"node":"b","what":"send","vc":[0,1]}',
+        BASE + 'vclock = "vc"\n[run]\nprocesses = ["a", "b"]\n',
     )
     assert lists.processes == ("a", "b") and fields(lists)[0]["vclock"] == [0, 1]
 
 
 def test_csv(tmp_path: Path) -> None:
     mapping = (
-        'absent = ["-"]\n[csv]\ndelimiter = ";"\n' + BASE + 'value = "v"\ntime_ns = { column = "at", unit = "iso" }\n'
+        'absent = ["-"]\n[csv]\ndelimiter = ";"\n'
+        + BASE
+        + 'value = "v"\ntime_ns = { column = "at", unit = "iso" }\n'
     )
     log = "node;what;v;at\na;invoke;3;1970-01-01T00:00:01\n\nb;ok;-;1970-01-01 00:00:02.5+00:00\n"
     log += '"x;y";send\na;ok;4;nonsense\n'
@@ -150,7 +177,11 @@ def test_csv(tmp_path: Path) -> None:
 
 
 def test_text_lines(tmp_path: Path) -> None:
-    mapping = "[text]\npattern = '^(?<node>\\w+) (?<what>\\w+)(?: to (?<to>\\w+))?$'\n" + BASE + 'peer = "to"\n'
+    mapping = (
+        "[text]\npattern = '^(?<node>\\w+) (?<what>\\w+)(?: to (?<to>\\w+))?$'\n"
+        + BASE
+        + 'peer = "to"\n'
+    )
     trace = read(tmp_path, "a send to b\nb receive\n--- noise ---\n\na ponders\n", mapping)
     assert fields(trace) == [
         {"kind": "send", "event": "a:0", "peer": "b", "index": 0},
@@ -161,8 +192,12 @@ def test_text_lines(tmp_path: Path) -> None:
 
 
 def test_lines_to_ignore_spoil_nothing(tmp_path: Path) -> None:
-    pattern = "[text]\npattern = '^(?<node>\\w+) (?<what>\\w+)(?: to (?<to>\\w+))?$'\nignore = '^---'\n"
-    trace = read(tmp_path, "a send to b\n--- noise ---\nb receive\n", pattern + BASE + 'peer = "to"\n')
+    pattern = (
+        "[text]\npattern = '^(?<node>\\w+) (?<what>\\w+)(?: to (?<to>\\w+))?$'\nignore = '^---'\n"
+    )
+    trace = read(
+        tmp_path, "a send to b\n--- noise ---\nb receive\n", pattern + BASE + 'peer = "to"\n'
+    )
     assert trace.set_aside.counts == {"ignored, as the mapping says": 1}
     assert str(trace.set_aside) == "1 line ignored"
     assert not trace.set_aside.describe_relevant(lambda name: True)
@@ -175,7 +210,9 @@ def test_reads_without_a_beginning_decide_nothing(tmp_path: Path) -> None:
     )
     (trace,) = read_mapped(tmp_path / "x.csv", tmp_path / "x.toml")
     (result,) = analyze(Execution(trace)).required
-    assert result.verdict == "unknown" and any("no invocation is recorded" in reason for reason in result.reasons)
+    assert result.verdict == "unknown" and any(
+        "no invocation is recorded" in reason for reason in result.reasons
+    )
 
 
 def test_one_recorder_orders_lines_that_have_times(tmp_path: Path) -> None:
@@ -184,11 +221,16 @@ def test_one_recorder_orders_lines_that_have_times(tmp_path: Path) -> None:
     assert "index" not in read(tmp_path, row + row, mapping)
     trace = read(tmp_path, row + row, "one_recorder = true\n" + mapping)
     assert [event["index"] for event in fields(trace)] == [0, 1]
-    assert trace.inferred == ("events are in the order of their lines (the mapping sets one_recorder)",)
+    assert trace.inferred == (
+        "events are in the order of their lines (the mapping sets one_recorder)",
+    )
 
 
 def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
-    rows = ROW + '{"node":"a"\n[1]\n{"what":"send"}\n{"node":"c","what":"sleeps"}\n{"node":"a","what":"ok","id":"x"}\n'
+    rows = (
+        ROW
+        + '{"node":"a"\n[1]\n{"what":"send"}\n{"node":"c","what":"sleeps"}\n{"node":"a","what":"ok","id":"x"}\n'
+    )
     trace = read(tmp_path, rows, BASE + 'lamport = "id"\n[run]\nmodel = "kv"\nn = 3\n')
     assert (trace.run.model, trace.run.n, len(trace)) == ("kv", 3, 2)
     assert sorted((aside.place, aside.reason, aside.text) for aside in trace.set_aside.first) == [
@@ -201,13 +243,20 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
 
 
 def test_values_without_translation_are_set_aside(tmp_path: Path) -> None:
-    trace = read(tmp_path, ROW + ROW.replace('"b"', '"c"'), BASE + 'peer = { column = "to", values = { b = "B" } }\n')
+    trace = read(
+        tmp_path,
+        ROW + ROW.replace('"b"', '"c"'),
+        BASE + 'peer = { column = "to", values = { b = "B" } }\n',
+    )
     assert [event.get("peer") for event in fields(trace)] == ["B", None]
     assert trace.set_aside.counts == {"a value of peer is not listed in `values`": 1}
 
 
 def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
-    log = '{"node":"a","level":"INFO","event":"rpc_out"}\n' * 3 + '{"node":"b","level":"WARN","event":"rpc_in"}\n'
+    log = (
+        '{"node":"a","level":"INFO","event":"rpc_out"}\n' * 3
+        + '{"node":"b","level":"WARN","event":"rpc_in"}\n'
+    )
     with pytest.raises(TracekitError) as caught:
         read(tmp_path, log, '# mine\n[event]\nprocess = "node"\nkind = "level"\n')
     assert str(caught.value).splitlines() == [
@@ -215,8 +264,14 @@ def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
         f'  at:       {tmp_path}/node.toml, line 4:  kind = "level"',
         '  found:    node.jsonl, "level" in 4 rows: INFO 3, WARN 1; 0 rows fit',
         "  expected: internal send receive invoke ok fail info crash restart fault",
-        '  help:     did you mean the column "event"? Its values are rpc_out (3), rpc_in (1). If so, write',
-        '            kind = { column = "event", values = { "rpc_out" = "send", "rpc_in" = "receive" } }',
+        (
+            '  help:     did you mean the column "event"? Its values are rpc_out (3), rpc_in (1). '
+            "If so, write"
+        ),
+        (
+            '            kind = { column = "event", values = { "rpc_out" = "send", '
+            '"rpc_in" = "receive" } }'
+        ),
     ]
 
 
@@ -251,11 +306,15 @@ def test_a_wrong_mapping_is_explained(tmp_path: Path, mapping: str, code: str, w
     ("time_ns", "99999999999h", 1), ("time_ns", 2**64, 1), ("lamport", 2**64, 1), ("lamport", "9" * 30, 1),
     ("vclock", {"a": 2**64}, {"a": 1}), ("raft.entry_terms", [1, 2**64], [1]),
 ])  # fmt: skip
-def test_a_number_beyond_64_bits_is_set_aside_with_its_line(tmp_path: Path, target: str, value: Any, good: Any) -> None:
+def test_a_number_beyond_64_bits_is_set_aside_with_its_line(
+    tmp_path: Path, target: str, value: Any, good: Any
+) -> None:
     log = calls({"node": "a", "what": "send", "n": value}, {"node": "a", "what": "send", "n": good})
     trace = read(tmp_path, log, BASE + f'"{target}" = "n"\n')
     assert len(trace) == 2
-    assert [(aside.place, aside.field) for aside in trace.set_aside.first] == [("node.jsonl:1", target)]
+    assert [(aside.place, aside.field) for aside in trace.set_aside.first] == [
+        ("node.jsonl:1", target)
+    ]
 
 
 def test_a_date_beyond_64_bits_is_set_aside(tmp_path: Path) -> None:
@@ -288,31 +347,47 @@ FUZZED = {
     b'"reject":false,"term":2,"to":2,"type":"MsgApp"},"name":"send","nid":1,"plast":5,"role":"StateLeader","seq":28,'
     b'"term":2,"vote":1,"i":1,"t":1,"h":"x","ents":[{"h":"a","i":1,"t":1}]}\n' * 2,
     "lock-server": b"2023-12-01 16:10:34.000921 [main] INFO  StructuredLogger - : MessageType=REQUEST, ClientID=0, "
-    b"LockID=0, TransactionType=LOCK, TransactionID=0, Result=null, LockStatus=null, Message=null\n" * 2,
+    b"LockID=0, TransactionType=LOCK, TransactionID=0, Result=null, LockStatus=null, Message=null\n"
+    * 2,
     "csv": b'node,what,n\na,send,1\n"b,c",receive,"2\n3"\n',
     "pairs": b'node=a what=send n=1\nn=[2, 3] what=receive node="b c"\n',
 }
 
 
-@settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=120, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(data=damaged(*FUZZED.values()))
 def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     for kind in ("csv", "text"):
         mapping = (
-            "pattern = '^(?<pairs>.*)'\n" * (kind == "text") + BASE + 'value = { column = "n", optional = true }\n'
+            "pattern = '^(?<pairs>.*)'\n" * (kind == "text")
+            + BASE
+            + 'value = { column = "n", optional = true }\n'
         )
-        (tmp_path / f"{'pairs' if kind == 'text' else kind}.toml").write_text(f"[{kind}]\n{mapping}")
+        (tmp_path / f"{'pairs' if kind == 'text' else kind}.toml").write_text(
+            f"[{kind}]\n{mapping}"
+        )
     for name in FUZZED:
         mapping = (tmp_path if name in ("csv", "pairs") else MAPPINGS) / f"{name}.toml"
-        as_format = Format(name, "", lambda path, head: True, lambda path, mapping=mapping: read_mapped(path, mapping))  # type: ignore[misc]
+        as_format = Format(
+            name,
+            "",
+            lambda path, head: True,
+            lambda path, mapping=mapping: read_mapped(path, mapping),
+        )  # type: ignore[misc]
         survives(as_format, tmp_path, data)
 
 
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(mapping=damaged(*(path.read_bytes() for path in sorted(MAPPINGS.glob("*.toml")))))
 def test_damaged_mappings_are_survived(tmp_path: Path, mapping: bytes) -> None:
     (tmp_path / "m.toml").write_bytes(mapping)
-    as_format = Format("mapped", "", lambda path, head: True, lambda path: read_mapped(path, tmp_path / "m.toml"))
+    as_format = Format(
+        "mapped", "", lambda path, head: True, lambda path: read_mapped(path, tmp_path / "m.toml")
+    )
     survives(as_format, tmp_path, FUZZED["etcd-raft"])
 
 
@@ -347,7 +422,9 @@ def test_an_operation_becomes_a_call_and_an_answer_in_the_order_of_time(tmp_path
     ('end = { column = "e", unit = "ms" }\nduration = { column = "text" }\n', 1_000_000 + 1),
     ('end = { column = "at", unit = "iso" }\nduration = { column = "text" }\n', 1_000_000 + 1),
 ])  # fmt: skip
-def test_a_time_from_a_duration_is_as_exact_as_both_are_written(tmp_path: Path, times: str, bound: int) -> None:
+def test_a_time_from_a_duration_is_as_exact_as_both_are_written(
+    tmp_path: Path, times: str, bound: int
+) -> None:
     log = calls({"who": "a", "call": "write", "v": 1, "s": 3, "e": 8, "took": 5_000_001, "text": "5.000001ms",
                  "at": "1970-01-01T00:00:00.010Z"})  # fmt: skip
     trace = read(tmp_path, log, OPERATION + times)
@@ -361,14 +438,22 @@ def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:
         *(
             {"who": "a", "call": f, "s": k, "e": k, "how": how}
             for k, (f, how) in enumerate(
-                [("write", "success"), ("write", "fail"), ("write", "timeout"), ("read", "ok"), ("write", None)]
+                [
+                    ("write", "success"),
+                    ("write", "fail"),
+                    ("write", "timeout"),
+                    ("read", "ok"),
+                    ("write", None),
+                ]
             )
         )
     )
     mapping = '[operation]\nprocess = "who"\nf = "call"\nstart = "s"\nend = "e"\noutcome = "how"\n'
     trace = read(tmp_path, log, mapping)
     assert [event["kind"] for event in fields(trace)[1::2]] == ["ok", "fail", "info", "info", "ok"]
-    assert [(aside.field, aside.place) for aside in trace.set_aside.first] == [("value", "node.jsonl:4")]
+    assert [(aside.field, aside.place) for aside in trace.set_aside.first] == [
+        ("value", "node.jsonl:4")
+    ]
     assert analyze(trace).exit_code == 3, "only a read's answer could have been wrong"
 
 
@@ -380,7 +465,9 @@ def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:
 def test_values_put_together_and_taken_apart(tmp_path: Path, source: str, want: Any) -> None:
     row = ROW.replace('"id":4', '"id":4,"hex":"0x300000005"')
     mapping = BASE + (
-        f"message = {source}\n" if source != '"{none}/x"' else "message = { column = '{none}/x', optional = true }\n"
+        f"message = {source}\n"
+        if source != '"{none}/x"'
+        else "message = { column = '{none}/x', optional = true }\n"
     )
     (event,) = fields(read(tmp_path, row, mapping))
     assert event.get("message") == want
@@ -389,8 +476,14 @@ def test_values_put_together_and_taken_apart(tmp_path: Path, source: str, want: 
 def test_what_is_carried_from_an_earlier_line(tmp_path: Path) -> None:
     rows = [{"node": "a", "term": 1, "req": "x"}, {"node": "b"}, {"node": "a"}, {"node": "a", "term": 1, "req": "y"},
             {"node": "a"}, {"node": "a", "term": 2}, {"node": "a"}]  # fmt: skip
-    carried = '"raft.term" = { column = "term", carry = true }\nkey = { column = "req", carry = true }\n'
-    trace = read(tmp_path, calls(*rows), '[event]\nprocess = "node"\nkind = { constant = "internal" }\n' + carried)
+    carried = (
+        '"raft.term" = { column = "term", carry = true }\nkey = { column = "req", carry = true }\n'
+    )
+    trace = read(
+        tmp_path,
+        calls(*rows),
+        '[event]\nprocess = "node"\nkind = { constant = "internal" }\n' + carried,
+    )
     events = fields(trace)
     assert [event.get("raft.term") for event in events] == [
         1,
@@ -422,7 +515,12 @@ def test_ignored_rows_are_counted_and_put_nothing_in_doubt(tmp_path: Path, way: 
 
 def test_numbers_stay_exact_and_ids_may_be_texts(tmp_path: Path) -> None:
     big = 123456789012345678901234567890
-    log = calls(*({"node": "a", "what": "ok", "id": name, "v": v} for name, v in (("r1", big), ("r2", 1.0), ("r1", 1))))
+    log = calls(
+        *(
+            {"node": "a", "what": "ok", "id": name, "v": v}
+            for name, v in (("r1", big), ("r2", 1.0), ("r1", 1))
+        )
+    )
     events = fields(read(tmp_path, log, BASE + 'op = "id"\nvalue = "v"\n"commit.txn" = "id"\n'))
     assert [(event["op"], event["value"], event["commit.txn"]) for event in events] == [
         (0, str(big), "r1"),
@@ -443,7 +541,8 @@ def test_encodings(tmp_path: Path, encoding: str) -> None:
 
 def test_quick_and_careful_reading_of_tables_agree(tmp_path: Path) -> None:
     plain = 'node,what,n\n"a ""x""",send,"1,5"\nb,ok,\n5" disk,ok," 7"\n'
-    careful = read(tmp_path, plain + 'c,"ok\n",x\n', "[csv]\n" + BASE + 'key = "n"\n')  # a cell over two lines
+    # a cell over two lines
+    careful = read(tmp_path, plain + 'c,"ok\n",x\n', "[csv]\n" + BASE + 'key = "n"\n')
     quick = read(tmp_path, plain, "[csv]\n" + BASE + 'key = "n"\n')
     assert fields(careful)[:3] == fields(quick) and len(quick) == 3
 
@@ -462,14 +561,26 @@ def test_a_table_as_people_and_spreadsheets_save_it(tmp_path: Path, saved: str |
     (tmp_path / "t.csv").write_bytes(saved.encode() if isinstance(saved, str) else saved)
     (tmp_path / "t.toml").write_text("[csv]\n" + BASE + 'key = "my_key"\n')
     (trace,) = read_mapped(tmp_path / "t.csv", tmp_path / "t.toml")
-    assert [(event["event"], event["key"]) for event in fields(trace)] == [("a:0", "x"), ("zoë:0", "y z")]
+    assert [(event["event"], event["key"]) for event in fields(trace)] == [
+        ("a:0", "x"),
+        ("zoë:0", "y z"),
+    ]
     assert not trace.set_aside.count
 
 
 def test_a_row_without_a_text_has_the_code_of_none(tmp_path: Path) -> None:
     """Whoever reads codes alone would see the last text of all in it."""
-    rows = calls(*({"node": "p", "what": "ok", "says": says} for says in ("commit", "thinks", "abort", "thinks")))
-    trace = read(tmp_path, rows, BASE + '"commit.decision" = { column = "says", pattern = \'(commit|abort)\' }\n')
+    rows = calls(
+        *(
+            {"node": "p", "what": "ok", "says": says}
+            for says in ("commit", "thinks", "abort", "thinks")
+        )
+    )
+    trace = read(
+        tmp_path,
+        rows,
+        BASE + '"commit.decision" = { column = "says", pattern = \'(commit|abort)\' }\n',
+    )
     column = trace.get("commit.decision")
     assert column is not None and column.values.tolist() == [0, -1, 1, -1]
 
@@ -480,14 +591,20 @@ def test_a_row_without_a_text_has_the_code_of_none(tmp_path: Path) -> None:
     ("key= node=a what=send", None), ("node=a what=send key=[1,2]", "[1,2]"), ("what=send node=a", None),
 ])  # fmt: skip
 def test_pairs_in_any_order_are_columns(tmp_path: Path, line: str, want: str | None) -> None:
-    mapping = "[text]\npattern = '^(?<pairs>.*)'\n" + BASE + 'key = { column = "key", optional = true }\n'
+    mapping = (
+        "[text]\npattern = '^(?<pairs>.*)'\n" + BASE + 'key = { column = "key", optional = true }\n'
+    )
     (event,) = fields(read(tmp_path, line + "\n", mapping))
     assert (event["event"], event["kind"], event.get("key")) == ("a:0", "send", want)
 
 
 def test_a_pair_that_no_line_has_is_a_mistake(tmp_path: Path) -> None:
     with pytest.raises(TracekitError, match="from a column that no row has"):
-        read(tmp_path, "node=a what=send key=x\n", "[text]\npattern = '^(?<pairs>.*)'\n" + BASE + 'key = "kye"\n')
+        read(
+            tmp_path,
+            "node=a what=send key=x\n",
+            "[text]\npattern = '^(?<pairs>.*)'\n" + BASE + 'key = "kye"\n',
+        )
 
 
 @pytest.mark.parametrize(("last", "want"), [
@@ -497,7 +614,9 @@ def test_a_pair_that_no_line_has_is_a_mistake(tmp_path: Path) -> None:
 def test_texts_are_numbers_whether_read_at_once_or_one_by_one(
     tmp_path: Path, last: str, want: list[int | None]
 ) -> None:
-    mapping = '[csv]\n[event]\nprocess = "node"\nkind = { constant = "internal" }\n"raft.term" = "term"'
+    mapping = (
+        '[csv]\n[event]\nprocess = "node"\nkind = { constant = "internal" }\n"raft.term" = "term"'
+    )
     trace = read(tmp_path, f"node,term\na,1\na,2\na,{last}\n", mapping)
     assert [trace.fields(row).get("raft.term") for row in range(3)] == want
     assert trace.set_aside.count == want.count(None)
@@ -520,8 +639,12 @@ def test_an_expression_that_would_search_for_ever_does_not(tmp_path: Path) -> No
     ("a;send;1,5\nb;send;2,5\n", '["node", "what", "note"]'),
     ("node;what;note, or what\na;send;1,5\nb;send;2,5\n", "[]"),
 ])  # fmt: skip
-def test_commas_are_the_delimiter_if_they_give_the_columns(tmp_path: Path, log: str, columns: str) -> None:
-    trace = read(tmp_path, log, f'[csv]\ncolumns = {columns}\n[event]\nprocess = "node"\nkind = "what"\n')
+def test_commas_are_the_delimiter_if_they_give_the_columns(
+    tmp_path: Path, log: str, columns: str
+) -> None:
+    trace = read(
+        tmp_path, log, f'[csv]\ncolumns = {columns}\n[event]\nprocess = "node"\nkind = "what"\n'
+    )
     assert trace.processes == ("a", "b")
 
 
@@ -529,4 +652,6 @@ def test_joining_drops_the_index_together_with_its_assumption(tmp_path: Path) ->
     mapping = '[event]\nprocess = "node"\nkind = { constant = "internal" }\n'
     joined = join([read(tmp_path, json.dumps({"node": node}), mapping) for node in "ab"])
     assert "index" not in joined
-    assert joined.inferred == ("each log numbers its own events, so `index` does not order events across logs",)
+    assert joined.inferred == (
+        "each log numbers its own events, so `index` does not order events across logs",
+    )

@@ -60,18 +60,40 @@ def test_backtracking_matches_the_rest(pattern: str, text: str, expected: str | 
 
 
 ATOMS = st.sampled_from(
-    ["a", "B", "1", r"\ ", ".", r"\d", r"\W", r"\s", r"[^\S1]", "[a-c]", "[^a]", r"\x1b", "(?:a|1B)"]
+    [
+        "a",
+        "B",
+        "1",
+        r"\ ",
+        ".",
+        r"\d",
+        r"\W",
+        r"\s",
+        r"[^\S1]",
+        "[a-c]",
+        "[^a]",
+        r"\x1b",
+        "(?:a|1B)",
+    ]
 )
 REPEATS = st.sampled_from(["", "", "*", "+", "?", "*?", "{,2}", "{2}", "{1,}", "++"])
-PIECES = st.tuples(ATOMS, REPEATS).map("".join) | st.sampled_from(["^", "$", r"\A", r"\Z", r"\b", r"\1", " "])
-GROUPS = st.sampled_from(["({})", "({})?", "(?:{}|a)", "(?={})", "(?!{})", "(?i:{})", "(?>{})", "(?<=a){}"])
+PIECES = st.tuples(ATOMS, REPEATS).map("".join) | st.sampled_from(
+    ["^", "$", r"\A", r"\Z", r"\b", r"\1", " "]
+)
+GROUPS = st.sampled_from(
+    ["({})", "({})?", "(?:{}|a)", "(?={})", "(?!{})", "(?i:{})", "(?>{})", "(?<=a){}"]
+)
 PATTERNS = st.recursive(
-    PIECES, lambda inner: st.builds(str.format, GROUPS, inner) | st.lists(inner, max_size=4).map("".join), max_leaves=8
+    PIECES,
+    lambda inner: st.builds(str.format, GROUPS, inner) | st.lists(inner, max_size=4).map("".join),
+    max_leaves=8,
 )
 
 
 @given(
-    st.sampled_from(["", "(?x)", "(?i)", "(?s)"]), PATTERNS, st.lists(st.text("abB1 \v\x1b", max_size=6), max_size=8)
+    st.sampled_from(["", "(?x)", "(?i)", "(?s)"]),
+    PATTERNS,
+    st.lists(st.text("abB1 \v\x1b", max_size=6), max_size=8),
 )
 def test_patterns_agree_with_python(flags: str, body: str, texts: list[str]) -> None:
     try:
@@ -104,36 +126,56 @@ def test_an_unusable_pattern_is_explained(pattern: str, words: str) -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("log", ["a" * 60 + "!\n", ("a" * 20 + "!\n") * 5000], ids=["one line", "many lines"])
-def test_running_out_of_time_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, log: str) -> None:
+@pytest.mark.parametrize(
+    "log", ["a" * 60 + "!\n", ("a" * 20 + "!\n") * 5000], ids=["one line", "many lines"]
+)
+def test_running_out_of_time_is_an_error(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, log: str
+) -> None:
     monkeypatch.setattr(patterns, "TIME_LIMIT_S", 0.1)
     with pytest.raises(TracekitError, match="takes too long") as caught:
         read(tmp_path, log, "[text]\npattern = '^(?=a)(?<node>a|aa)+$'\n" + EVENT)
-    assert caught.value.code == "TK203" and "line 2" in str(caught.value) and "aaa!" in str(caught.value)
+    assert (
+        caught.value.code == "TK203"
+        and "line 2" in str(caught.value)
+        and "aaa!" in str(caught.value)
+    )
 
 
 def test_every_pattern_of_a_mapping_may_look_around(tmp_path: Path) -> None:
     mapping = (
-        "only = '^(?!#)'\n[text]\npattern = '^(?!banner)(?<node>\\w+) (?<rest>.*)\\Z'\nignore = '^(?=banner)'\n"
+        "only = '^(?!#)'\n[text]\npattern = '^(?!banner)(?<node>\\w+) (?<rest>.*)\\Z'\n"
+        "ignore = '^(?=banner)'\n"
         + EVENT
         + "lamport = { column = 'rest', pattern = '(?<=t=)\\d{,3}' }\n"
     )
     trace = read(tmp_path, "# comment\nbanner 1\na n=1 t=7\n", mapping)
-    assert (trace.processes, trace.fields(0)["lamport"], str(trace.set_aside)) == (("a",), 7, "2 lines ignored")
+    assert (trace.processes, trace.fields(0)["lamport"], str(trace.set_aside)) == (
+        ("a",),
+        7,
+        "2 lines ignored",
+    )
 
 
 def test_a_filter_sees_the_end_of_a_json_line(tmp_path: Path) -> None:
-    assert read(tmp_path, '{"node":"a"}\n{"node":"b"}\n', "only = 'a\"}\\Z'\n" + EVENT).processes == ("a",)
+    assert read(
+        tmp_path, '{"node":"a"}\n{"node":"b"}\n', "only = 'a\"}\\Z'\n" + EVENT
+    ).processes == ("a",)
 
 
-@pytest.mark.parametrize("pattern", [r"^\x1b\[\d+m(?<node>\w+)\x1b", r"^\033\[32m(?<node>\w+)", r"^(?<node>\w+) up"])
+@pytest.mark.parametrize(
+    "pattern", [r"^\x1b\[\d+m(?<node>\w+)\x1b", r"^\033\[32m(?<node>\w+)", r"^(?<node>\w+) up"]
+)
 def test_colours_stay_only_if_a_pattern_names_them(tmp_path: Path, pattern: str) -> None:
-    assert read(tmp_path, "\x1b[32mn1\x1b[0m up\n", f"[text]\npattern = '{pattern}'\n" + EVENT).processes == ("n1",)
+    assert read(
+        tmp_path, "\x1b[32mn1\x1b[0m up\n", f"[text]\npattern = '{pattern}'\n" + EVENT
+    ).processes == ("n1",)
 
 
 @pytest.mark.slow
 def test_the_backtracking_engine_is_imported_only_when_needed() -> None:
     code = (
-        "import sys, tracekit.mappings.patterns as p; p.compile_pattern('a{,8}', ''); sys.exit('regex' in sys.modules)"
+        "import sys, tracekit.mappings.patterns as p; p.compile_pattern('a{,8}', ''); "
+        "sys.exit('regex' in sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -26,7 +26,9 @@ def violated(trace: Trace, family: str) -> dict[str, int]:
         if check.family == family and check.applies(execution)
     }
     assert any(result.verdict is not Verdict.UNKNOWN for result in results.values())
-    return {name: r.violations_total for name, r in results.items() if r.verdict is Verdict.VIOLATED}
+    return {
+        name: r.violations_total for name, r in results.items() if r.verdict is Verdict.VIOLATED
+    }
 
 
 @pytest.mark.slow
@@ -44,9 +46,13 @@ def test_recordings_of_the_etcd_raft_library(name: str, want: dict[str, int]) ->
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("version", "want"), [("0.3.10", {"raft.commit-index-monotonic": 8}), ("0.3.17", {})])
+@pytest.mark.parametrize(
+    ("version", "want"), [("0.3.10", {"raft.commit-index-monotonic": 8}), ("0.3.17", {})]
+)
 def test_recordings_of_pysyncobj(version: str, want: dict[str, int]) -> None:
-    (trace,) = read_mapped(corpus(f"pysyncobj/pysyncobj-{version}.jsonl"), MAPPINGS / "pysyncobj.toml")
+    (trace,) = read_mapped(
+        corpus(f"pysyncobj/pysyncobj-{version}.jsonl"), MAPPINGS / "pysyncobj.toml"
+    )
     assert violated(trace, "raft") == want
 
 

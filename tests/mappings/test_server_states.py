@@ -1,4 +1,6 @@
-"""What each line of Kafka, JRaft, braft, Sentinel and Patroni becomes: the last event's name and all its fields."""
+"""What each line of Kafka, JRaft, braft, Sentinel and Patroni becomes: the last event's name and
+all its fields.
+"""
 
 from __future__ import annotations
 
@@ -82,7 +84,9 @@ SENTINEL = {
     f"{START}|+new-epoch 7": "aa - group=m role=follower term=7",
     f"{START}|+vote-for-leader bb 7": "aa - group=m term=7 vote=bb",
     TRIES: "aa become_candidate group=m term=7",
-    f"{TRIES}|+vote-for-leader aa 7|+elected-leader master m h 1": "aa become_leader group=m term=7",
+    f"{TRIES}|+vote-for-leader aa 7|+elected-leader master m h 1": (
+        "aa become_leader group=m term=7"
+    ),
 }
 OWNER = "Lock owner: b; I am a"
 PATRONI_LINES = {
@@ -97,7 +101,10 @@ PATRONI_LINES = {
             "no action. I am (a), the leader with the lock",
             "no action.  i am the leader with the lock",
             "promoted self to leader because I had the session lock",
-            "continue to run as a leader because failsafe mode is enabled and all members are accessible",
+            (
+                "continue to run as a leader because failsafe mode is enabled and all members are "
+                "accessible"
+            ),
             "PAUSE: continue to run as primary without lock",
         ),
         "expire": (
@@ -116,17 +123,32 @@ PATRONI_LINES = {
     }.items()
     for text in texts
 }
-TABLES = {"kafka-kraft": KRAFT, "sofa-jraft": JRAFT, "redis-sentinel": SENTINEL, "patroni": PATRONI_LINES}
+TABLES = {
+    "kafka-kraft": KRAFT,
+    "sofa-jraft": JRAFT,
+    "redis-sentinel": SENTINEL,
+    "patroni": PATRONI_LINES,
+}
 
 
-@pytest.mark.parametrize(("system", "texts"), [(system, texts) for system in TABLES for texts in TABLES[system]])
+@pytest.mark.parametrize(
+    ("system", "texts"), [(system, texts) for system in TABLES for texts in TABLES[system]]
+)
 def test_a_line_becomes_its_event(system: str, texts: str, tmp_path: Path) -> None:
     path = tmp_path / "n.log"
-    path.write_text(lines(LAYOUTS[system], *(f"{at} {text}" for at, text in enumerate(texts.split("|")))))
+    path.write_text(
+        lines(LAYOUTS[system], *(f"{at} {text}" for at, text in enumerate(texts.split("|"))))
+    )
     trace = read_with(path, load_mapping(LIBRARY / f"{system}.toml"))
     last = len(trace) - 1
     name = trace.columns["name"].at(last) or ""
-    names = sorted(name for name in trace.columns if name.startswith("raft.") or name == "lock.follows")
-    fields = [f"{name[5:]}={trace.columns[name].at(last)}" for name in names if trace.columns[name].present[last]]
+    names = sorted(
+        name for name in trace.columns if name.startswith("raft.") or name == "lock.follows"
+    )
+    fields = [
+        f"{name[5:]}={trace.columns[name].at(last)}"
+        for name in names
+        if trace.columns[name].present[last]
+    ]
     event = [trace.processes[trace.process[last]], name.partition(".")[2] or "-", *fields]
     assert " ".join(event) == TABLES[system][texts]

@@ -19,7 +19,10 @@ from tracekit.trace.schema import Kind
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
 
-MAPPING = 'operation = { transaction = "@file", f = "f", key = "n", answer = "n", outcome = "outcome", end = "n" }'
+MAPPING = (
+    'operation = { transaction = "@file", f = "f", key = "n", answer = "n", outcome = "outcome", '
+    'end = "n" }'
+)
 
 
 @pytest.mark.parametrize(
@@ -34,11 +37,17 @@ MAPPING = 'operation = { transaction = "@file", f = "f", key = "n", answer = "n"
 )
 def test_bounds_and_outcomes(statements: str, expected: str) -> None:
     parts = [statement.partition(":") for statement in statements.split()]
-    Path("log").write_text("".join(row(n=n, f=f, outcome=how or "ok") + "\n" for n, (f, _, how) in enumerate(parts)))
+    Path("log").write_text(
+        "".join(row(n=n, f=f, outcome=how or "ok") + "\n" for n, (f, _, how) in enumerate(parts))
+    )
     Path("log.toml").write_text(MAPPING)
     (trace,) = read_mapped(Path("log"), Path("log.toml"))
-    steps = ["".join(step[0] for step in json.loads(trace.fields(k)["value"])) for k in range(len(trace))]
-    assert [f"{Kind(kind).label}:{some}" for kind, some in zip(trace.kind, steps, strict=True)] == expected.split()
+    steps = [
+        "".join(step[0] for step in json.loads(trace.fields(k)["value"])) for k in range(len(trace))
+    ]
+    assert [
+        f"{Kind(kind).label}:{some}" for kind, some in zip(trace.kind, steps, strict=True)
+    ] == expected.split()
 
 
 @pytest.mark.sweep(quick=1)
@@ -58,12 +67,20 @@ def test_a_draft_of_sql(change: str, end: str, expected: str) -> None:
         (1, "UPDATE stock SET n = 11 WHERE id = 1"), (1, "COMMIT"), (2, f"UPDATE stock SET {change} WHERE id = 1"),
         (2, end),
     ]  # fmt: skip
-    lines = [row(ts=iso(k), conn=c, sql=s, result=10 if s == read else None) for k, (c, s) in enumerate(statements)]
+    lines = [
+        row(ts=iso(k), conn=c, sql=s, result=10 if s == read else None)
+        for k, (c, s) in enumerate(statements)
+    ]
     assert expected in run(f"analyze {drafted('log', lines)}")
 
 
-ROWS = [{"c": 1, "tx": 1, "f": f, "k": "x", "v": 1, "how": "ok", "t": 5} for f in ("begin", "write", "read", "commit")]
-ODD_ROWS = st.sampled_from(ROWS) | st.sampled_from([odd for fields in ROWS for odd in mistyped(fields)])
+ROWS = [
+    {"c": 1, "tx": 1, "f": f, "k": "x", "v": 1, "how": "ok", "t": 5}
+    for f in ("begin", "write", "read", "commit")
+]
+ODD_ROWS = st.sampled_from(ROWS) | st.sampled_from(
+    [odd for fields in ROWS for odd in mistyped(fields)]
+)
 
 
 def as_lines(rows: Sequence[object]) -> bytes:
@@ -71,12 +88,16 @@ def as_lines(rows: Sequence[object]) -> bytes:
 
 
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
-@given(data=st.lists(ODD_ROWS, max_size=6).map(as_lines), noise=st.just(b"") | damaged(as_lines(ROWS)))
+@given(
+    data=st.lists(ODD_ROWS, max_size=6).map(as_lines), noise=st.just(b"") | damaged(as_lines(ROWS))
+)
 @example(data=as_lines([ROWS[0] | {"how": [7]}]), noise=b"")
 def test_damaged_statements_are_survived(tmp_path: Path, data: bytes, noise: bytes) -> None:
     Path("log.toml").write_text(
-        'operation = { process = "c", transaction = "tx", f = "f", key = "k", argument = "v", answer = "v", '
-        'outcome = "how", end = "t" }'
+        'operation = { process = "c", transaction = "tx", f = "f", key = "k", argument = "v", '
+        'answer = "v", outcome = "how", end = "t" }'
     )
-    reader = Format("statements", "", lambda path, head: True, lambda path: read_mapped(path, Path("log.toml")))
+    reader = Format(
+        "statements", "", lambda path, head: True, lambda path: read_mapped(path, Path("log.toml"))
+    )
     survives(reader, tmp_path, data + noise)

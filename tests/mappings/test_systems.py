@@ -1,7 +1,8 @@
 """The logs of well-known systems, read without any option.
 
-Each folder in `systems` has the lines about leadership that three real servers on 127.0.0.1 wrote while their leader
-was killed and restarted. In those called ``paused``, a later leader was stopped with SIGSTOP for longer than its lease.
+Each folder in `systems` has the lines about leadership that three real servers on 127.0.0.1 wrote
+while their leader was killed and restarted. In those called ``paused``, a later leader was stopped
+with SIGSTOP for longer than its lease.
 """
 
 from __future__ import annotations
@@ -37,7 +38,10 @@ def analyzed(folder: Path, *logs: str) -> Result:
 
 
 def outcome(folder: Path, *logs: str) -> int | set[str]:
-    """The anomalies, or else the exit code. Both must be the same if the logs are pasted into one file."""
+    """The anomalies, or else the exit code.
+
+    Both must be the same if the logs are pasted into one file.
+    """
     results = [analyzed(folder, *logs), analyzed(folder, "".join(logs))]
     outcomes = [{violation.anomaly for violation in r.violations} or r.exit_code for r in results]
     assert outcomes[0] == outcomes[1]
@@ -47,7 +51,10 @@ def outcome(folder: Path, *logs: str) -> int | set[str]:
 def lines(layout: str, *messages: str) -> str:
     """Writes messages such as ``7 text`` into a layout, each at its second."""
     parts = (message.partition(" ") for message in messages)
-    return "".join(layout.replace("TIME", f"10:00:{int(at):02}").replace("TEXT", text) + "\n" for at, _, text in parts)
+    return "".join(
+        layout.replace("TIME", f"10:00:{int(at):02}").replace("TEXT", text) + "\n"
+        for at, _, text in parts
+    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -89,15 +96,29 @@ def test_a_planted_bug(name: str, old: str, new: str, anomaly: str, tmp_path: Pa
     ("name", "line"),
     [
         ("consul", "2026-12-26T01:50:00.000Z [INFO]  agent.server.raft: entering lead"),
-        ("consul", "2026-12-26T01:50:00.000Z [INFO]  agent.server.raft: this server became the leader"),
+        (
+            "consul",
+            "2026-12-26T01:50:00.000Z [INFO]  agent.server.raft: this server became the leader",
+        ),
         ("etcd", "raft2026/12/26 01:50:00 INFO: 20841a002de00821 became leader at te"),
-        ("mongodb", '{"t":{"$date":"2026-12-26T01:50:00.000+00:00"},"c":"ELECTION","msg":"Election succeeded, assu'),
+        (
+            "mongodb",
+            (
+                '{"t":{"$date":"2026-12-26T01:50:00.000+00:00"},"c":"ELECTION","msg":"Election '
+                "succeeded, assu"
+            ),
+        ),
         ("sentinel", "1:X 26 Dec 2026 01:50:00.000 # +elected-lea"),
         ("patroni", "2026-12-26 01:50:00,000 INFO: promoted self to le"),
-        ("kubernetes", "I1226 01:50:00.000000       1 leaderelection.go:271] successfully acquired lea"),
+        (
+            "kubernetes",
+            "I1226 01:50:00.000000       1 leaderelection.go:271] successfully acquired lea",
+        ),
     ],
 )
-def test_a_damaged_or_unknown_line_about_leadership_blocks_a_pass(name: str, line: str, tmp_path: Path) -> None:
+def test_a_damaged_or_unknown_line_about_leadership_blocks_a_pass(
+    name: str, line: str, tmp_path: Path
+) -> None:
     first, *others = real(name)
     assert analyzed(tmp_path, f"{first}{line}\n", *others).exit_code == 3
 
@@ -112,7 +133,10 @@ def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", ["mongodb", "nomad", "patroni", "sentinel", "zookeeper"])
 def test_logs_that_were_sorted_by_time_raise_no_alarm(name: str, tmp_path: Path) -> None:
-    merged = sorted("".join(real(name)).splitlines(True), key=lambda line: re.findall(r"\d\d:\d\d:[\d.,]+", line)[0])
+    merged = sorted(
+        "".join(real(name)).splitlines(True),
+        key=lambda line: re.findall(r"\d\d:\d\d:[\d.,]+", line)[0],
+    )
     assert analyzed(tmp_path, "".join(merged)).exit_code in (0, 3)
 
 
@@ -141,13 +165,23 @@ def test_the_old_layout_of_hashicorp_raft(tmp_path: Path) -> None:
 
 def test_a_leader_does_not_get_the_term_of_a_candidacy_long_before(tmp_path: Path) -> None:
     lost, _, leads = old_consul_leader("b:8300", 1, 5).splitlines(keepends=True)
-    assert outcome(tmp_path, old_consul_leader("a:8300", 1, 5), lost + leads.replace("10:00", "11:00")) == 3
+    assert (
+        outcome(tmp_path, old_consul_leader("a:8300", 1, 5), lost + leads.replace("10:00", "11:00"))
+        == 3
+    )
 
 
 def test_a_vote_that_two_candidates_receive(tmp_path: Path) -> None:
     vote = lines(OLD_CONSUL, "9 Vote granted from 10.0.0.3:8300 in term 7. Tally: 2")
-    logs = [old_consul_leader(f"10.0.0.{n}:8300", n, n) + vote.replace("09", f"0{n + 3}", 1) for n in (1, 2)]
-    assert analyzed(tmp_path, *logs).violations[0].summary.startswith("10.0.0.3:8300 voted for 10.0.0.1:8300 and")
+    logs = [
+        old_consul_leader(f"10.0.0.{n}:8300", n, n) + vote.replace("09", f"0{n + 3}", 1)
+        for n in (1, 2)
+    ]
+    assert (
+        analyzed(tmp_path, *logs)
+        .violations[0]
+        .summary.startswith("10.0.0.3:8300 voted for 10.0.0.1:8300 and")
+    )
 
 
 def test_a_cluster_that_is_wiped_starts_its_terms_again(tmp_path: Path) -> None:
@@ -156,7 +190,9 @@ def test_a_cluster_that_is_wiped_starts_its_terms_again(tmp_path: Path) -> None:
     two = old_consul_leader("b:8300", 9, 3)
     assert (
         outcome(
-            tmp_path, one + wipe + old_consul_leader("a:8300", 50, 3), two + wipe + old_consul_leader("b:8300", 40, 2)
+            tmp_path,
+            one + wipe + old_consul_leader("a:8300", 50, 3),
+            two + wipe + old_consul_leader("b:8300", 40, 2),
         )
         == 0
     )
@@ -173,7 +209,10 @@ def tikv(second: int, said: str, peer: int, more: str = "") -> str:
 @pytest.mark.slow
 def test_raft_rs(tmp_path: Path) -> None:
     def vote(second: int, candidate: int, sort: str) -> str:
-        said = f"[logterm: 5, index: 5, vote: 0] cast vote for {candidate} [logterm: 5, index: 5] at term 6"
+        said = (
+            f"[logterm: 5, index: 5, vote: 0] cast vote for {candidate} [logterm: 5, index: "
+            "5] at term 6"
+        )
         return tikv(second, said, 13, f'["msg type"={sort}] [term=6] ')
 
     one = tikv(1, "became leader at term 6", 11) + tikv(2, "became follower at term 3", 21)
@@ -183,33 +222,66 @@ def test_raft_rs(tmp_path: Path) -> None:
     assert outcome(tmp_path, one, two + tikv(3, "became leader at term 6", 12)) == {TWO_LEADERS}
     assert outcome(tmp_path, one, three + vote(3, 12, "MsgRequestVote")) == {TWO_VOTES}
     assert outcome(tmp_path, one + tikv(9, "became follower at term 4", 11)) == {TERM_FELL}
-    tagged = lines("2018/03/04 TIME.000 INFO raft.rs:7: [region 1] TEXT", "3 14 became leader at term 6")
+    tagged = lines(
+        "2018/03/04 TIME.000 INFO raft.rs:7: [region 1] TEXT", "3 14 became leader at term 6"
+    )
     assert outcome(tmp_path, one, tagged) == {TWO_LEADERS}
-    plain = "[2022-10-06TTIME.600Z INFO  raft::raft] became leader at term 2, raft_id: TEXT, term: 2"
-    assert outcome(tmp_path, lines(plain, "1 9653204377197442480"), lines(plain, "2 778126077")) == {TWO_LEADERS}
-    split = tikv(9, "became follower at term 5", 13) + tikv(9, "newRaft", 13, '["last term"=5] [commit=5] [term=5] ')
+    plain = (
+        "[2022-10-06TTIME.600Z INFO  raft::raft] became leader at term 2, raft_id: TEXT, term: 2"
+    )
+    assert outcome(
+        tmp_path, lines(plain, "1 9653204377197442480"), lines(plain, "2 778126077")
+    ) == {TWO_LEADERS}
+    split = tikv(9, "became follower at term 5", 13) + tikv(
+        9, "newRaft", 13, '["last term"=5] [commit=5] [term=5] '
+    )
     assert outcome(tmp_path, one, three + split) == 0
 
 
 def kraft(node: int, *messages: str) -> str:
-    layout = f"[2024-03-28 TIME,402] INFO [RaftManager id={node}] Completed transition to TEXT (QuorumState)"
+    layout = (
+        f"[2024-03-28 TIME,402] INFO [RaftManager id={node}] Completed transition to TEXT "
+        "(QuorumState)"
+    )
     return lines(layout, *messages)
 
 
 @pytest.mark.slow
 def test_kraft(tmp_path: Path) -> None:
-    leads = "2 Leader(localReplicaKey=ReplicaKey(id=1), epoch=5, epochStartOffset=0) from Voted(epoch=4, votedId=3)"
-    one = kraft(1, "1 CandidateState(localId=1, epoch=5, retries=1) from Unattached(epoch=4, voters=[1, 2, 3])", leads)
-    votes = "1 Voted(epoch=5, votedId=1, voters=[1, 2, 3]) from Unattached(epoch=5, voters=[1, 2, 3])"
+    leads = (
+        "2 Leader(localReplicaKey=ReplicaKey(id=1), epoch=5, epochStartOffset=0) from "
+        "Voted(epoch=4, votedId=3)"
+    )
+    one = kraft(
+        1,
+        "1 CandidateState(localId=1, epoch=5, retries=1) from Unattached(epoch=4, voters=[1, 2, "
+        "3])",
+        leads,
+    )
+    votes = (
+        "1 Voted(epoch=5, votedId=1, voters=[1, 2, 3]) from Unattached(epoch=5, voters=[1, 2, 3])"
+    )
     follows = "3 FollowerState(fetchTimeoutMs=2000, epoch=5, leaderId={}, voters=[1, 2, 3]) from null".format
-    late = lines("[2024-03-28 TIME,402] INFO [QuorumController id=2] TEXT", "4 In the new epoch 4, the leader is 3.")
+    late = lines(
+        "[2024-03-28 TIME,402] INFO [QuorumController id=2] TEXT",
+        "4 In the new epoch 4, the leader is 3.",
+    )
     assert outcome(tmp_path, one, kraft(2, votes, follows(1)) + late) == 0
     assert outcome(tmp_path, one, kraft(2, follows(3))) == {TWO_LEADERS}
-    again = "2 UnattachedState(epoch=5, leaderId=OptionalInt.empty, votedKey=Optional[ReplicaKey(id=3, directoryId=y)])"
+    again = (
+        "2 UnattachedState(epoch=5, leaderId=OptionalInt.empty, votedKey=Optional[ReplicaKey(id=3, "
+        "directoryId=y)])"
+    )
     assert outcome(tmp_path, one, kraft(2, votes, again)) == {TWO_VOTES}
-    assert outcome(tmp_path, one, kraft(2, votes, "9 Unattached(epoch=3, voters=[1]) from null")) == {TERM_FELL}
+    assert outcome(
+        tmp_path, one, kraft(2, votes, "9 Unattached(epoch=3, voters=[1]) from null")
+    ) == {TERM_FELL}
     assert (
-        outcome(tmp_path, one, kraft(2, votes, "9 Unattached(epoch=0, voters=[1]) from null", "10" + follows(1)[1:]))
+        outcome(
+            tmp_path,
+            one,
+            kraft(2, votes, "9 Unattached(epoch=0, voters=[1]) from null", "10" + follows(1)[1:]),
+        )
         == 0
     )
 
@@ -228,7 +300,9 @@ def test_kraft(tmp_path: Path) -> None:
 def test_the_text_layouts_of_etcd(layout: str, tmp_path: Path) -> None:
     a = "8e9e05c52164694d"
     b = "91bc3c398fb3c146"
-    one = lines(layout, f"1 {a} is starting a new election at term 4", f"2 {a} became leader at term 5")
+    one = lines(
+        layout, f"1 {a} is starting a new election at term 4", f"2 {a} became leader at term 5"
+    )
     names = f"3 raft.node: {b} changed leader from 1 to {{}} at term 5".format
     assert outcome(tmp_path, one, lines(layout, names(a))) == 0
     assert outcome(tmp_path, one, lines(layout, names("fd422379fda50e48"))) == {TWO_LEADERS}
@@ -239,25 +313,39 @@ def test_sentinels_that_watch_several_masters(tmp_path: Path) -> None:
         said = ("+new-epoch 4", f"+try-failover master {master} h 1", f"+vote-for-leader {me} 4",
                 f"+vote-for-leader {other} 4",
                 f"+elected-leader master {master} h 1", "+sdown master m1 h 1", "+sdown master m2 h 2")  # fmt: skip
-        return lines("1:X 04 Mar 2024 TIME.000 # TEXT", *(f"{second} {text}" for second, text in enumerate(said)))
+        return lines(
+            "1:X 04 Mar 2024 TIME.000 # TEXT",
+            *(f"{second} {text}" for second, text in enumerate(said)),
+        )
 
-    assert outcome(tmp_path, leads("m1", "aa", "bb"), leads("m2", "bb", "aa").replace(".000", ".001")) == 0
-    assert outcome(tmp_path, leads("m1", "aa", "bb"), leads("m1", "bb", "aa").replace(".000", ".001")) == {TWO_LEADERS}
+    assert (
+        outcome(tmp_path, leads("m1", "aa", "bb"), leads("m2", "bb", "aa").replace(".000", ".001"))
+        == 0
+    )
+    assert outcome(
+        tmp_path, leads("m1", "aa", "bb"), leads("m1", "bb", "aa").replace(".000", ".001")
+    ) == {TWO_LEADERS}
 
 
 def test_a_sentinel_leads_the_epoch_in_which_it_started_the_failover(tmp_path: Path) -> None:
     layout = "7:X 04 Mar 2024 TIME.000 # TEXT"
     elected = "+elected-leader master m h 1"
     other = lines(layout.replace("7", "8"), "3 +new-epoch 5", f"4 {elected}")
-    assert outcome(tmp_path, lines(layout, "1 +new-epoch 5", f"2 {elected}"), other) == {TWO_LEADERS}
-    overtaken = lines(layout, "1 +new-epoch 4", "1 +try-failover master m h 1", "2 +new-epoch 5", f"2 {elected}")
+    assert outcome(tmp_path, lines(layout, "1 +new-epoch 5", f"2 {elected}"), other) == {
+        TWO_LEADERS
+    }
+    overtaken = lines(
+        layout, "1 +new-epoch 4", "1 +try-failover master m h 1", "2 +new-epoch 5", f"2 {elected}"
+    )
     assert outcome(tmp_path, overtaken, other) == 3
 
 
 def test_a_second_win_of_a_term_is_another_server_even_if_the_time_goes_on(tmp_path: Path) -> None:
     layout = '{"t":{"$date":"2024-03-04TTIME.000+00:00"},"s":"I","c":"ELECTION","id":21450,"ctx":"r","msg":TEXT}'
     wins = '"Election succeeded, assuming primary role","attr":{"term":7}'
-    assert outcome(tmp_path, lines(layout, f"1 {wins}"), lines(layout, f"9 {wins}")) == {TWO_LEADERS}
+    assert outcome(tmp_path, lines(layout, f"1 {wins}"), lines(layout, f"9 {wins}")) == {
+        TWO_LEADERS
+    }
 
 
 KLOG = "I0324 TIME.000000       1 leaderelection.go:245] TEXT"
@@ -272,23 +360,46 @@ GETS = "successfully acquired lease ns/a"
         ((f"1 {TRIES}", f"2 {GETS}"), 0),
         ((f"1 {TRIES}", f"2 {GETS}", "29 syncing"), 0),
         ((f"1 {TRIES}", f"2 {GETS}", "45 syncing"), {OVERLAP}),
-        ((f"1 {TRIES}", f"2 {GETS}", "3 syncing", "44 starting up", f"45 {TRIES}", "50 waiting"), 0),
-        ((f"1 {TRIES}", f"2 {GETS}", "25 failed to renew lease ns/a: timed out", "45 shutting down"), 0),
+        (
+            (f"1 {TRIES}", f"2 {GETS}", "3 syncing", "44 starting up", f"45 {TRIES}", "50 waiting"),
+            0,
+        ),
+        (
+            (
+                f"1 {TRIES}",
+                f"2 {GETS}",
+                "25 failed to renew lease ns/a: timed out",
+                "45 shutting down",
+            ),
+            0,
+        ),
         ((f"1 {TRIES}", '2 "Successfully acquired lease" lock="ns/b"', "45 syncing"), 0),
         ((f"1 {TRIES}", f"20 {GETS}"), 3),
         ((f"1 {TRIES}", f"28 {GETS}", "29 starting workers"), {OVERLAP}),
     ],
     ids=["killed", "stops", "goes on", "restarts", "loses it", "another lease", "soon", "too soon"],
 )
-def test_a_kubernetes_lease(first: tuple[str, ...], expected: int | set[str], tmp_path: Path) -> None:
+def test_a_kubernetes_lease(
+    first: tuple[str, ...], expected: int | set[str], tmp_path: Path
+) -> None:
     second = lines(KLOG, f"0 {TRIES}", f"30 {GETS}")
     assert outcome(tmp_path, lines(KLOG, *first), second) == expected
 
 
 def test_a_log_that_begins_with_the_loss_of_a_lease(tmp_path: Path) -> None:
     second = lines(KLOG, f"0 {TRIES}", f"30 {GETS}")
-    assert analyzed(tmp_path, lines(KLOG, "25 failed to renew lease ns/a: timed out"), second).exit_code == 0
-    assert analyzed(tmp_path, lines(KLOG, "45 failed to renew lease ns/a: timed out"), second).exit_code == 3
+    assert (
+        analyzed(
+            tmp_path, lines(KLOG, "25 failed to renew lease ns/a: timed out"), second
+        ).exit_code
+        == 0
+    )
+    assert (
+        analyzed(
+            tmp_path, lines(KLOG, "45 failed to renew lease ns/a: timed out"), second
+        ).exit_code
+        == 3
+    )
 
 
 PATRONI = "2024-03-04 TIME,000 INFO: TEXT"
@@ -322,7 +433,10 @@ def test_a_verdict_does_not_rest_on_who_wrote_a_line_between_two_logs(tmp_path: 
 
 
 def test_a_traceback_that_quotes_a_message_is_no_event(tmp_path: Path) -> None:
-    quoted = "    return self.follow('demoting self because I do not have the lock and I was a leader',\n"
+    quoted = (
+        "    return self.follow('demoting self because I do not have the lock and I was a "
+        "leader',\n"
+    )
     assert outcome(tmp_path, *(log + quoted for log in real("patroni"))) == 0
 
 
@@ -349,7 +463,9 @@ def test_lines_without_times(tmp_path: Path) -> None:
 def test_a_journal_supplies_the_times(tmp_path: Path) -> None:
     time = re.compile(r"(?m)^(\S+) (\S+),(\d+)")
     logs = enumerate(real("patroni-paused"))
-    journal = "".join(time.sub(rf"\1T\2.\3+00:00 db{number} patroni[9]:", log) for number, log in logs)
+    journal = "".join(
+        time.sub(rf"\1T\2.\3+00:00 db{number} patroni[9]:", log) for number, log in logs
+    )
     assert analyzed(tmp_path, journal).exit_code == 1
 
 

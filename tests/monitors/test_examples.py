@@ -57,7 +57,10 @@ def test_correct_runs_conform_with_and_without_clocks(protocol: str, seed: int) 
     ],
 )
 def test_mutants_are_caught(protocol: str, mutant: str, seed: int, words: str) -> None:
-    assert words in judge(SPECIFICATIONS[protocol], simulate(protocol, seed, mutant)).violations[0].summary
+    assert (
+        words
+        in judge(SPECIFICATIONS[protocol], simulate(protocol, seed, mutant)).violations[0].summary
+    )
 
 
 @pytest.mark.parametrize("sample", ["raft-vote-twice", "raft-forget-vote"])
@@ -65,9 +68,14 @@ def test_second_votes_are_caught(sample: str) -> None:
     assert " and for " in judge(SPECIFICATIONS[RAFT], read_trace(sample)).violations[0].summary
 
 
-def test_the_raft_specification_on_the_command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_raft_specification_on_the_command_line(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     fixed = "--membership none --compaction never"
     assert command(f"simulate raft --nodes 3 --operations 20 --seed 1 {fixed} -o raft.parquet") == 0
     for run, code in ("raft.parquet", 0), ("raft-two-leaders", 1):
-        assert command(f"analyze {run} --check monitor --monitor docs/examples/monitors/raft.py") == code
+        assert (
+            command(f"analyze {run} --check monitor --monitor docs/examples/monitors/raft.py")
+            == code
+        )

@@ -1,4 +1,6 @@
-"""Rules and specifications on small runs: what they see, when they are unknown, and their authors' mistakes."""
+"""Rules and specifications on small runs: what they see, when they are unknown, and their authors'
+mistakes.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,16 @@ import pytest
 from tests.examples import recording
 from tests.monitors.runs import DOCS, command, judge
 from tracekit import TracekitError, analyze
-from tracekit.monitors import UNKNOWN, Broken, Specification, action, hidden, require, rule, verdicts
+from tracekit.monitors import (
+    UNKNOWN,
+    Broken,
+    Specification,
+    action,
+    hidden,
+    require,
+    rule,
+    verdicts,
+)
 
 
 class Mutex(Specification):
@@ -48,11 +59,19 @@ def test_patterns_and_fields() -> None:
     assert str(seen(run, "x.*", size=None)) == "[a:1]"
     assert str(seen(run, kind="receive")) == "[b:0]"
     (put,) = seen(run, size=...)
-    assert (put.size, put["x.size"], put.tags, put.get("peer", 7), "size" in put) == (0, 0, ("u",), 7, True)
+    assert (put.size, put["x.size"], put.tags, put.get("peer", 7), "size" in put) == (
+        0,
+        0,
+        ("u",),
+        7,
+        True,
+    )
 
 
 def test_an_operation_is_one_event() -> None:
-    add, read, lost = seen("a invoke f=add value=1; a ok f=add value=5; a invoke f=read; a ok f=read; b invoke f=add")
+    add, read, lost = seen(
+        "a invoke f=add value=1; a ok f=add value=5; a invoke f=read; a ok f=read; b invoke f=add"
+    )
     assert (add.name, add.argument, add.answer, add.kind, read.answer) == ("add", 1, 5, "ok", None)
     assert lost.answer is UNKNOWN and add.precedes(read) and not read.precedes(lost)
 
@@ -69,7 +88,12 @@ def test_a_rule_gets_events_by_time_but_never_against_program_order() -> None:
         ("a lock time_ns=1; b lock time_ns=2; a unlock time_ns=5", 3, "holds", "at most 3 ns"),
         ("a lock; b lock; a unlock", 0, "holds", "happens-before only"),
         ("a lock index=0; b lock index=1; a unlock index=2", 0, "violated", "1 of 3 events"),
-        ("a lock; a send m message=1; b receive m message=1; b lock; b unlock", 0, "violated", "a held it"),
+        (
+            "a lock; a send m message=1; b receive m message=1; b lock; b unlock",
+            0,
+            "violated",
+            "a held it",
+        ),
         ("a unlock", 0, "violated", "unlock is not possible (line"),
         ("a lock; b invoke f=lock; b fail f=lock", 0, "holds", "unlock never happened"),
         ("a invoke f=lock", 0, "unknown", "none of its operations succeeded"),
@@ -78,7 +102,12 @@ def test_a_rule_gets_events_by_time_but_never_against_program_order() -> None:
         ("run n=2; a unlock", 0, "unknown", "not all 2 nodes"),
         ('run coverage={"a":{"start":false}}; a unlock', 0, "unknown", "start or end of a"),
         ("a lock time_ns=5; a unlock time_ns=1", 0, "unknown", "contradict"),
-        ("a send m message=1; a receive m message=2; a unlock", 0, "unknown", "the message received at a:1"),
+        (
+            "a send m message=1; a receive m message=2; a unlock",
+            0,
+            "unknown",
+            "the message received at a:1",
+        ),
         ("a send reply message=1; a receive request message=2; a unlock", 0, "violated", "a:2"),
         ("a locks", 0, "unknown", "the run has locks"),
         ("", 0, "unknown", "no event matches"),
@@ -103,22 +132,31 @@ def test_recorded_variables() -> None:
             return {"owner": self.holder}
 
     assert judge(Logged, "a lock owner=a; a unlock")
-    assert "recorded owner 'b', but the specification has 'a'" in judge(Logged, "a lock owner=b").violations[0].summary
+    assert (
+        "recorded owner 'b', but the specification has 'a'"
+        in judge(Logged, "a lock owner=b").violations[0].summary
+    )
     assert "none of its events records" in judge(Logged, "a lock ownr=b").reasons[0]
 
 
 def test_missing_fields_and_missing_events() -> None:
     @rule("e")
     def small(events):
-        yield from (Broken("too large", event, certain=event.size > 9) for event in events if event.size > 1)
+        yield from (
+            Broken("too large", event, certain=event.size > 9) for event in events if event.size > 1
+        )
 
-    assert judge(small, "a e x.sise=3").reasons == ("size is not recorded at a:0 (did you mean x.sise?)",)
+    assert judge(small, "a e x.sise=3").reasons == (
+        "size is not recorded at a:0 (did you mean x.sise?)",
+    )
     assert "x.size or y.size" in judge(small, "a e x.size=3 y.size=1").reasons[0]
     assert judge(small, "a e seq=5 size=3").verdict == "unknown"
     assert judge(small, "a e seq=5 size=10").verdict == "violated"
 
 
-@pytest.mark.parametrize("more", [lambda s: s.but(n=s.n + 1), lambda s: (s.but(n=n) for n in count())])
+@pytest.mark.parametrize(
+    "more", [lambda s: s.but(n=s.n + 1), lambda s: (s.but(n=n) for n in count())]
+)
 def test_endless_hidden_states_spend_the_budget(more) -> None:
     class Counting(Mutex):
         n: int = 0
@@ -148,7 +186,10 @@ def test_code_that_never_ends_is_stopped(monkeypatch: pytest.MonkeyPatch) -> Non
         (lambda self, event: self.table.update(a=1), "states are immutable"),
         (lambda self, event: setattr(self, "table", {}), "states are immutable"),
         (lambda self, event: self.but(table=([],)), "use tuples"),
-        (lambda self, event: 1 / 0, r"(?s)ZeroDivisionError.*test_monitors.py, line.*at the event a:0"),
+        (
+            lambda self, event: 1 / 0,
+            r"(?s)ZeroDivisionError.*test_monitors.py, line.*at the event a:0",
+        ),
     ],
 )
 def test_a_mistake_in_an_action_is_no_verdict(body, words: str) -> None:
@@ -174,7 +215,9 @@ def test_a_mistake_in_an_action_is_no_verdict(body, words: str) -> None:
         ("@rule()\ndef f(events): yield\n@rule()\ndef F(events): yield", "the same name"),
     ],
 )
-def test_a_bad_file_is_reported_before_the_trace_is_read(code: str, words: str, tmp_path: Path, capsys) -> None:
+def test_a_bad_file_is_reported_before_the_trace_is_read(
+    code: str, words: str, tmp_path: Path, capsys
+) -> None:
     (tmp_path / "m.py").write_text(f"from tracekit.monitors import *\n{code}")
     assert command(f"analyze absent.log --monitor {tmp_path}/m.py") == 2
     error = capsys.readouterr().err
@@ -185,7 +228,10 @@ def test_the_page_of_explain(tmp_path: Path, capsys) -> None:
     assert command("explain monitor.anything") == 0
     file = tmp_path / "m.py"
     file.write_text("".join(re.findall(r"```python\n(.*?)```", capsys.readouterr().out, re.DOTALL)))
-    run = "s grant lock=l client=a token=1; s grant lock=l client=b token={}; s write lock=l client={}"
+    run = (
+        "s grant lock=l client=a token=1; s grant lock=l client=b token={}; "
+        "s write lock=l client={}"
+    )
     for name in ("tokens_rise", "Lease"):
         assert judge(f"{file}:{name}", run.format(2, "b"))
         assert judge(f"{file}:{name}", run.format(1, "a")).verdict == "violated"

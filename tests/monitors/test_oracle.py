@@ -19,7 +19,10 @@ PAIRS = list(product(range(3), repeat=2))
 
 
 def draw_run(random: Random):
-    """Rows; each row's past; each event's first and last row (None: never answered). Operations may overlap."""
+    """Rows; each row's past; each event's first and last row (None: never answered).
+
+    Operations may overlap.
+    """
     rows = []
     past = []
     events = []
@@ -60,7 +63,9 @@ def test_verdict_longest_prefix_and_states(seed: int) -> None:
     starts = random.sample(range(3), random.randint(1, 2))
     skew = random.choice([0, 1, 100])
     own = random.random() < 0.5
-    windows = [(rows[a]["time_ns"], inf if b is None else rows[b]["time_ns"] + skew) for a, b in events]
+    windows = [
+        (rows[a]["time_ns"], inf if b is None else rows[b]["time_ns"] + skew) for a, b in events
+    ]
 
     class Automaton(Specification):
         at: int = -1
@@ -76,10 +81,16 @@ def test_verdict_longest_prefix_and_states(seed: int) -> None:
             drift = hidden(lambda self: [self.but(at=new) for old, new in silent if old == self.at])
 
     if own:
-        windows = [(start - random.randint(0, 4), end + random.randint(0, 4)) for start, end in windows]
+        windows = [
+            (start - random.randint(0, 4), end + random.randint(0, 4)) for start, end in windows
+        ]
         Automaton.window = lambda self, event: windows[event.number]
     pairs = permutations(range(len(events)), 2)
-    before = [(a, b) for a, b in pairs if events[a][1] in past[events[b][0]] or windows[a][1] < windows[b][0]]
+    before = [
+        (a, b)
+        for a, b in pairs
+        if events[a][1] in past[events[b][0]] or windows[a][1] < windows[b][0]
+    ]
     certain = {number for number, (_, last) in enumerate(events) if last is not None}
     prefixes = list(explained(starts, silent, steps, before))
     longest = max(len(certain & set(order)) for order, _ in prefixes)

@@ -12,7 +12,14 @@ from tests.monitors.runs import DOCS, command, run_page
 from tracekit.base.plugins import installed
 from tracekit.history.models.choice import models
 from tracekit.protocols import protocols
-from tracekit.registry import Check, Format, _checks_outside, _plugged_checks, _plugged_formats, formats
+from tracekit.registry import (
+    Check,
+    Format,
+    _checks_outside,
+    _plugged_checks,
+    _plugged_formats,
+    formats,
+)
 
 EXAMPLE = DOCS / "examples/plugin"
 FAILING_CHECK = Check("", lambda execution, options: 1 / 0, lambda execution: True)
@@ -22,14 +29,25 @@ FAILING_FORMAT = Format("", "", lambda path, head: 1 / 0, lambda path: [])
 @pytest.fixture
 def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     def forget() -> None:
-        for found in (_checks_outside, _plugged_checks, _plugged_formats, formats, models, protocols):
+        for found in (
+            _checks_outside,
+            _plugged_checks,
+            _plugged_formats,
+            formats,
+            models,
+            protocols,
+        ):
             found.cache_clear()
 
     def write(groups: dict[str, dict[str, str]]) -> None:
         folder = tmp_path / "guest-1.0.dist-info"
         folder.mkdir()
         (folder / "METADATA").write_text("Metadata-Version: 2.1\nName: guest\nVersion: 1.0\n")
-        lines = (f"[{group}]\n{name} = {value}\n" for group in groups for name, value in groups[group].items())
+        lines = (
+            f"[{group}]\n{name} = {value}\n"
+            for group in groups
+            for name, value in groups[group].items()
+        )
         (folder / "entry_points.txt").write_text("".join(lines))
         monkeypatch.setattr(sys, "path", [*sys.path, str(tmp_path), str(EXAMPLE)])
         forget()
@@ -63,13 +81,27 @@ def test_the_example_package(install, capsys) -> None:
         ("checks", "a.b", "math:pi", "analyze lock", "it is a float"),
         ("checks", "plain", "tracekit_tickets:unique", "analyze lock", "FAMILY.RULE"),
         ("checks", "clock.vector", "tracekit_tickets:unique", "analyze lock", "already taken"),
-        ("checks", "a.b", f"{__name__}:FAILING_CHECK", "analyze lock --check a", "test_plugins.py, line"),
-        ("formats", "f", f"{__name__}:FAILING_FORMAT", "analyze docs/guides/plugins.md", "ZeroDivisionError"),
+        (
+            "checks",
+            "a.b",
+            f"{__name__}:FAILING_CHECK",
+            "analyze lock --check a",
+            "test_plugins.py, line",
+        ),
+        (
+            "formats",
+            "f",
+            f"{__name__}:FAILING_FORMAT",
+            "analyze docs/guides/plugins.md",
+            "ZeroDivisionError",
+        ),
         ("models", "m", "math:absent", "analyze lock --model m", "AttributeError"),
         ("protocols", "raft", "tracekit_tickets:TICKET_OFFICE", "list protocols", "already taken"),
     ],
 )
-def test_a_broken_plugin_is_named(install, capsys, group: str, name: str, value: str, line: str, words: str) -> None:
+def test_a_broken_plugin_is_named(
+    install, capsys, group: str, name: str, value: str, line: str, words: str
+) -> None:
     install({f"tracekit.{group}": {name: value}})
     assert command(line) == 2
     error = capsys.readouterr().err

@@ -1,7 +1,8 @@
-"""The rules of atomic commitment as the book words them, by brute force over all events and their causal pasts.
+"""The rules of atomic commitment as the book words them, by brute force over all events and their
+causal pasts.
 
-Rows are dictionaries in an order in which they happened. Each function returns the transactions, or pairs of
-transaction and process, that break the rule. Everything is expected to be recorded.
+Rows are dictionaries in an order in which they happened. Each function returns the transactions, or
+pairs of transaction and process, that break the rule. Everything is expected to be recorded.
 """
 
 from __future__ import annotations
@@ -29,8 +30,13 @@ class Run:
 
     def where(self, **wanted: Any) -> list[int]:
         """Events with these fields of the domain (or process, kind)."""
-        named = {k if k in ("process", "kind", "name", "peer") else f"commit.{k}": v for k, v in wanted.items()}
-        return [i for i, row in enumerate(self.rows) if all(row.get(k) == v for k, v in named.items())]
+        named = {
+            k if k in ("process", "kind", "name", "peer") else f"commit.{k}": v
+            for k, v in wanted.items()
+        }
+        return [
+            i for i, row in enumerate(self.rows) if all(row.get(k) == v for k, v in named.items())
+        ]
 
     def upto(self, first: int, second: int) -> bool:
         return first == second or first in self.past[second]
@@ -46,7 +52,9 @@ class Run:
         return {row["process"] for row in self.rows}
 
     def received(self, e: int, **wanted: Any) -> bool:
-        """Whether the process of an event had received such a message about the transaction, with the event at last."""
+        """Whether the process of an event had received such a message about the transaction, with
+        the event at last.
+        """
         row = self.rows[e]
         got = self.where(process=row["process"], kind="receive", txn=row["commit.txn"], **wanted)
         return any(self.upto(r, e) for r in got)
@@ -54,7 +62,9 @@ class Run:
     def ordered(self) -> bool:
         """Whether messages tell anything at all between those who take part."""
         acting = {r["process"] for r in self.rows if "commit.txn" in r}
-        return len(acting) <= 1 or any(r["kind"] == "receive" and r["process"] in acting for r in self.rows)
+        return len(acting) <= 1 or any(
+            r["kind"] == "receive" and r["process"] in acting for r in self.rows
+        )
 
 
 def agreement(run: Run) -> set[Any]:
@@ -63,12 +73,16 @@ def agreement(run: Run) -> set[Any]:
         for t in run.txns
         for p in run.processes()
         for q in run.processes()
-        if p != q and "commit" in run.values(t, p, "decision") and "abort" in run.values(t, q, "decision")
+        if p != q
+        and "commit" in run.values(t, p, "decision")
+        and "abort" in run.values(t, q, "decision")
     }
 
 
 def irrevocable(run: Run) -> set[Any]:
-    return {(t, p) for t in run.txns for p in run.processes() if len(run.values(t, p, "decision")) > 1}
+    return {
+        (t, p) for t in run.txns for p in run.processes() if len(run.values(t, p, "decision")) > 1
+    }
 
 
 def one_vote(run: Run) -> set[Any]:
@@ -90,16 +104,21 @@ def validity(run: Run) -> set[Any]:
 
 
 def pre_commit(run: Run) -> set[Any]:
-    """Commit by e although a participant neither is committable nor acknowledges a pre-commit before e, and has no
-    crash since its vote that e is not before."""
+    """Commit by e although a participant neither is committable nor acknowledges a pre-commit
+    before e, and has no crash since its vote that e is not before.
+    """
     found = set()
     for t in run.txns:
         for e in run.where(txn=t, decision="commit"):
             for p in run.participants(t):
                 shown = run.where(txn=t, process=p, name="commit.pre_commit_ack", kind="send")
-                ready = any(run.upto(c, e) for c in run.where(txn=t, process=p, committable=True) + shown)
+                ready = any(
+                    run.upto(c, e) for c in run.where(txn=t, process=p, committable=True) + shown
+                )
                 voted = run.where(txn=t, process=p, vote="yes")
-                crashes = [c for kind in ("crash", "restart") for c in run.where(process=p, kind=kind)]
+                crashes = [
+                    c for kind in ("crash", "restart") for c in run.where(process=p, kind=kind)
+                ]
                 since = [c for c in crashes if not voted or voted[0] in run.past[c]]
                 if not ready and not any(e not in run.past[c] for c in since):
                     found.add(t)
@@ -107,17 +126,24 @@ def pre_commit(run: Run) -> set[Any]:
 
 
 def commit_when_possible(run: Run) -> set[Any]:
-    """All yes, aborted by processes that had all these votes, no message of the transaction lost, no crash before some
-    abort. Who had been told of an abort before only repeats it."""
+    """All yes, aborted by processes that had all these votes, no message of the transaction lost,
+    no crash before some abort. Who had been told of an abort before only repeats it.
+    """
     found = set()
     for t in run.txns:
         members = run.participants(t)
-        aborts = [e for e in run.where(txn=t, decision="abort") if not run.received(e, message_decision="abort")]
+        aborts = [
+            e
+            for e in run.where(txn=t, decision="abort")
+            if not run.received(e, message_decision="abort")
+        ]
         votes = {p: run.where(txn=t, process=p, vote="yes") for p in members}
         if not members or not all(votes.values()) or run.where(txn=t, vote="no") or not aborts:
             continue
         had = all(
-            run.upto(votes[p][0], e) if run.rows[e]["process"] == p else run.received(e, peer=p, message_vote="yes")
+            run.upto(votes[p][0], e)
+            if run.rows[e]["process"] == p
+            else run.received(e, peer=p, message_vote="yes")
             for p in members
             for e in aborts
         )
@@ -125,7 +151,12 @@ def commit_when_possible(run: Run) -> set[Any]:
         lost = any(run.rows[i]["message"] not in came for i in run.where(txn=t, kind="send"))
 
         def calm(e: int, members: set[str] = members, votes: dict[str, list[int]] = votes) -> bool:
-            crashes = [(p, c) for p in members for k in ("crash", "restart") for c in run.where(process=p, kind=k)]
+            crashes = [
+                (p, c)
+                for p in members
+                for k in ("crash", "restart")
+                for c in run.where(process=p, kind=k)
+            ]
             return not any(votes[p][0] in run.past[c] and e not in run.past[c] for p, c in crashes)
 
         if had and not lost and any(calm(e) for e in aborts):
@@ -150,7 +181,9 @@ def never_ended(run: Run) -> int:
         for p in run.processes():
             votes = run.where(txn=t, process=p, vote="yes")
             since = [run.rows[i] for i in run.where(txn=t, process=p) if votes and i >= votes[0]]
-            count += bool(votes) and not any("commit.decision" in r or "commit.committable" in r for r in since)
+            count += bool(votes) and not any(
+                "commit.decision" in r or "commit.committable" in r for r in since
+            )
     return count
 
 

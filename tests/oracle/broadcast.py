@@ -1,6 +1,7 @@
 """What holds for broadcasts, by brute force over pairs of events (Hadzilacos & Toueg 1994).
 
-A run is a list of rows in which each process's events stand in program order. Everything is expected to be recorded.
+A run is a list of rows in which each process's events stand in program order. Everything is
+expected to be recorded.
 """
 
 from __future__ import annotations
@@ -18,19 +19,33 @@ def deliveries(rows: Sequence[Row]) -> dict[Life, list[Any]]:
     found: dict[Life, list[Any]] = {}
     for i, row in enumerate(rows):
         if row["name"] == "broadcast.deliver":
-            stops = sum(r["process"] == row["process"] and r["kind"] in ("crash", "restart") for r in rows[:i])
+            stops = sum(
+                r["process"] == row["process"] and r["kind"] in ("crash", "restart")
+                for r in rows[:i]
+            )
             found.setdefault((row["process"], stops), []).append(row["broadcast.message"])
     return found
 
 
 def again(rows: Sequence[Row]) -> set[tuple[Life, Any]]:
     """Messages that a process delivered more than once."""
-    return {(life, m) for life, messages in deliveries(rows).items() for m in messages if messages.count(m) > 1}
+    return {
+        (life, m)
+        for life, messages in deliveries(rows).items()
+        for m in messages
+        if messages.count(m) > 1
+    }
 
 
 def unsent(rows: Sequence[Row], before: Callable[[int, int], bool]) -> set[int]:
-    """Deliveries of messages broadcast only afterwards, or never. before: whether one row precedes another."""
-    sent = [(j, row["broadcast.message"]) for j, row in enumerate(rows) if row["name"] == "broadcast.broadcast"]
+    """Deliveries of messages broadcast only afterwards, or never. before: whether one row precedes
+    another.
+    """
+    sent = [
+        (j, row["broadcast.message"])
+        for j, row in enumerate(rows)
+        if row["name"] == "broadcast.broadcast"
+    ]
     return {
         i
         for i, row in enumerate(rows)

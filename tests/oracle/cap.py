@@ -1,6 +1,8 @@
-"""What clients got during partitions, by definition: one request, one partition, one read at a time.
+"""What clients got during partitions, by definition: one request, one partition, one read at a
+time.
 
-Times are `true_time_ns`; clients read and write single keys, no value is written twice, and no write fails.
+Times are `true_time_ns`; clients read and write single keys, no value is written twice, and no
+write fails.
 """
 
 from __future__ import annotations
@@ -59,13 +61,17 @@ def partitions(rows: Sequence[Row]) -> Iterator[tuple[int, int, list[list[str]]]
 def patience(rows: Sequence[Row]) -> int:
     """Ten times what operations usually take outside of partitions, or at all."""
     ended = [o for o in operations(rows) if o.end and o.end["kind"] != "info"]
-    calm = [o for o in ended if not any(begin <= o.start < end for begin, end, _ in partitions(rows))]
+    calm = [
+        o for o in ended if not any(begin <= o.start < end for begin, end, _ in partitions(rows))
+    ]
     took = [int(o.end["true_time_ns"]) - o.start for o in calm or ended if o.end]
     return 10 * int(median(took)) if took else 0
 
 
 def requests(rows: Sequence[Row]) -> list[str]:
-    """For every partition, operation and side that was asked for it: whether it was answered, here or elsewhere."""
+    """For every partition, operation and side that was asked for it: whether it was answered, here
+    or elsewhere.
+    """
     time = {row["message"]: row["true_time_ns"] for row in rows if row["kind"] == "send"}
     arrived: dict[int, int] = {}
     for row in rows:
@@ -89,7 +95,12 @@ def requests(rows: Sequence[Row]) -> list[str]:
 
 
 def _outcome(
-    operation: Operation, group: Sequence[str], asked: int, heals: int, time: Mapping[int, int], patience: int
+    operation: Operation,
+    group: Sequence[str],
+    asked: int,
+    heals: int,
+    time: Mapping[int, int],
+    patience: int,
 ) -> str:
     end = operation.end
     answer = operation.answer
@@ -112,10 +123,16 @@ def _outcome(
 
 
 def stale(rows: Sequence[Row]) -> tuple[int, int]:
-    """Reads that missed a write which was done before: those with a partition in between, and the others."""
+    """Reads that missed a write which was done before: those with a partition in between, and the
+    others.
+    """
     done: dict[int, int] = {}
     for operation in operations(rows):
-        if operation.end and operation.end["kind"] == "ok" and operation.end.get("value") is not None:
+        if (
+            operation.end
+            and operation.end["kind"] == "ok"
+            and operation.end.get("value") is not None
+        ):
             value = operation.end["value"]
             end = int(operation.end["true_time_ns"])
             done[value] = min(done.get(value, end), end)
@@ -129,9 +146,13 @@ def stale(rows: Sequence[Row]) -> tuple[int, int]:
             done[other]
             for other, write in writes.items()
             if write.rows[0]["key"] == read.rows[0]["key"]
-            if other in done and done[other] < read.start and (value is None or write.start > done[value])
+            if other in done
+            and done[other] < read.start
+            and (value is None or write.start > done[value])
         ]
         if missed:
-            between = any(begin <= read.start and min(missed) <= end for begin, end, _ in partitions(rows))
+            between = any(
+                begin <= read.start and min(missed) <= end for begin, end, _ in partitions(rows)
+            )
             counts[0 if between else 1] += 1
     return counts[0], counts[1]

@@ -1,10 +1,11 @@
 """Causal consistency and PRAM by their axioms: try every order. Shares nothing with the checks.
 
-Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017 (arXiv 1611.00580). po is program
-order; CausalPast(o) are the operations that are causally before o, or are o; a sequence is legal for the read-write
-memory if every read *whose return value is kept* returns the last value written to its variable before it, or the
-initial value. `info` writes may be left out, and are not ordered before what their session does next (see
-`tracekit/history/sessions.py`); operations that failed are not given to the oracle at all.
+Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017 (arXiv 1611.00580).
+po is program order; CausalPast(o) are the operations that are causally before o, or are o; a
+sequence is legal for the read-write memory if every read *whose return value is kept* returns the
+last value written to its variable before it, or the initial value. `info` writes may be left out,
+and are not ordered before what their session does next (see `tracekit/history/sessions.py`);
+operations that failed are not given to the oracle at all.
 
 AxCausal   (CC)   some strict partial order co with po in co: for each o, CausalPast(o) has a legal linear extension of
                   co in which only o's return value is kept.
@@ -26,7 +27,9 @@ from itertools import combinations, permutations
 
 @dataclass(frozen=True)
 class Op:
-    """``r`` or ``w`` of a value at a key; value None is the initial one. open: a write that was never answered."""
+    """``r`` or ``w`` of a value at a key; value None is the initial one. open: a write that was
+    never answered.
+    """
 
     f: str
     key: str
@@ -39,7 +42,9 @@ Program = Sequence[Sequence[Op]]
 
 
 def variants(program: Program) -> Iterator[tuple[list[Op], list[int], frozenset[tuple[int, int]]]]:
-    """Every choice of open writes that happened: operations, the session of each, and program order as pairs."""
+    """Every choice of open writes that happened: operations, the session of each, and program order
+    as pairs.
+    """
     open_writes = [(s, i) for s, ops in enumerate(program) for i, op in enumerate(ops) if op.open]
     for count in range(len(open_writes) + 1):
         for left_out in combinations(open_writes, count):
@@ -89,7 +94,9 @@ def is_ccv(program: Program) -> bool:
             for co in _strict_orders(n, po):
                 if any(at[a] > at[b] for a, b in co):
                     continue
-                if all(_legal(ops, [p for p in arb if p == o or (p, o) in co], {o}) for o in range(n)):
+                if all(
+                    _legal(ops, [p for p in arb if p == o or (p, o) in co], {o}) for o in range(n)
+                ):
                     return True
     return False
 
@@ -100,7 +107,9 @@ def is_pram(program: Program) -> bool:
         if all(
             any(
                 _legal(ops, order, set(order))
-                for order in _extensions([o for o, op in enumerate(ops) if op.f == "w" or session[o] == s], po)
+                for order in _extensions(
+                    [o for o, op in enumerate(ops) if op.f == "w" or session[o] == s], po
+                )
             )
             for s in set(session)
         ):
@@ -117,7 +126,11 @@ def is_sequential(program: Program) -> bool:
 
 
 def _explained(
-    ops: list[Op], po: frozenset[tuple[int, int]], co: frozenset[tuple[int, int]], o: int, own_session: bool
+    ops: list[Op],
+    po: frozenset[tuple[int, int]],
+    co: frozenset[tuple[int, int]],
+    o: int,
+    own_session: bool,
 ) -> bool:
     past = [p for p in range(len(ops)) if p == o or (p, o) in co]
     kept = {o} | ({p for p in past if (p, o) in po} if own_session else set())
@@ -146,7 +159,9 @@ def _extensions(members: list[int], order: frozenset[tuple[int, int]]) -> Iterat
 
 
 @cache
-def _strict_orders(n: int, po: frozenset[tuple[int, int]]) -> tuple[frozenset[tuple[int, int]], ...]:
+def _strict_orders(
+    n: int, po: frozenset[tuple[int, int]]
+) -> tuple[frozenset[tuple[int, int]], ...]:
     """Every strict partial order on 0..n-1 that contains po, fewest pairs first."""
     start = _closure(po)
     seen = {start}

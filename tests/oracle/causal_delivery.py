@@ -1,4 +1,5 @@
-"""Causal delivery by brute force: the transitive closure of happens-before, and then every pair of messages.
+"""Causal delivery by brute force: the transitive closure of happens-before, and then every pair of
+messages.
 
 A run is a list of (process, action, message) in an order in which it can have happened.
 """
@@ -13,9 +14,15 @@ def _causes(steps):
     sent = {message: row for row, (_, action, message) in enumerate(steps) if action == "send"}
     graph = nx.DiGraph()
     graph.add_nodes_from(range(len(steps)))
-    graph.add_edges_from((i, j) for i, j in combinations(range(len(steps)), 2) if steps[i][0] == steps[j][0])
-    graph.add_edges_from((sent[m], row) for row, (_, action, m) in enumerate(steps) if action == "deliver")
-    return {m: {cause for cause in sent if sent[cause] in nx.ancestors(graph, sent[m])} for m in sent}
+    graph.add_edges_from(
+        (i, j) for i, j in combinations(range(len(steps)), 2) if steps[i][0] == steps[j][0]
+    )
+    graph.add_edges_from(
+        (sent[m], row) for row, (_, action, m) in enumerate(steps) if action == "deliver"
+    )
+    return {
+        m: {cause for cause in sent if sent[cause] in nx.ancestors(graph, sent[m])} for m in sent
+    }
 
 
 def _first_deliveries(steps):
@@ -27,7 +34,9 @@ def _first_deliveries(steps):
 
 
 def overtaking(steps):
-    """The (process, message) pairs in which the process delivered a cause of the message only later."""
+    """The (process, message) pairs in which the process delivered a cause of the message only
+    later.
+    """
     causes = _causes(steps)
     return {
         (process, message)
@@ -38,14 +47,19 @@ def overtaking(steps):
 
 
 def premature(steps):
-    """The (process, message) pairs in which the process had not yet delivered every cause of the message.
+    """The (process, message) pairs in which the process had not yet delivered every cause of the
+    message.
 
     A process that never delivers its own messages need not deliver them first.
     """
     causes = _causes(steps)
     pairs = set()
     for process, messages in _first_deliveries(steps).items():
-        own = {message for sender, action, message in steps if (sender, action) == (process, "send")}
+        own = {
+            message for sender, action, message in steps if (sender, action) == (process, "send")
+        }
         exempt = own if own.isdisjoint(messages) else set()
-        pairs |= {(process, m) for i, m in enumerate(messages) if causes[m] - {*messages[:i]} - exempt}
+        pairs |= {
+            (process, m) for i, m in enumerate(messages) if causes[m] - {*messages[:i]} - exempt
+        }
     return pairs

@@ -1,7 +1,9 @@
-"""Whether a certificate of a consistency check proves what it says: replayed by definition, sharing nothing.
+"""Whether a certificate of a consistency check proves what it says: replayed by definition, sharing
+nothing.
 
-Sessions are given as they were recorded, operations as ``(f, key, value, outcome)``. An event's name is its process
-``sN`` and its place there; an operation has two rows, one that was ``lost`` only its invocation.
+Sessions are given as they were recorded, operations as ``(f, key, value, outcome)``. An event's
+name is its process ``sN`` and its place there; an operation has two rows, one that was ``lost``
+only its invocation.
 
 order          a sequence of all operations in which every read returns the last write before it.
 causal-order   an order of the writes that causality (session order and reads-from) allows. A read is explained by what
@@ -43,7 +45,10 @@ def refuted(certificate: Mapping[str, Any], sessions: Sequence[Sequence[Sequence
     kind = certificate["kind"]
     try:
         if "views" in certificate:
-            orders = {client: [named[event] for event in order] for client, order in certificate["views"].items()}
+            orders = {
+                client: [named[event] for event in order]
+                for client, order in certificate["views"].items()
+            }
         else:
             orders = {"": [named[event] for event in certificate["order"]]}
     except KeyError as error:
@@ -66,13 +71,24 @@ def refuted(certificate: Mapping[str, Any], sessions: Sequence[Sequence[Sequence
     if wrong := _unkept(order, causality):
         return wrong
     explained = _alone if kind == "causal-order" else _arbitrated
-    return next((f"{r} is not explained" for r in items if r.f == "r" and not explained(r, order, causality)), "")
+    return next(
+        (
+            f"{r} is not explained"
+            for r in items
+            if r.f == "r" and not explained(r, order, causality)
+        ),
+        "",
+    )
 
 
 def _as_matched(
-    certificate: Mapping[str, Any], sessions: Sequence[Sequence[Sequence[Any]]], named: Mapping[str, Item]
+    certificate: Mapping[str, Any],
+    sessions: Sequence[Sequence[Sequence[Any]]],
+    named: Mapping[str, Item],
 ) -> str:
-    """The same of the history in which every write has a value of its own, and each read that of the write it saw."""
+    """The same of the history in which every write has a value of its own, and each read that of
+    the write it saw.
+    """
     by_place = {(item.session, item.place): item for item in named.values()}
     matched: dict[Item, Item | None] = {}
     for read, write in certificate["reads_from"].items():
@@ -117,7 +133,12 @@ def _items(sessions: Sequence[Sequence[Sequence[Any]]]) -> dict[str, Item]:
 
 def _program_order(items: Iterable[Item]) -> Pairs:
     items = list(items)
-    return {(a, b) for a in items for b in items if a.session == b.session and a.place < b.place and not a.open}
+    return {
+        (a, b)
+        for a in items
+        for b in items
+        if a.session == b.session and a.place < b.place and not a.open
+    }
 
 
 def _source(read: Item, items: Iterable[Item]) -> Item | None:
@@ -139,7 +160,9 @@ def _causality(items: list[Item]) -> Pairs:
 
 def _unkept(order: Sequence[Item], pairs: Pairs) -> str:
     at = {item: i for i, item in enumerate(order)}
-    return next((f"{a} comes before {b}" for a, b in pairs if a in at and b in at and at[a] >= at[b]), "")
+    return next(
+        (f"{a} comes before {b}" for a, b in pairs if a in at and b in at and at[a] >= at[b]), ""
+    )
 
 
 def _illegal(order: Iterable[Item], session: int | str) -> str:
@@ -176,8 +199,13 @@ def _views(items: list[Item], orders: Mapping[str, list[Item]], causal: bool) ->
     for s in readers:
         order = orders[f"s{s}"]
         own = [item for item in items if item.session == s and (item.f == "r" or not item.open)]
-        wanted = {item for item in items if item in own or (item.f == "w" and (not causal or (item, own[-1]) in kept))}
-        # More writes than a read must know of do no harm: its own one stays the last if they are taken out.
+        wanted = {
+            item
+            for item in items
+            if item in own or (item.f == "w" and (not causal or (item, own[-1]) in kept))
+        }
+        # More writes than a read must know of do no harm: its own one stays the last if they are
+        # taken out.
         if not wanted <= set(order) <= wanted | {item for item in items if item.f == "w"}:
             return f"s{s}: not the operations that it should have: {wanted ^ set(order)}"
         if wrong := _unkept(order, kept) or _illegal(order, s):
@@ -186,7 +214,9 @@ def _views(items: list[Item], orders: Mapping[str, list[Item]], causal: bool) ->
 
 
 def _guarantees(items: list[Item], order: list[Item], guarantees: set[str]) -> str:
-    """The least visibility that the guarantees allow, and whether reads then return the last visible write."""
+    """The least visibility that the guarantees allow, and whether reads then return the last
+    visible write.
+    """
     so = _program_order(items)
     if "monotonic-writes" in guarantees and (wrong := _unkept(order, so)):
         return wrong

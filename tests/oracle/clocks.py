@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from typing import Any
 
 
-def lamport_condition_breaks(clock: list[int | None], before: set[tuple[int, int]]) -> list[tuple[int, int]]:
+def lamport_condition_breaks(
+    clock: list[int | None], before: set[tuple[int, int]]
+) -> list[tuple[int, int]]:
     """Pairs a -> b whose timestamps do not grow (Lamport 1978, the Clock Condition)."""
     out = []
     for a, b in before:
@@ -21,7 +23,9 @@ def lamport_condition_breaks(clock: list[int | None], before: set[tuple[int, int
 def vectors(
     rows: Sequence[Mapping[str, Any]], before: set[tuple[int, int]], processes: tuple[str, ...]
 ) -> list[list[int]]:
-    """Mattern's vectors: for each event and process, how many of its events happen before the event or are it."""
+    """Mattern's vectors: for each event and process, how many of its events happen before the event
+    or are it.
+    """
     out = []
     for j in range(len(rows)):
         past = [i for i in range(len(rows)) if (i, j) in before] + [j]
@@ -31,7 +35,9 @@ def vectors(
 
 @dataclass(frozen=True)
 class Recorder:
-    """How a recorder keeps its clocks: which events tick besides sends, and the clock before the first event."""
+    """How a recorder keeps its clocks: which events tick besides sends, and the clock before the
+    first event.
+    """
 
     internal: bool = True
     receive: bool = True
@@ -42,8 +48,9 @@ class Recorder:
 class Fault:
     """One mistake, made at one row; all that follows is computed from the mistaken clock.
 
-    tick: by how much the event advances its clock instead. merges: whether it takes what its message brought. resets:
-    whether it begins anew. foresees: the component of which it knows one event more than it can.
+    tick: by how much the event advances its clock instead. merges: whether it takes what its
+        message brought. resets: whether it begins anew. foresees: the component of which it knows
+        one event more than it can.
     """
 
     row: int
@@ -54,10 +61,15 @@ class Fault:
 
 
 def recorded(
-    rows: Sequence[Mapping[str, Any]], recorder: Recorder, processes: tuple[str, ...], fault: Fault | None = None
+    rows: Sequence[Mapping[str, Any]],
+    recorder: Recorder,
+    processes: tuple[str, ...],
+    fault: Fault | None = None,
 ) -> list[dict[str, Any]]:
-    """The rows as the processes' own algorithms stamp them, one event after the other: Lamport's IR1 and IR2, and
-    Mattern's and Fidge's rule. File order must be a linear extension of happens-before."""
+    """The rows as the processes' own algorithms stamp them, one event after the other: Lamport's
+    IR1 and IR2, and Mattern's and Fidge's rule. File order must be a linear extension of
+    happens-before.
+    """
     lamport = dict.fromkeys(processes, recorder.start)
     vector = {p: [recorder.start if q == p else 0 for q in processes] for p in processes}
     sent: dict[Any, tuple[int, list[int]]] = {}
@@ -88,8 +100,10 @@ def recorded(
 
 
 def knows(rows: Sequence[Mapping[str, Any]], a: int, b: int, processes: tuple[str, ...]) -> bool:
-    """Whether the vector of row a shows that a knows of row b, of another process: what a records in b's component is
-    larger than b's own, or equal where b is the first of its process with that value."""
+    """Whether the vector of row a shows that a knows of row b, of another process: what a records
+    in b's component is larger than b's own, or equal where b is the first of its process with that
+    value.
+    """
     c = processes.index(rows[b]["process"])
     said = rows[a]["vclock"][c]
     own = rows[b]["vclock"][c]
@@ -99,8 +113,12 @@ def knows(rows: Sequence[Mapping[str, Any]], a: int, b: int, processes: tuple[st
     return bool(said > own or (said == own and all(r["vclock"][c] < own for r in earlier)))
 
 
-def contradictory(rows: Sequence[Mapping[str, Any]], processes: tuple[str, ...]) -> set[tuple[int, int]]:
-    """Pairs of rows (a, b) such that a knows of b, but not all that b knows, or b knows of a as well."""
+def contradictory(
+    rows: Sequence[Mapping[str, Any]], processes: tuple[str, ...]
+) -> set[tuple[int, int]]:
+    """Pairs of rows (a, b) such that a knows of b, but not all that b knows, or b knows of a as
+    well.
+    """
     out = set()
     for a in range(len(rows)):
         for b in range(len(rows)):

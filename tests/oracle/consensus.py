@@ -1,4 +1,6 @@
-"""Consensus by definition (Fischer, Lynch & Paterson 1985, section 2): one pair of decisions, one input at a time."""
+"""Consensus by definition (Fischer, Lynch & Paterson 1985, section 2): one pair of decisions, one
+input at a time.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,11 @@ Row = Mapping[str, Any]
 
 
 def _values(rows: Sequence[Row], name: str) -> list[tuple[int, int]]:
-    return [(r["consensus.instance"], r["consensus.value"]) for r in rows if r["name"] == f"consensus.{name}"]
+    return [
+        (r["consensus.instance"], r["consensus.value"])
+        for r in rows
+        if r["name"] == f"consensus.{name}"
+    ]
 
 
 def disagreeing(rows: Sequence[Row]) -> int:
@@ -25,8 +31,13 @@ def never_proposed(rows: Sequence[Row]) -> int:
 
 
 def same_beginning(one: Sequence[Row], other: Sequence[Row]) -> dict[str, int]:
-    """The most first events of each process that are the same in both and need no others; found by taking away."""
-    runs = [{name: [r for r in rows if r["process"] == name] for name in "abcd"} for rows in (one, other)]
+    """The most first events of each process that are the same in both and need no others; found by
+    taking away.
+    """
+    runs = [
+        {name: [r for r in rows if r["process"] == name] for name in "abcd"}
+        for rows in (one, other)
+    ]
     counts = {}
     for name in "abcd":
         pairs = list(zip(*(run[name] for run in runs), strict=False))
@@ -37,8 +48,12 @@ def same_beginning(one: Sequence[Row], other: Sequence[Row]) -> dict[str, int]:
     return counts
 
 
-def _without_cause(runs: Sequence[Mapping[str, Sequence[Row]]], counts: Mapping[str, int]) -> Iterator[tuple[str, int]]:
-    """Receives among the first events of whose messages the sends are not; each by its process and place."""
+def _without_cause(
+    runs: Sequence[Mapping[str, Sequence[Row]]], counts: Mapping[str, int]
+) -> Iterator[tuple[str, int]]:
+    """Receives among the first events of whose messages the sends are not; each by its process and
+    place.
+    """
     for run in runs:
         sends = [
             (r["message"], place < counts[name])

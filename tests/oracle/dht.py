@@ -1,7 +1,8 @@
-"""What holds for a distributed hash table, by brute force over its events (Karger 1997, Stoica 2003, Zave 2017).
+"""What holds for a distributed hash table, by brute force over its events (Karger 1997, Stoica
+2003, Zave 2017).
 
-A run is a list of rows in the order in which they happened. Everything is expected to be recorded, the positions are
-small numbers, and the run was left alone at its end.
+A run is a list of rows in the order in which they happened. Everything is expected to be recorded,
+the positions are small numbers, and the run was left alone at its end.
 """
 
 from __future__ import annotations
@@ -41,11 +42,15 @@ def always_there(rows: Sequence[Row], node: int, begin: int, end: int) -> bool:
     before = [i for i in marks if i < begin][-1:]
     after = [i for i in marks if i > end][:1]
     within = [i for i in marks if begin <= i <= end]
-    return bool(before and after) and {says(rows[i]) for i in (*before, *within, *after)} == {"member"}
+    return bool(before and after) and {says(rows[i]) for i in (*before, *within, *after)} == {
+        "member"
+    }
 
 
 def never_there(rows: Sequence[Row], node: int, begin: int, end: int) -> bool:
-    """It had left or stopped before, and said nothing until after, though its process did something later."""
+    """It had left or stopped before, and said nothing until after, though its process did something
+    later.
+    """
     marks = at_node(rows, node)
     before = [i for i in marks if i < begin][-1:]
     host = host_of(rows, node)
@@ -69,7 +74,9 @@ def wrong_lookups(rows: Sequence[Row]) -> set[int]:
     for end, row in enumerate(rows):
         if row["name"] == "dht.found":
             begin = next(
-                i for i, r in enumerate(rows) if r["name"] == "dht.lookup" and r["dht.call"] == row["dht.call"]
+                i
+                for i, r in enumerate(rows)
+                if r["name"] == "dht.lookup" and r["dht.call"] == row["dht.call"]
             )
             skipped = way(nodes_of(rows), row["dht.position"], row["dht.owner"])
             if never_there(rows, row["dht.owner"], begin, end) or any(
@@ -87,7 +94,9 @@ def final_members(rows: Sequence[Row]) -> dict[int, Row]:
 
 def wrong_successors(rows: Sequence[Row]) -> set[int]:
     members = final_members(rows)
-    return {node for node, row in members.items() if row["dht.successor"] != ahead(members, node + 1)[0]}
+    return {
+        node for node, row in members.items() if row["dht.successor"] != ahead(members, node + 1)[0]
+    }
 
 
 def copies(rows: Sequence[Row], until: int | None = None) -> dict[Any, set[str]]:
@@ -111,38 +120,53 @@ def puts(rows: Sequence[Row]) -> Iterator[tuple[Any, int]]:
 def short_of_copies(rows: Sequence[Row]) -> set[Any]:
     held = copies(rows)
     hosts = {row["process"] for row in final_members(rows).values()}
-    return {key for key, replicas in puts(rows) if held[key] and len(held[key] & hosts) < min(replicas, len(hosts))}
+    return {
+        key
+        for key, replicas in puts(rows)
+        if held[key] and len(held[key] & hosts) < min(replicas, len(hosts))
+    }
 
 
 def lost(rows: Sequence[Row]) -> set[Any]:
-    """Keys that nobody holds, although fewer hosts failed since the last copy was made than there should be copies,
-    and some node was there all the while."""
+    """Keys that nobody holds, although fewer hosts failed since the last copy was made than there
+    should be copies, and some node was there all the while.
+    """
     held = copies(rows)
     found = set()
     for key, replicas in puts(rows):
         if held[key]:
             continue
-        last = max(i for i, row in enumerate(rows) if row["name"] == "dht.store" and row["dht.key"] == key)
+        last = max(
+            i for i, row in enumerate(rows) if row["name"] == "dht.store" and row["dht.key"] == key
+        )
         resets = [i for i in range(last, len(rows)) if rows[i]["name"] == "dht.reset"]
         failed = {i for i in resets if rows[i]["process"] in copies(rows, i)[key]}
         end = next(i for i in range(last, len(rows)) if not copies(rows, i + 1)[key])
-        if len(failed) < replicas and any(always_there(rows, node, last, end) for node in nodes_of(rows)):
+        if len(failed) < replicas and any(
+            always_there(rows, node, last, end) for node in nodes_of(rows)
+        ):
             found.add(key)
     return found
 
 
 def misplaced(rows: Sequence[Row]) -> set[int]:
-    """Copies that were moved to a host although as many others as a key has copies had nearer nodes all the time."""
+    """Copies that were moved to a host although as many others as a key has copies had nearer nodes
+    all the time.
+    """
     found = set()
     replicas = max((replicas for _, replicas in puts(rows)), default=0)
     for end, row in enumerate(rows):
         call = row.get("dht.call")
-        begins = [i for i, r in enumerate(rows) if r["name"] == "dht.rebalance" and r["dht.call"] == call]
+        begins = [
+            i for i, r in enumerate(rows) if r["name"] == "dht.rebalance" and r["dht.call"] == call
+        ]
         if row["name"] == "dht.store" and begins and replicas:
             nodes = ahead(nodes_of(rows), row["dht.position"])
             nearest = next(node for node in nodes if host_of(rows, node) == row["process"])
             nearer = nodes[: nodes.index(nearest)]
-            hosts = {host_of(rows, node) for node in nearer if always_there(rows, node, begins[0], end)}
+            hosts = {
+                host_of(rows, node) for node in nearer if always_there(rows, node, begins[0], end)
+            }
             if len(hosts - {row["process"]}) >= replicas:
                 found.add(end)
     return found

@@ -12,13 +12,15 @@ Row = dict[str, Any]
 
 
 def converged(ops: Iterable[tuple[str, Op]]) -> bool | None:
-    """Whether all replicas answer alike in the end; None: it was not looked at, at some written key.
+    """Whether all replicas answer alike in the end; None: it was not looked at, at some written
+    key.
 
-    It was looked at if two replicas (or the only one there is) read the key after its last write; if their answers
-    differ, they count if they came after the last write of all.
+    It was looked at if two replicas (or the only one there is) read the key after its last write;
+    if their answers differ, they count if they came after the last write of all.
 
-    Operations one after the other, each with its replica, of whose reads at a key the last one counts. Open writes are
-    over when they begin; a key that nothing else touches is left out, since nothing may have happened there.
+    Operations one after the other, each with its replica, of whose reads at a key the last one
+    counts. Open writes are over when they begin; a key that nothing else touches is left out, since
+    nothing may have happened there.
     """
     history = list(ops)
     replicas = {replica for replica, _ in history}
@@ -50,7 +52,9 @@ def converged(ops: Iterable[tuple[str, Op]]) -> bool | None:
 
 
 def states_converge(rows: Iterable[Row]) -> bool | None:
-    """Whether states with equal sets of delivered updates are equal (Shapiro et al., SSS 2011); None: none compared."""
+    """Whether states with equal sets of delivered updates are equal (Shapiro et al., SSS 2011);
+    None: none compared.
+    """
     delivered: dict[str, frozenset[Any]] = {}
     states: list[tuple[frozenset[Any], Any]] = []
     for row in rows:

@@ -1,4 +1,6 @@
-"""Interactive consistency, by brute force over pairs of events (Lamport, Shostak & Pease 1982, section 1)."""
+"""Interactive consistency, by brute force over pairs of events (Lamport, Shostak & Pease 1982,
+section 1).
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,9 @@ Row = dict[str, Any]
 
 def loyal(rows: Sequence[Row], name: str) -> list[Row]:
     traitors = {row["fault.process"] for row in rows if row["name"] == "fault.byzantine"}
-    return [row for row in rows if row["name"] == f"generals.{name}" and row["process"] not in traitors]
+    return [
+        row for row in rows if row["name"] == f"generals.{name}" and row["process"] not in traitors
+    ]
 
 
 def same_battle(one: Row, other: Row) -> bool:

@@ -1,4 +1,6 @@
-"""Hybrid logical clocks as the paper's processes keep them (Kulkarni et al., OPODIS 2014, Figure 5), and variants."""
+"""Hybrid logical clocks as the paper's processes keep them (Kulkarni et al., OPODIS 2014, Figure
+5), and variants.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +15,9 @@ Stamp = tuple[int, int]
 class Recorder:
     """How a recorder keeps hybrid clocks.
 
-    unit: the physical clock is read in whole such units. first, step: what c begins with at a new l, and by how much
-    it grows. internal, send, receive: whether such events tick, and do not only take over what they heard.
+    unit: the physical clock is read in whole such units. first, step: what c begins with at a new
+        l, and by how much it grows. internal, send, receive: whether such events tick, and do not
+        only take over what they heard.
     """
 
     unit: int = 1
@@ -30,10 +33,13 @@ class Recorder:
 
 @dataclass(frozen=True)
 class Fault:
-    """One mistake, made at one row; all that follows is computed from the mistaken clock. Of these, one is made:
+    """One mistake, made at one row; all that follows is computed from the mistaken clock.
 
-    merges: whether the event takes what its message brought. reads: whether it reads the physical clock. resets:
-    whether it begins anew. ticks: whether it ticks. shift: what is added to l and c.
+    Of these, one is made:
+
+    merges: whether the event takes what its message brought. reads: whether it reads the physical
+        clock. resets: whether it begins anew. ticks: whether it ticks. shift: what is added to l
+        and c.
     """
 
     row: int
@@ -45,9 +51,14 @@ class Fault:
 
 
 def stamps(
-    rows: Sequence[Mapping[str, Any]], readings: Sequence[int], recorder: Recorder, fault: Fault | None = None
+    rows: Sequence[Mapping[str, Any]],
+    readings: Sequence[int],
+    recorder: Recorder,
+    fault: Fault | None = None,
 ) -> list[Stamp]:
-    """The rows' timestamps, one event after the other; file order must be a linear extension of happens-before."""
+    """The rows' timestamps, one event after the other; file order must be a linear extension of
+    happens-before.
+    """
     now: dict[str, Stamp] = {}
     sent: dict[Any, Stamp] = {}
     out = []
@@ -78,5 +89,7 @@ def stamps(
 
 
 def condition_breaks(found: Sequence[Stamp], before: set[tuple[int, int]]) -> tuple[bool, bool]:
-    """Whether some a -> b is stamped later than b, and whether some a -> b is stamped as b is (Theorem 1)."""
+    """Whether some a -> b is stamped later than b, and whether some a -> b is stamped as b is
+    (Theorem 1).
+    """
     return any(found[a] > found[b] for a, b in before), any(found[a] == found[b] for a, b in before)

@@ -1,6 +1,8 @@
-"""Isolation levels by their definitions: every set of committed transactions, every order, every snapshot.
+"""Isolation levels by their definitions: every set of committed transactions, every order, every
+snapshot.
 
-Strong levels: Crooks et al. 2017; Cerone et al. 2015. Weak levels: the axioms of Biswas & Enea 2019, Figure 2.
+Strong levels: Crooks et al. 2017; Cerone et al. 2015. Weak levels: the axioms of Biswas & Enea
+2019, Figure 2.
 """
 
 from __future__ import annotations
@@ -26,11 +28,19 @@ class Txn:
     @property
     def written(self) -> set[Any]:
         """What it conflicts on; of a set: single elements."""
-        return {(k, v) if f in ("add", "remove") else k for f, k, v in self.steps if f not in ("r", "scan")}
+        return {
+            (k, v) if f in ("add", "remove") else k
+            for f, k, v in self.steps
+            if f not in ("r", "scan")
+        }
 
 
 def scanned(state: State, query: dict[str, Any]) -> list[list[Any]]:
-    return [[k, v] for k, v in sorted(state.items()) if v is not None and k <= query["to"] and v >= query["min"]]
+    return [
+        [k, v]
+        for k, v in sorted(state.items())
+        if v is not None and k <= query["to"] and v >= query["min"]
+    ]
 
 
 def changed(state: State, f: str, key: Any, value: Any) -> State:
@@ -61,7 +71,10 @@ def explains(state: State, txn: Txn, phantoms: bool = False) -> bool:
         if f == "r" and txn.outcome == "ok" and (state.get(key) or None) != (value or None):
             return False
         if f == "scan" and txn.outcome == "ok":
-            rows = [row if value and isinstance(value[0], list) else row[0] for row in scanned(state, key)]
+            rows = [
+                row if value and isinstance(value[0], list) else row[0]
+                for row in scanned(state, key)
+            ]
             if any(row not in rows for row in value) or not (phantoms or rows == value):
                 return False
         state = changed(state, f, key, value)
@@ -90,7 +103,10 @@ def allows(level: str, order: Sequence[Txn]) -> bool:
     if level in WEAK:
         return _weak(level, order)
     return all(
-        any(fits(level, order, place, seen) for seen in range(0 if "snapshot" in level else place, place + 1))
+        any(
+            fits(level, order, place, seen)
+            for seen in range(0 if "snapshot" in level else place, place + 1)
+        )
         for place in range(len(order))
     )
 
@@ -102,31 +118,51 @@ def holds(level: str, history: Sequence[Txn]) -> bool:
 
 
 def _orders(history: Sequence[Txn]) -> Iterator[tuple[Txn, ...]]:
-    for chosen in product(*({"ok": [[txn]], "fail": [[]], "info": [[], [txn]]}[txn.outcome] for txn in history)):
+    for chosen in product(
+        *({"ok": [[txn]], "fail": [[]], "info": [[], [txn]]}[txn.outcome] for txn in history)
+    ):
         yield from permutations([txn for some in chosen for txn in some])
 
 
 def _uncommitted(history: Sequence[Txn]) -> bool:
-    """Reads return what anybody wrote; without what was aborted, lists are prefixes of what one order makes."""
+    """Reads return what anybody wrote; without what was aborted, lists are prefixes of what one
+    order makes.
+    """
     aborted = [step for txn in history if txn.outcome == "fail" for step in txn.steps]
     lists = []
     for txn in (txn for txn in history if txn.outcome == "ok"):
         for at, (f, key, value) in enumerate(txn.steps):
-            known = txn.steps[:at] + [step for other in history if other is not txn for step in other.steps]
+            known = txn.steps[:at] + [
+                step for other in history if other is not txn for step in other.steps
+            ]
             if f == "r" and isinstance(value, list):
-                lists.append((key, [element for element in value if ("append", key, element) not in aborted]))
-            wanted = [("append", key, e) for e in value] if isinstance(value, list) else [("w", key, value)]
+                lists.append(
+                    (key, [element for element in value if ("append", key, element) not in aborted])
+                )
+            wanted = (
+                [("append", key, e) for e in value]
+                if isinstance(value, list)
+                else [("w", key, value)]
+            )
             if f == "r" and value and any(step not in known for step in wanted):
                 return False
     finals = (after({}, order) for order in _orders(history))
-    return any(all((final.get(key) or [])[: len(read)] == read for key, read in lists) for final in finals)
+    return any(
+        all((final.get(key) or [])[: len(read)] == read for key, read in lists) for final in finals
+    )
 
 
 def _weak(level: str, order: Sequence[Txn]) -> bool:
     places = range(len(order))
     if any(precedes(level, order[late], order[early]) for late in places for early in range(late)):
         return False
-    reads = [(t, at) for t in places if order[t].outcome == "ok" for at, s in enumerate(order[t].steps) if s[0] == "r"]
+    reads = [
+        (t, at)
+        for t in places
+        if order[t].outcome == "ok"
+        for at, s in enumerate(order[t].steps)
+        if s[0] == "r"
+    ]
     return any(
         _axiom(level, order, dict(zip(reads, sources, strict=True)))
         for sources in product(*(_sources(order, *read) for read in reads))
@@ -155,11 +191,15 @@ def _axiom(level: str, order: Sequence[Txn], sources: dict[tuple[int, int], int 
             if t == reader and at < before and source is not None:
                 _, key, value = order[t].steps[at]
                 first = 0 if isinstance(value, list) else max(source, 0)
-                seen |= {writer for writer in range(first, source + 1) if key in order[writer].written}
+                seen |= {
+                    writer for writer in range(first, source + 1) if key in order[writer].written
+                }
         return seen
 
     def directly(reader: int) -> set[int]:
-        return read_from(reader) | {t for t in range(reader) if precedes(level, order[t], order[reader])}
+        return read_from(reader) | {
+            t for t in range(reader) if precedes(level, order[t], order[reader])
+        }
 
     def causally(reader: int) -> set[int]:
         return directly(reader).union(*map(causally, directly(reader)))
@@ -171,6 +211,8 @@ def _axiom(level: str, order: Sequence[Txn], sources: dict[tuple[int, int], int 
             seen = directly(reader)
         else:
             seen = causally(reader)
-        if source is not None and any(t > source and order[reader].steps[at][1] in order[t].written for t in seen):
+        if source is not None and any(
+            t > source and order[reader].steps[at][1] in order[t].written for t in seen
+        ):
             return False
     return True

@@ -1,8 +1,10 @@
-"""Linearizability by its definition: try every order that respects real time. Shares nothing with the check.
+"""Linearizability by its definition: try every order that respects real time.
 
-Herlihy & Wing 1990: a history is linearizable if it can be extended by answers to some open operations, the other open
-ones left out, so that the result is equivalent to a legal sequential history that keeps the order of operations of
-which one ended before the other began.
+Shares nothing with the check.
+
+Herlihy & Wing 1990: a history is linearizable if it can be extended by answers to some open
+operations, the other open ones left out, so that the result is equivalent to a legal sequential
+history that keeps the order of operations of which one ended before the other began.
 """
 
 from __future__ import annotations
@@ -20,8 +22,10 @@ REFUSED = object()
 class Op:
     """One call on one object. Values are plain Python values; None is nil.
 
-    start: None where the invocation is missing (before everything); end: None where the operation stays open.
-    outcome: ok, fail or info. argument: what was invoked; for cas a pair. answer: what a read returned.
+    start: None where the invocation is missing (before everything); end: None where the operation
+        stays open.
+    outcome: ok, fail or info. argument: what was invoked; for cas a pair. answer: what a read
+        returned.
     """
 
     f: str
@@ -33,9 +37,13 @@ class Op:
 
 
 def apply(state: Any, op: Op, *, kv: bool) -> Any:
-    """The state after a completed operation, or REFUSED where the sequential object would have answered otherwise."""
+    """The state after a completed operation, or REFUSED where the sequential object would have
+    answered otherwise.
+    """
     if op.f == "read":
-        return state if op.answer == state or (kv and state is None and op.answer == "") else REFUSED
+        return (
+            state if op.answer == state or (kv and state is None and op.answer == "") else REFUSED
+        )
     if op.f == "write":
         return op.argument
     if op.f == "cas":
@@ -57,14 +65,21 @@ Precede = Callable[[Op, Op], bool]
 
 
 def linearizable(
-    ops: Iterable[Op], *, kv: bool = False, nil_any: bool = False, fail_asserts: bool = False, initial: Any = None
+    ops: Iterable[Op],
+    *,
+    kv: bool = False,
+    nil_any: bool = False,
+    fail_asserts: bool = False,
+    initial: Any = None,
 ) -> bool:
     """Whether the operations on one object with an initial value are linearizable. Factorial."""
     steps: list[tuple[Op, bool, Callable[[Any], Any]]] = []
     for op in ops:
         if op.outcome == "fail":
             if op.f == "cas" and fail_asserts:
-                steps.append((op, True, lambda state, op=op: REFUSED if state == op.argument[0] else state))
+                steps.append(
+                    (op, True, lambda state, op=op: REFUSED if state == op.argument[0] else state)
+                )
         elif op.f == "read":
             if op.outcome == "ok" and not (nil_any and op.answer is None):
                 steps.append((op, True, lambda state, op=op: apply(state, op, kv=kv)))
@@ -92,8 +107,13 @@ def linearizable(
     return extend(initial, frozenset(range(len(steps))))
 
 
-def linearizable_object(ops: Iterable[Op], start: Any, after: After, precede: Precede = precedes) -> bool:
-    """As `linearizable`, for any object (`tests.oracle.objects`). An operation with ``info`` may have any answer."""
+def linearizable_object(
+    ops: Iterable[Op], start: Any, after: After, precede: Precede = precedes
+) -> bool:
+    """As `linearizable`, for any object (`tests.oracle.objects`).
+
+    An operation with ``info`` may have any answer.
+    """
     steps = [op for op in ops if op.outcome != "fail"]
 
     def extend(state: Any, left: frozenset[int]) -> bool:
@@ -124,7 +144,9 @@ def explains_object(order: Iterable[Op], start: Any, after: After) -> bool:
 
 
 def explains(order: Iterable[Op], *, kv: bool = False) -> bool:
-    """Whether a sequence of operations on one object is legal and keeps real-time order: a certificate's test."""
+    """Whether a sequence of operations on one object is legal and keeps real-time order: a
+    certificate's test.
+    """
     state: Any = None
     sequence = list(order)
     for place, op in enumerate(sequence):

@@ -1,7 +1,8 @@
-"""Sequential objects as plainly as possible, for the definition of linearizability; nothing shared with the models.
+"""Sequential objects as plainly as possible, for the definition of linearizability; nothing shared
+with the models.
 
-Every object is a function ``after(state, f, argument, answers) -> list of states``; answers is None where nobody knows
-the answer, else a list with the one answer. States are plain tuples.
+Every object is a function ``after(state, f, argument, answers) -> list of states``; answers is None
+where nobody knows the answer, else a list with the one answer. States are plain tuples.
 """
 
 from __future__ import annotations
@@ -19,7 +20,9 @@ def fits(answer: Any, answers: list[Any] | None) -> bool:
 def container(first: str, take: Callable[[tuple[Any, ...]], int]) -> After:
     """take: the place of the member that leaves next."""
 
-    def after(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
+    def after(
+        state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None
+    ) -> list[Any]:
         if f == first:
             return [(*state, argument)]
         answer = state[take(state)] if state else None
@@ -66,11 +69,15 @@ def semaphore(permits: int) -> After:
     return after
 
 
-def registers(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
+def registers(
+    state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None
+) -> list[Any]:
     values = dict(state)
     if f == "write":
         return [tuple(sorted((values | argument).items()))]
-    return [state] if answers is None or all(values.get(k) == v for k, v in answers[0].items()) else []
+    return (
+        [state] if answers is None or all(values.get(k) == v for k, v in answers[0].items()) else []
+    )
 
 
 def log(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None) -> list[Any]:

@@ -1,4 +1,5 @@
-"""What holds for partitions and their consumers, by brute force over pairs of events (Kreps et al. 2011, Jepsen 2022).
+"""What holds for partitions and their consumers, by brute force over pairs of events (Kreps et al.
+2011, Jepsen 2022).
 
 A run is a list of rows in the order in which they happened. Everything is expected to be recorded.
 """
@@ -18,7 +19,9 @@ def place(row: Row) -> Place:
 
 
 def turn(rows: Sequence[Row], at: int) -> int | None:
-    """The last event before a delivery that gave its consumer the partition, or took it; a restart takes all."""
+    """The last event before a delivery that gave its consumer the partition, or took it; a restart
+    takes all.
+    """
     for i in reversed(range(at)):
         if rows[i]["process"] == rows[at]["process"]:
             if rows[i]["kind"] == "restart":
@@ -46,11 +49,17 @@ def held(rows: Sequence[Row]) -> dict[int, list[int]]:
 def contradicted(rows: Sequence[Row]) -> set[Place]:
     """Offsets at which two records were seen."""
     seen = [(place(row), row["partition.record"]) for row in rows if "partition.record" in row]
-    return {one for (one, record), (other, another) in combinations(seen, 2) if one == other and record != another}
+    return {
+        one
+        for (one, record), (other, another) in combinations(seen, 2)
+        if one == other and record != another
+    }
 
 
 def lost(rows: Sequence[Row]) -> set[Place]:
-    """Acknowledged records that nobody got, though somebody got one before and later one behind them."""
+    """Acknowledged records that nobody got, though somebody got one before and later one behind
+    them.
+    """
     got = {place(rows[i]) for i in deliveries(rows)}
     return {
         place(row)
@@ -79,8 +88,12 @@ def late(rows: Sequence[Row]) -> set[int]:
     """Revocations after which the consumer got something that another of its group already had."""
 
     def assigned(i: int, like: Row) -> bool:
-        same = all(rows[i].get(field) == like.get(field) for field in ("partition.name", "partition.group"))
-        return rows[i]["name"] == "partition.assign" and same and rows[i]["process"] != like["process"]
+        same = all(
+            rows[i].get(field) == like.get(field) for field in ("partition.name", "partition.group")
+        )
+        return (
+            rows[i]["name"] == "partition.assign" and same and rows[i]["process"] != like["process"]
+        )
 
     turns = [(turn(rows, at), at) for at in deliveries(rows)]
     return {
@@ -97,7 +110,9 @@ def stored(rows: Sequence[Row]) -> list[Row]:
 
 
 def not_next(rows: Sequence[Row]) -> set[int]:
-    """Deliveries that repeat the previous one of their assignment, or skip a record that somebody knows of."""
+    """Deliveries that repeat the previous one of their assignment, or skip a record that somebody
+    knows of.
+    """
     return {
         second
         for its in held(rows).values()
@@ -111,10 +126,18 @@ def unread(rows: Sequence[Row]) -> set[Place]:
     """Acknowledged records that nobody got, though somebody got a later one."""
     got = {place(rows[i]) for i in deliveries(rows)}
     appended = {place(row) for row in rows if row["name"] == "partition.append"}
-    return {(name, offset) for name, offset in appended - got if any(n == name and o > offset for n, o in got)}
+    return {
+        (name, offset)
+        for name, offset in appended - got
+        if any(n == name and o > offset for n, o in got)
+    }
 
 
 def stored_twice(rows: Sequence[Row]) -> set[tuple[Any, Any]]:
     """Records that were seen at two offsets of a partition."""
     seen = [((row["partition.name"], row["partition.record"]), place(row)) for row in stored(rows)]
-    return {one for (one, here), (other, there) in combinations(seen, 2) if one == other and here != there}
+    return {
+        one
+        for (one, here), (other, there) in combinations(seen, 2)
+        if one == other and here != there
+    }

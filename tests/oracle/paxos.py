@@ -1,7 +1,9 @@
-"""Paxos' rules as the paper words them, by brute force over rows, causal pasts and sets of acceptors.
+"""Paxos' rules as the paper words them, by brute force over rows, causal pasts and sets of
+acceptors.
 
-A run is a list of rows in an order in which each process's events stand in program order. Each function returns what
-breaks its rule; an empty set says that it holds. Everything is expected to be recorded.
+A run is a list of rows in an order in which each process's events stand in program order. Each
+function returns what breaks its rule; an empty set says that it holds. Everything is expected to be
+recorded.
 """
 
 from __future__ import annotations
@@ -32,7 +34,9 @@ class Run:
             s for s in self._named("promise", own) if "paxos.promised" not in self.rows[s[0]]
         ]
         self.any_acceptances = self._by_state("accepted_ballot") + [
-            s for s in self._named("accepted", own) if "paxos.accepted_ballot" not in self.rows[s[0]]
+            s
+            for s in self._named("accepted", own)
+            if "paxos.accepted_ballot" not in self.rows[s[0]]
         ]
         self.requests = self._named("accept", ("send",))
         self.received = [s for s in self._named("accept") if s not in self.requests]
@@ -43,7 +47,13 @@ class Run:
     def _step(self, place: int, ballot: str, value: str) -> tuple[Any, ...]:
         row = self.rows[place]
         instance = row.get("paxos.instance")
-        return place, row["process"], instance, row.get(f"paxos.{ballot}"), row.get(f"paxos.{value}")
+        return (
+            place,
+            row["process"],
+            instance,
+            row.get(f"paxos.{ballot}"),
+            row.get(f"paxos.{value}"),
+        )
 
     def _by_state(self, field: str) -> list[tuple[Any, ...]]:
         places = [i for i, row in enumerate(self.rows) if f"paxos.{field}" in row]
@@ -77,7 +87,11 @@ def _pasts(rows: Sequence[Row]) -> list[set[int]]:
     """By row, the rows that happen before it or are it: by transitive closure."""
     last: dict[str, int] = {}
     direct: list[set[int]] = [set() for _ in rows]
-    sends = {row["message"]: i for i, row in enumerate(rows) if row["kind"] == "send" and "message" in row}
+    sends = {
+        row["message"]: i
+        for i, row in enumerate(rows)
+        if row["kind"] == "send" and "message" in row
+    }
     for i, row in enumerate(rows):
         if row["process"] in last:
             direct[i].add(last[row["process"]])
@@ -96,12 +110,16 @@ def _pasts(rows: Sequence[Row]) -> list[set[int]]:
 
 
 def agreement(run: Run) -> set[Any]:
-    """2.1: instances with two values chosen (accepted by a majority under one ballot) or learned."""
+    """2.1: instances with two values chosen (accepted by a majority under one ballot) or
+    learned.
+    """
     values: dict[Any, set[Any]] = defaultdict(set)
     for _, _, instance, _, value in run.said_chosen:
         values[instance].add(value)
     for instance, ballot, value in run.proposals:
-        voters = {p for _, p, i, b, v in run.any_acceptances if (i, b, v) == (instance, ballot, value)}
+        voters = {
+            p for _, p, i, b, v in run.any_acceptances if (i, b, v) == (instance, ballot, value)
+        }
         if len(voters & set(run.acceptors)) >= run.majority:
             values[instance].add(value)
     return {instance for instance, found in values.items() if len(found) > 1}
@@ -110,11 +128,17 @@ def agreement(run: Run) -> set[Any]:
 def validity(run: Run) -> set[Any]:
     """2.1: (instance, value) that was used and that nobody had put forward."""
     used = {(i, v) for i, _, v in run.proposals} | {(i, v) for _, _, i, _, v in run.said_chosen}
-    return {(i, v) for i, v in used if not any(t == v and j in (i, None) for _, _, j, _, t in run.submitted)}
+    return {
+        (i, v)
+        for i, v in used
+        if not any(t == v and j in (i, None) for _, _, j, _, t in run.submitted)
+    }
 
 
 def promise_monotonic(run: Run) -> set[Any]:
-    """2.2, P1a: (acceptor, instance) with a promise below an earlier one, or an acceptance below one."""
+    """2.2, P1a: (acceptor, instance) with a promise below an earlier one, or an acceptance below
+    one.
+    """
     broken = set()
     for place, process, instance, ballot, _ in run.promises:
         for earlier, other, of, promised, _ in run.promises:
@@ -128,7 +152,12 @@ def promise_monotonic(run: Run) -> set[Any]:
             continue
         state[process, instance] = ballot
         for earlier, other, of, promised, _ in run.promises:
-            if earlier < place and other == process and of in (None, instance) and ballot < promised:
+            if (
+                earlier < place
+                and other == process
+                and of in (None, instance)
+                and ballot < promised
+            ):
                 broken.add((process, instance))
     return broken
 
@@ -156,14 +185,20 @@ def value_choice(run: Run) -> set[Any]:
 def _left_by_some(run: Run, instance: Any, ballot: int, value: Any) -> bool:
     for size in range(run.majority, len(run.acceptors) + 1):
         for group in combinations(run.acceptors, size):
-            lower = [(b, v) for _, p, i, b, v in run.any_acceptances if p in group and i == instance and b < ballot]
+            lower = [
+                (b, v)
+                for _, p, i, b, v in run.any_acceptances
+                if p in group and i == instance and b < ballot
+            ]
             if not lower or {v for b, v in lower if b == max(lower)[0]} == {value}:
                 return True
     return False
 
 
 def quorum(run: Run) -> set[Any]:
-    """2.2, phase 2(a); 2.1: first requests and first values learned of each process without a majority before them."""
+    """2.2, phase 2(a); 2.1: first requests and first values learned of each process without a
+    majority before them.
+    """
     broken = set()
     seen = set()
     for place, process, instance, ballot, _ in run.requests:
@@ -171,7 +206,9 @@ def quorum(run: Run) -> set[Any]:
             continue
         seen.add((process, instance, ballot))
         who = {
-            p for e, p, i, b, _ in run.any_promises if i in (None, instance) and b == ballot and e in run.past[place]
+            p
+            for e, p, i, b, _ in run.any_promises
+            if i in (None, instance) and b == ballot and e in run.past[place]
         }
         if len(who & set(run.acceptors)) < run.majority:
             broken.add(("request", process, instance, ballot))
@@ -180,7 +217,9 @@ def quorum(run: Run) -> set[Any]:
             continue
         seen.add(("learned", process, instance, value))
         before = [
-            (b, p) for e, p, i, b, v in run.any_acceptances if (i, v) == (instance, value) and e in run.past[place]
+            (b, p)
+            for e, p, i, b, v in run.any_acceptances
+            if (i, v) == (instance, value) and e in run.past[place]
         ]
         groups = [{p for c, p in before if c == b} & set(run.acceptors) for b, _ in before]
         if not any(len(group) >= run.majority for group in groups):

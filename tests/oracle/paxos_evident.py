@@ -1,7 +1,8 @@
 """Breaches of Paxos' rules that nothing missing from a recording could explain, by brute force.
 
-Sets as those of `tests.oracle.paxos`. Of validity and of quorums they are the least that a check must find: of
-processes that record their start, go on after the event, and show one event of each sort in question.
+Sets as those of `tests.oracle.paxos`. Of validity and of quorums they are the least that a check
+must find: of processes that record their start, go on after the event, and show one event of each
+sort in question.
 """
 
 from __future__ import annotations
@@ -15,7 +16,9 @@ from tests.oracle.paxos import Run, promise_monotonic, quorum, validity
 
 
 def explainable(run: Run, instance: Any) -> bool:
-    """Whether acceptances and proposals that are not recorded could leave every proposal its value (2.2, P2c)."""
+    """Whether acceptances and proposals that are not recorded could leave every proposal its value
+    (2.2, P2c).
+    """
     values: dict[int, set[Any]] = {}
     for i, ballot, value in run.proposals:
         if i == instance:
@@ -23,9 +26,15 @@ def explainable(run: Run, instance: Any) -> bool:
 
     @cache
     def possible(ballot: int, value: Any) -> bool:
-        """Whether some majority can leave the value to the ballot: by an earlier one that may have carried it."""
+        """Whether some majority can leave the value to the ballot: by an earlier one that may have
+        carried it.
+        """
         for group in combinations(run.acceptors, run.majority):
-            lower = [(b, v) for _, p, i, b, v in run.any_acceptances if p in group and i == instance and b < ballot]
+            lower = [
+                (b, v)
+                for _, p, i, b, v in run.any_acceptances
+                if p in group and i == instance and b < ballot
+            ]
             if not lower:
                 return True
             highest = max(b for b, _ in lower)
@@ -47,19 +56,27 @@ def _whole(run: Run, process: str, place: int) -> bool:
 
 
 def least_quorum(run: Run) -> set[Any]:
-    """Requests before which the proposer had heard of too few promises, its own taken for granted."""
+    """Requests before which the proposer had heard of too few promises, its own taken for
+    granted.
+    """
     found = set()
     for what, process, instance, about in quorum(run):
         if what == "learned":
             continue
         place = next(e for e, p, i, b, _ in run.requests if (p, i, b) == (process, instance, about))
         known = {
-            p for e, p, i, b, _ in run.any_promises if i in (None, instance) and b == about and e in run.past[place]
+            p
+            for e, p, i, b, _ in run.any_promises
+            if i in (None, instance) and b == about and e in run.past[place]
         }
         heard = any(
-            r["process"] == process and (r["name"], r["kind"]) == ("paxos.promise", "receive") for r in run.rows
+            r["process"] == process and (r["name"], r["kind"]) == ("paxos.promise", "receive")
+            for r in run.rows
         )
-        begun = any((p, b) == (process, about) and i in (None, instance) for _, p, i, b, _ in run.starts + run.prepares)
+        begun = any(
+            (p, b) == (process, about) and i in (None, instance)
+            for _, p, i, b, _ in run.starts + run.prepares
+        )
         if heard and begun and len((known | {process}) & set(run.acceptors)) < run.majority:
             found.add((what, process, instance, about))
     return found

@@ -1,7 +1,8 @@
 """What holds for PBFT, by brute force over pairs and sets of events (Castro & Liskov 1999).
 
-A run is a list of rows in the order in which they happened, of four replicas of which one may be Byzantine: a quorum is
-three. Everything is expected to be recorded. Each function returns what breaks its rule.
+A run is a list of rows in the order in which they happened, of four replicas of which one may be
+Byzantine: a quorum is three. Everything is expected to be recorded. Each function returns what
+breaks its rule.
 """
 
 from __future__ import annotations
@@ -35,34 +36,53 @@ def proposals(rows: Sequence[Row]) -> Iterator[tuple[int, str, str, tuple[int, i
     for i, row in named(rows, "pre_prepare"):
         yield i, row["process"], signer(row), about(row)
     for i, row in named(rows, "new_view"):
-        for sequence, digest in zip(row["pbft.new_sequences"], row["pbft.new_digests"], strict=True):
+        for sequence, digest in zip(
+            row["pbft.new_sequences"], row["pbft.new_digests"], strict=True
+        ):
             yield i, row["process"], signer(row), (row["pbft.view"], sequence, digest)
 
 
 def agreement(rows: Sequence[Row]) -> set[Any]:
-    """Sequence numbers at which honest replicas executed two requests, but for those where one did so in one view: that
-    may have been a batch."""
-    done = [(row["process"], *about(row)) for _, row in named(rows, "execute") if row["process"] not in byzantine(rows)]
-    pairs = [(one, other) for one, other in combinations(done, 2) if one[2] == other[2] and one[3] != other[3]]
+    """Sequence numbers at which honest replicas executed two requests, but for those where one did
+    so in one view: that may have been a batch.
+    """
+    done = [
+        (row["process"], *about(row))
+        for _, row in named(rows, "execute")
+        if row["process"] not in byzantine(rows)
+    ]
+    pairs = [
+        (one, other)
+        for one, other in combinations(done, 2)
+        if one[2] == other[2] and one[3] != other[3]
+    ]
     return {one[2] for one, _ in pairs} - {one[2] for one, other in pairs if one[:2] == other[:2]}
 
 
 def validity(rows: Sequence[Row]) -> set[Any]:
-    """Requests that somebody proposed and an honest replica executed, first for a client that never sent them."""
+    """Requests that somebody proposed and an honest replica executed, first for a client that never
+    sent them.
+    """
     asked = {(row["pbft.client"], row["pbft.digest"]) for _, row in named(rows, "request")}
     first: dict[Any, Row] = {}
     for _, row in named(rows, "execute"):
         if row["process"] not in byzantine(rows):
             first.setdefault((row["process"], *about(row)[1:]), row)
     proposed = {digest for *_, (_, _, digest) in proposals(rows)}
-    never = {key for key, row in first.items() if (row["pbft.client"], row["pbft.digest"]) not in asked}
+    never = {
+        key for key, row in first.items() if (row["pbft.client"], row["pbft.digest"]) not in asked
+    }
     return {key for key in never if key[2] in proposed}
 
 
 def equivocation(rows: Sequence[Row]) -> set[Any]:
     """Phase, signer, view and sequence number for which an honest replica signed two messages."""
     signed = [("pre_prepare", by, said) for _, _, by, said in proposals(rows)]
-    signed += [(phase, signer(row), about(row)) for phase in ("prepare", "commit") for _, row in named(rows, phase)]
+    signed += [
+        (phase, signer(row), about(row))
+        for phase in ("prepare", "commit")
+        for _, row in named(rows, phase)
+    ]
     return {
         (*one[:2], *one[2][:2])
         for one, other in combinations(set(signed), 2)
@@ -73,7 +93,11 @@ def equivocation(rows: Sequence[Row]) -> set[Any]:
 def votes(rows: Sequence[Row], phase: str, at: int, but: str | None = None) -> set[str]:
     """Whose matching messages a process had before an event."""
     case = rows[at]
-    same = [r for _, r in named(rows[:at], phase) if r["process"] == case["process"] and about(r) == about(case)]
+    same = [
+        r
+        for _, r in named(rows[:at], phase)
+        if r["process"] == case["process"] and about(r) == about(case)
+    ]
     return {signer(row) for row in same} - {but}
 
 
@@ -88,13 +112,16 @@ def claims(rows: Sequence[Row], name: str) -> Iterator[int]:
 
 
 def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
-    """Commits without a pre-prepare and two prepares of backups. A primary needs no pre-prepare of another; of view 1
-    only those are judged who know how it began."""
+    """Commits without a pre-prepare and two prepares of backups. A primary needs no pre-prepare of
+    another; of view 1 only those are judged who know how it began.
+    """
     broken = set()
     for at in claims(rows, "commit"):
         name = rows[at]["process"]
         said = about(rows[at])
-        mine = [by for i, has, by, what in proposals(rows) if i < at and has == name and what == said]
+        mine = [
+            by for i, has, by, what in proposals(rows) if i < at and has == name and what == said
+        ]
         begun = said[0] == 0 or any(row["process"] == name for _, row in named(rows, "new_view"))
         led = {by for _, _, by, what in proposals(rows) if what[0] == said[0]}
         if mine:
@@ -110,23 +137,33 @@ def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
 
 
 def committed_certificate(rows: Sequence[Row]) -> set[Any]:
-    """Requests executed without three commits, though the replica had some, then or later: else it fetched them."""
+    """Requests executed without three commits, though the replica had some, then or later: else it
+    fetched them.
+    """
     had = {(row["process"], about(row)) for _, row in named(rows, "commit")}
     early = {at for at in claims(rows, "execute") if len(votes(rows, "commit", at)) < QUORUM}
     return {at for at in early if (rows[at]["process"], about(rows[at])) in had}
 
 
 def checkpoint(rows: Sequence[Row]) -> set[Any]:
-    """Checkpoints of which honest replicas signed two states; and those taken for stable with too few signatures."""
+    """Checkpoints of which honest replicas signed two states; and those taken for stable with too
+    few signatures.
+    """
     liars = byzantine(rows)
-    states = {(r["pbft.sequence"], r["pbft.state"]) for _, r in named(rows, "checkpoint") if signer(r) not in liars}
+    states = {
+        (r["pbft.sequence"], r["pbft.state"])
+        for _, r in named(rows, "checkpoint")
+        if signer(r) not in liars
+    }
     stable = [(i, r) for i, r in named(rows, "stable_checkpoint") if r["process"] not in liars]
     early = {i for i, row in stable if len(set(row["pbft.signers"])) < QUORUM}
     return {("states", a[0]) for a, b in combinations(states, 2) if a[0] == b[0]} | early
 
 
 def view_change(rows: Sequence[Row]) -> set[Any]:
-    """What the new view of n2 leaves out or invents, where n2 says so itself, else where it is first heard."""
+    """What the new view of n2 leaves out or invents, where n2 says so itself, else where it is
+    first heard.
+    """
     found = sorted(named(rows, "new_view"), key=lambda pair: pair[1]["kind"] == "receive")[:1]
     asked = {row["pbft.digest"] for _, row in named(rows, "request")}
     broken: set[Any] = set()

@@ -8,9 +8,11 @@ Point = tuple[int, int]
 
 
 def rates(above: list[Point], below: list[Point]) -> tuple[Fraction, Fraction | None] | None:
-    """The rates a >= 0 for which some c has a x + c <= y at all points above and >= y at all below; None: no rate.
+    """The rates a >= 0 for which some c has a x + c <= y at all points above and >= y at all below;
+    None: no rate.
 
-    Eliminating c (Fourier and Motzkin) leaves one condition on a for each pair of an upper and a lower point.
+    Eliminating c (Fourier and Motzkin) leaves one condition on a for each pair of an upper and a
+    lower point.
     """
     low = Fraction(0)
     high = None
@@ -29,8 +31,9 @@ def rates(above: list[Point], below: list[Point]) -> tuple[Fraction, Fraction | 
 def offsets(
     above: list[Point], below: list[Point], rate: tuple[Fraction, Fraction | None], at: int
 ) -> tuple[Fraction | None, Fraction | None]:
-    """Smallest and largest value of the line at `at` (not after any point), minus `at`, over a grid-free argument: the
-    value falls as the rate grows, so the extremes are at the extreme rates."""
+    """Smallest and largest value of the line at `at` (not after any point), minus `at`, over a
+    grid-free argument: the value falls as the rate grows, so the extremes are at the extreme rates.
+    """
     high = min((y - rate[0] * (x - at) for x, y in above), default=None)
     if rate[1] is None:
         low = max((Fraction(y) for x, y in below if x == at), default=None)

@@ -25,7 +25,9 @@ def possibly(cuts: set[Counts], holds: Callable[[Counts], bool]) -> set[Counts]:
 
 
 def definitely(cuts: set[Counts], holds: Callable[[Counts], bool]) -> bool:
-    """Whether every sequence of consistent cuts, one event a step, from the first to the last meets one that does."""
+    """Whether every sequence of consistent cuts, one event a step, from the first to the last meets
+    one that does.
+    """
     first = min(cuts, key=sum)
     last = max(cuts, key=sum)
     avoided = {first} - {cut for cut in (first,) if holds(cut)}
@@ -43,7 +45,9 @@ def definitely(cuts: set[Counts], holds: Callable[[Counts], bool]) -> bool:
 def is_up(rows: Sequence[Mapping[str, Any]], process: str, count: int) -> bool:
     """Whether a process has not crashed since its last restart, after its first `count` events."""
     up = True
-    for row in sorted((r for r in rows if r["process"] == process), key=lambda r: int(r["seq"]))[:count]:
+    for row in sorted((r for r in rows if r["process"] == process), key=lambda r: int(r["seq"]))[
+        :count
+    ]:
         up = row["kind"] == "restart" or (up and row["kind"] != "crash")
     return up
 
@@ -51,8 +55,9 @@ def is_up(rows: Sequence[Mapping[str, Any]], process: str, count: int) -> bool:
 def flights(
     rows: Sequence[Mapping[str, Any]], edges: Sequence[tuple[int, int]]
 ) -> dict[tuple[int, str | None], int | None]:
-    """Per send and receiver the row of the receiver's first receive; None where it never arrived. A send under an id
-    that its process had sent to the same receiver before is no message of its own."""
+    """Per send and receiver the row of the receiver's first receive; None where it never arrived. A
+    send under an id that its process had sent to the same receiver before is no message of its own.
+    """
     found: dict[tuple[int, str | None], int | None] = {}
     for i, j in sorted(edges, key=lambda e: int(rows[e[1]]["seq"])):
         found.setdefault((i, rows[j]["process"]), j)
@@ -69,5 +74,9 @@ def flights(
 def in_flight(
     rows: Sequence[Mapping[str, Any]], edges: Sequence[tuple[int, int]], inside: set[int]
 ) -> list[tuple[int, str | None]]:
-    """The sends inside whose receiver has received nothing of them inside, each with the receiver."""
-    return [(i, to) for (i, to), j in flights(rows, edges).items() if i in inside and j not in inside]
+    """The sends inside whose receiver has received nothing of them inside, each with the
+    receiver.
+    """
+    return [
+        (i, to) for (i, to), j in flights(rows, edges).items() if i in inside and j not in inside
+    ]

@@ -1,6 +1,8 @@
-"""Raft's properties as the paper words them, by brute force over all states, pairs of logs and causal pasts.
+"""Raft's properties as the paper words them, by brute force over all states, pairs of logs and
+causal pasts.
 
-Each function returns what breaks the property; an empty set says that it holds. Everything is expected to be recorded.
+Each function returns what breaks the property; an empty set says that it holds. Everything is
+expected to be recorded.
 """
 
 from __future__ import annotations
@@ -24,8 +26,9 @@ def _has(log: list[Entry], index: int, term: int) -> bool:
 class Run:
     """Every process's state after every event, and every event's causal past, from the definition.
 
-    states: by row: term, role, vote, commit, log, process, place in its process's order, and the state before as
-    `before` (None at first). past: by row, the rows that happen before it, by transitive closure.
+    states: by row: term, role, vote, commit, log, process, place in its process's order, and the
+        state before as `before` (None at first). past: by row, the rows that happen before it, by
+        transitive closure.
     """
 
     def __init__(self, trace: Trace) -> None:
@@ -34,7 +37,9 @@ class Run:
         self.states: dict[int, dict[str, Any]] = {}
         self.configurations: dict[str, Members] = {}
         self.unclear = False
-        self.order = {p: [int(r) for r in range(len(trace)) if trace.process[r] == p] for p in self.members}
+        self.order = {
+            p: [int(r) for r in range(len(trace)) if trace.process[r] == p] for p in self.members
+        }
         for p, rows in self.order.items():
             rows.sort(key=lambda r: int(trace.seq[r]))
             before: dict[str, Any] | None = None
@@ -46,7 +51,14 @@ class Run:
     def _after(self, row: int, process: int, before: dict[str, Any] | None) -> dict[str, Any]:
         fields = self.trace.fields(row)
         kind = Kind(self.trace.kind[row])
-        state: dict[str, Any] = {"term": None, "role": None, "vote": None, "commit": None, "log": [], "members": None}
+        state: dict[str, Any] = {
+            "term": None,
+            "role": None,
+            "vote": None,
+            "commit": None,
+            "log": [],
+            "members": None,
+        }
         if before is not None:
             state = {k: before[k] for k in state}
         if kind is Kind.RESTART:
@@ -59,18 +71,35 @@ class Run:
         if kind is Kind.CRASH:
             state["role"] = None
         if "raft.voters" in fields:
-            state["members"] = (frozenset(fields["raft.voters"]), frozenset(fields["raft.voters_outgoing"]))
+            state["members"] = (
+                frozenset(fields["raft.voters"]),
+                frozenset(fields["raft.voters_outgoing"]),
+            )
         if "raft.log_from" in fields:
             new = list(zip(fields["raft.entry_terms"], fields["raft.entry_digests"], strict=True))
-            for (_, digest), text in zip(new, fields.get("raft.entry_configurations", []), strict=False):
+            for (_, digest), text in zip(
+                new, fields.get("raft.entry_configurations", []), strict=False
+            ):
                 voters, _, outgoing = text.partition("/")
                 if voters:
-                    self.configurations[digest] = (frozenset(voters.split()), frozenset(outgoing.split()))
+                    self.configurations[digest] = (
+                        frozenset(voters.split()),
+                        frozenset(outgoing.split()),
+                    )
             state["log"] = state["log"][: fields["raft.log_from"] - 1] + new
-        return {**state, "process": process, "before": before, "kind": kind, "row": row, "fields": fields}
+        return {
+            **state,
+            "process": process,
+            "before": before,
+            "kind": kind,
+            "row": row,
+            "fields": fields,
+        }
 
     def _pasts(self) -> dict[int, set[int]]:
-        sends = {f["fields"]["message"]: r for r, f in self.states.items() if f["kind"] is Kind.SEND}
+        sends = {
+            f["fields"]["message"]: r for r, f in self.states.items() if f["kind"] is Kind.SEND
+        }
         direct: dict[int, set[int]] = defaultdict(set)
         for rows in self.order.values():
             for a, b in pairwise(rows):
@@ -84,8 +113,10 @@ class Run:
         return past
 
     def _resolve_snapshots(self) -> None:
-        """Redoes all logs in the order of the rows: a snapshot that a log lacks is the one log that ever had its last
-        entry. `unclear`: several had it, with different entries up to it, or none."""
+        """Redoes all logs in the order of the rows: a snapshot that a log lacks is the one log that
+        ever had its last entry. `unclear`: several had it, with different entries up to it, or
+        none.
+        """
         wrote: dict[int, list[Entry]] = {}
         for row in sorted(self.states):
             s = self.states[row]
@@ -94,7 +125,11 @@ class Run:
             index = f.get("raft.snapshot_index")
             term = f.get("raft.snapshot_term")
             if index and not (len(log) >= index and log[index - 1][0] == term):
-                held = [o["log"][:index] for r, o in self.states.items() if r < row and _has(o["log"], index, term)]
+                held = [
+                    o["log"][:index]
+                    for r, o in self.states.items()
+                    if r < row and _has(o["log"], index, term)
+                ]
                 self.unclear |= not held
                 log = list(held[0]) if held else log
             if "raft.log_from" in f:
@@ -105,7 +140,11 @@ class Run:
             index = s["fields"].get("raft.snapshot_index")
             term = s["fields"].get("raft.snapshot_term")
             if index:
-                logs = {tuple(o["log"][:index]) for o in self.states.values() if _has(o["log"], index, term)}
+                logs = {
+                    tuple(o["log"][:index])
+                    for o in self.states.values()
+                    if _has(o["log"], index, term)
+                }
                 self.unclear |= len(logs) > 1
 
     def latest(self, log: list[Entry]) -> tuple[int, Members]:
@@ -116,7 +155,9 @@ class Run:
         return 0, (frozenset(self.trace.processes), frozenset())
 
     def agree(self, state: dict[str, Any], processes: set[int]) -> bool:
-        """Whether majorities of the configuration in use, before or after an event, are among some processes."""
+        """Whether majorities of the configuration in use, before or after an event, are among some
+        processes.
+        """
         names = {self.trace.processes[p] for p in processes}
         return any(
             all(2 * len(names & group) > len(group) for group in members if group)
@@ -145,24 +186,39 @@ class Run:
         return found
 
     def unanswered(self, request: str) -> bool:
-        """Whether some request is sent and no answer to any arrives, or none at a process to which some are sent."""
+        """Whether some request is sent and no answer to any arrives, or none at a process to which
+        some are sent.
+        """
         answers = [s for s in self.states.values() if s["fields"]["name"] == f"{request}_response"]
         to = {s["fields"]["peer"] for s in answers if s["kind"] is Kind.SEND}
         arrived = {self.trace.processes[s["process"]] for s in answers if s["kind"] is Kind.RECEIVE}
-        asked = any(s["fields"]["name"] == request and s["kind"] is Kind.SEND for s in self.states.values())
+        asked = any(
+            s["fields"]["name"] == request and s["kind"] is Kind.SEND for s in self.states.values()
+        )
         return (asked and not arrived) or bool(to - arrived)
 
     def exceeds_logs(self) -> bool:
         """Whether some process commits or applies an entry that its log does not have."""
         return any(
-            max(s["commit"] or 0, s["fields"].get("raft.apply_index", 0)) > len(s["log"]) for s in self.states.values()
+            max(s["commit"] or 0, s["fields"].get("raft.apply_index", 0)) > len(s["log"])
+            for s in self.states.values()
         )
 
     def commits_silently(self) -> bool:
-        """Whether some process records its commit index at some events only, and no rise of it in one of its roles."""
+        """Whether some process records its commit index at some events only, and no rise of it in
+        one of its roles.
+        """
         states = [s for s in self.states.values() if s["before"]]
-        rises = {(s["process"], self.leads(s)) for s in states if (s["commit"] or 0) > (s["before"]["commit"] or 0)}
-        return any((s["process"], self.leads(s)) not in rises for s in states if "raft.commit" not in s["fields"])
+        rises = {
+            (s["process"], self.leads(s))
+            for s in states
+            if (s["commit"] or 0) > (s["before"]["commit"] or 0)
+        }
+        return any(
+            (s["process"], self.leads(s)) not in rises
+            for s in states
+            if "raft.commit" not in s["fields"]
+        )
 
     def upto(self, row: int) -> set[int]:
         return self.past[row] | {row}
@@ -194,7 +250,11 @@ def _votes(run: Run) -> dict[tuple[int, int], dict[str, int]]:
             if s["vote"]:
                 votes[p, s["term"]].setdefault(s["vote"], row)
             f = s["fields"]
-            if s["kind"] is Kind.SEND and f["name"] == "raft.request_vote_response" and not f["raft.message_reject"]:
+            if (
+                s["kind"] is Kind.SEND
+                and f["name"] == "raft.request_vote_response"
+                and not f["raft.message_reject"]
+            ):
                 votes[p, f["raft.message_term"]].setdefault(f["peer"], row)
     return votes
 
@@ -252,8 +312,9 @@ def leader_append_only(run: Run) -> set[Hashable]:
 
 
 def truncate_on_conflict(run: Run) -> set[Hashable]:
-    """Events at which the log of a process that does not lead becomes a prefix of what it was; not at snapshots and
-    restarts."""
+    """Events at which the log of a process that does not lead becomes a prefix of what it was; not
+    at snapshots and restarts.
+    """
     return {
         row
         for row, state in run.states.items()
@@ -266,7 +327,9 @@ def truncate_on_conflict(run: Run) -> set[Hashable]:
 
 
 def log_matching(run: Run) -> bool:
-    """Whether two logs that were ever held agree in index and term of an entry but differ up to it."""
+    """Whether two logs that were ever held agree in index and term of an entry but differ up to
+    it.
+    """
     logs = [s["log"] for s in run.states.values()]
     return any(
         a[i][0] == b[i][0] and a[: i + 1] != b[: i + 1]
@@ -310,7 +373,9 @@ def state_machine_safety(run: Run) -> set[Hashable]:
 
 
 def committed_differ(run: Run) -> set[Hashable]:
-    """Indexes of which two processes, or one at two times, know different entries to be committed."""
+    """Indexes of which two processes, or one at two times, know different entries to be
+    committed.
+    """
     committed: dict[int, set[Entry]] = defaultdict(set)
     for state in run.states.values():
         for index, entry in enumerate(state["log"][: state["commit"] or 0], 1):
@@ -322,9 +387,16 @@ def _commits(run: Run) -> list[dict[str, Any]]:
     rises = [
         s
         for s in run.states.values()
-        if run.leads(s) and s["before"] and s["before"]["commit"] is not None and s["commit"] > s["before"]["commit"]
+        if run.leads(s)
+        and s["before"]
+        and s["before"]["commit"] is not None
+        and s["commit"] > s["before"]["commit"]
     ]
-    own = [s for s in rises if [term for term, *_ in s["log"][s["commit"] - 1 : s["commit"]]] == [s["term"]]]
+    own = [
+        s
+        for s in rises
+        if [term for term, *_ in s["log"][s["commit"] - 1 : s["commit"]]] == [s["term"]]
+    ]
     return [s for s in rises if run.still_leads(s) or s in own]
 
 
@@ -338,14 +410,18 @@ def commit_quorum(run: Run) -> set[Hashable]:
         index = s["commit"]
         term = s["log"][s["commit"] - 1][0]
         seen = [run.states[r] for r in run.upto(s["row"])]
-        stored = {o["process"] for o in seen if len(o["log"]) >= index and o["log"][index - 1][0] == term}
+        stored = {
+            o["process"] for o in seen if len(o["log"]) >= index and o["log"][index - 1][0] == term
+        }
         if not run.agree(s, stored):
             broken.add(s["row"])
     return broken
 
 
 def configuration_change(run: Run) -> set[Hashable]:
-    """A leader's configuration that is appended while the one before is not committed, or that need not overlap it."""
+    """A leader's configuration that is appended while the one before is not committed, or that need
+    not overlap it.
+    """
     broken: set[Hashable] = set()
     for row, s in run.states.items():
         before = s["before"]
@@ -353,7 +429,11 @@ def configuration_change(run: Run) -> set[Hashable]:
             continue
         for index in range(s["fields"]["raft.log_from"], len(s["log"]) + 1):
             term, digest = s["log"][index - 1]
-            if digest not in run.configurations or term != s["term"] or _same_entry(before["log"], s["log"], index):
+            if (
+                digest not in run.configurations
+                or term != s["term"]
+                or _same_entry(before["log"], s["log"], index)
+            ):
                 continue
             last, (old, old_outgoing) = run.latest(s["log"][: index - 1])
             new, outgoing = run.configurations[digest]
@@ -379,8 +459,9 @@ def _same_entry(a: list[Entry], b: list[Entry], index: int) -> bool:
 
 
 def configuration_in_use(run: Run) -> set[Hashable]:
-    """Elections won and commits by counting, by another configuration than the latest in the log before or, where the
-    event changes that, after."""
+    """Elections won and commits by counting, by another configuration than the latest in the log
+    before or, where the event changes that, after.
+    """
     broken: set[Hashable] = set()
     won = [s for s in run.first_leading().values() if s["before"]]
     for s in [*won, *_commits(run)]:
@@ -396,7 +477,9 @@ def configuration_in_use(run: Run) -> set[Hashable]:
 
 
 def snapshot_safety(run: Run) -> set[Hashable]:
-    """Snapshots of what nobody knew to be committed before, that contradict something, or that take a process back."""
+    """Snapshots of what nobody knew to be committed before, that contradict something, or that take
+    a process back.
+    """
     said: dict[int, set[int]] = defaultdict(set)
     states: dict[int, set[str]] = defaultdict(set)
     for s in run.states.values():
@@ -418,13 +501,20 @@ def snapshot_safety(run: Run) -> set[Hashable]:
         if taken:
             seen = {r for r in seen if run.states[r]["process"] == s["process"]}
         covered = any((run.states[r]["commit"] or 0) >= index for r in seen)
-        if not covered or len(said[index]) > 1 or len(states[index]) > 1 or (not taken and _back(run, row) > index):
+        if (
+            not covered
+            or len(said[index]) > 1
+            or len(states[index]) > 1
+            or (not taken and _back(run, row) > index)
+        ):
             broken.add(row)
     return broken
 
 
 def _back(run: Run, row: int) -> int:
-    """What a process had applied since it started, where it knew at least as much to be committed."""
+    """What a process had applied since it started, where it knew at least as much to be
+    committed.
+    """
     s = run.states[row]
     applied = 0
     before = s["before"]

@@ -1,7 +1,9 @@
-"""What holds for replicated machines, by brute force: pairs of events, and a list of what each state contains.
+"""What holds for replicated machines, by brute force: pairs of events, and a list of what each
+state contains.
 
-A run is a list of rows in an order in which each process's events stand in program order. Each function returns what
-breaks its rule. Everything is expected to be recorded, but for what a restart begins with.
+A run is a list of rows in an order in which each process's events stand in program order. Each
+function returns what breaks its rule. Everything is expected to be recorded, but for what a restart
+begins with.
 """
 
 from __future__ import annotations
@@ -14,10 +16,15 @@ Row = dict[str, Any]
 
 
 def _relevant(rows: Sequence[Row]) -> Iterator[tuple[str, list[tuple[int, Row]]]]:
-    """By process: its rows that say something of the machine, with their places; restarts as well."""
+    """By process: its rows that say something of the machine, with their places; restarts as
+    well.
+    """
     for process in sorted({row["process"] for row in rows}):
         mine = [(i, row) for i, row in enumerate(rows) if row["process"] == process]
-        yield process, [(i, row) for i, row in mine if "smr.index" in row or row["kind"] == "restart"]
+        yield (
+            process,
+            [(i, row) for i, row in mine if "smr.index" in row or row["kind"] == "restart"],
+        )
 
 
 def _applies(row: Row) -> bool:
@@ -50,7 +57,12 @@ def prefix(rows: Sequence[Row]) -> set[Any]:
     for _, mine in _relevant(rows):
         for (_, before), (place, row) in pairwise(mine):
             known = before.get("smr.index")
-            if _applies(row) and row["kind"] != "restart" and known is not None and row["smr.index"] != known + 1:
+            if (
+                _applies(row)
+                and row["kind"] != "restart"
+                and known is not None
+                and row["smr.index"] != known + 1
+            ):
                 broken.add(place)
     return broken
 

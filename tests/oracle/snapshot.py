@@ -1,9 +1,12 @@
-"""Snapshots by the sentences of the papers, one at a time, over rows as dictionaries. Quadratic and worse on purpose.
+"""Snapshots by the sentences of the papers, one at a time, over rows as dictionaries.
 
-Rows have `process`, `seq`, `kind`, `name` and the fields of their event; every message is sent once, to `peer`, and
-received there at most once. All processes have channels to all others, and record their start. An answer is a mapping:
-each breach (anomaly, snapshot, processes, message), and whether the recording proves it. An event that is not recorded
-did not happen only where its process records others of the sort.
+Quadratic and worse on purpose.
+
+Rows have `process`, `seq`, `kind`, `name` and the fields of their event; every message is sent
+once, to `peer`, and received there at most once. All processes have channels to all others, and
+record their start. An answer is a mapping: each breach (anomaly, snapshot, processes, message), and
+whether the recording proves it. An event that is not recorded did not happen only where its process
+records others of the sort.
 """
 
 from __future__ import annotations
@@ -47,7 +50,9 @@ class World:
     def cause(self, record: Row) -> Row | None:
         """The receipt that led to a recording; the state does not include it."""
         mine = [r for r in self.rows if r["process"] == record["process"]]
-        last = next((r for r in reversed(mine) if r["kind"] == "receive" and r["seq"] < record["seq"]), None)
+        last = next(
+            (r for r in reversed(mine) if r["kind"] == "receive" and r["seq"] < record["seq"]), None
+        )
         if last is None or last.get("snapshot.color", -1) < record["snapshot.id"]:
             return None
         silent = not any(r.get("snapshot.before_receive") for r in mine)
@@ -63,7 +68,8 @@ class World:
         return [
             r
             for r in self.rows
-            if (r["process"], r.get("peer"), r["kind"]) == (p, q, "send") and not r["name"].startswith("snapshot.")
+            if (r["process"], r.get("peer"), r["kind"]) == (p, q, "send")
+            and not r["name"].startswith("snapshot.")
         ]
 
     def receipt(self, send: Row) -> Row | None:
@@ -82,7 +88,9 @@ class World:
         return [
             r
             for r in self.rows
-            if r["process"] == process and r["kind"] != "internal" and not r["name"].startswith("snapshot.")
+            if r["process"] == process
+            and r["kind"] != "internal"
+            and not r["name"].startswith("snapshot.")
         ]
 
 
@@ -91,10 +99,14 @@ def chandy_lamport(rows: list[Row], id: int, processes: tuple[str, ...], ended: 
     world = World(rows, id, processes, ended)
     found = _recorded_twice(world)
     for p in processes:
-        found |= {(anomaly, id, (p,), ""): proven for anomaly, proven in _first_marker(world, p).items()}
+        found |= {
+            (anomaly, id, (p,), ""): proven for anomaly, proven in _first_marker(world, p).items()
+        }
     for p, q in world.channels:
         for rule in (_sending, _fifo, _state):
-            found |= {(anomaly, id, (p, q), ""): proven for anomaly, proven in rule(world, p, q).items()}
+            found |= {
+                (anomaly, id, (p, q), ""): proven for anomaly, proven in rule(world, p, q).items()
+            }
     return found | _inconsistent(world) | _total(world)
 
 
@@ -123,7 +135,9 @@ def _sending(world: World, p: str, q: str) -> dict[str, bool]:
     record = world.record(p)
     found = {"two-markers": True} if len(markers) > 1 else {}
     if markers and (record is None or markers[0]["seq"] < record["seq"]):
-        found["marker-before-recording"] = record is not None or world.records(p, "internal", "snapshot.record")
+        found["marker-before-recording"] = record is not None or world.records(
+            p, "internal", "snapshot.record"
+        )
     if record is None:
         return found
     later = [r for r in world.sends(p, q) if r["seq"] > record["seq"]]
@@ -140,7 +154,9 @@ def _fifo(world: World, p: str, q: str) -> dict[str, bool]:
     if not sent:
         return {}
     if not received:
-        later = any(world.receipt(send) for send in world.sends(p, q) if send["seq"] > sent[0]["seq"])
+        later = any(
+            world.receipt(send) for send in world.sends(p, q) if send["seq"] > sent[0]["seq"]
+        )
         return {"marker-lost": world.records(q, "receive", "snapshot.marker")} if later else {}
     found = {}
     for send in world.sends(p, q):
@@ -172,18 +188,24 @@ def _state(world: World, p: str, q: str) -> dict[str, bool]:
         return found | ({"first-channel-not-empty": True} if states[0]["snapshot.messages"] else {})
     receipts = [world.receipt(send) for send in world.sends(p, q)]
     came = sorted(
-        (r["seq"], r["snapshot.item"]) for r in receipts if r and record["seq"] < r["seq"] < markers[0]["seq"]
+        (r["seq"], r["snapshot.item"])
+        for r in receipts
+        if r and record["seq"] < r["seq"] < markers[0]["seq"]
     )
     return found | _difference(world, states[0], [item for _, item in came], [], ordered=True)
 
 
-def _difference(world: World, state: Row, wanted: list[str], possible: list[str], ordered: bool) -> dict[str, bool]:
+def _difference(
+    world: World, state: Row, wanted: list[str], possible: list[str], ordered: bool
+) -> dict[str, bool]:
     """possible: messages that may have been in the channel as well."""
     found = {}
     listed = state["snapshot.messages"]
     known = {r["snapshot.item"] for r in world.rows if "snapshot.item" in r}
     lists = [
-        r["snapshot.messages"] for r in world.rows if r["process"] == state["process"] and "snapshot.messages" in r
+        r["snapshot.messages"]
+        for r in world.rows
+        if r["process"] == state["process"] and "snapshot.messages" in r
     ]
     understood = set(listed) <= known or any(set(items) & known for items in lists)
     if set(wanted) - set(listed):
@@ -221,8 +243,14 @@ def _total(world: World) -> Broken:
     if not declared or not complete(world.rows, world.id, world.processes):
         return {}
     held = [world.of("record", "internal", p)[0]["snapshot.value"] for p in world.processes]
-    moving = [world.of("channel_state", "internal", q, p)[0]["snapshot.value"] for p, q in world.channels]
-    return {} if sum(held) + sum(moving) == declared[0] else {("total-not-conserved", world.id, (), ""): True}
+    moving = [
+        world.of("channel_state", "internal", q, p)[0]["snapshot.value"] for p, q in world.channels
+    ]
+    return (
+        {}
+        if sum(held) + sum(moving) == declared[0]
+        else {("total-not-conserved", world.id, (), ""): True}
+    )
 
 
 def lai_yang(rows: list[Row], id: int, processes: tuple[str, ...], ended: bool) -> Broken:
@@ -233,7 +261,10 @@ def lai_yang(rows: list[Row], id: int, processes: tuple[str, ...], ended: bool) 
         if len(world.of("channel_state", "internal", q, p)) > 1:
             found["channel-recorded-twice", id, (p, q), ""] = True
         if world.record(p) and world.record(q):
-            found |= {(a, id, (p, q), ""): proven for a, proven in _difference_of_histories(world, p, q).items()}
+            found |= {
+                (a, id, (p, q), ""): proven
+                for a, proven in _difference_of_histories(world, p, q).items()
+            }
     return found
 
 
@@ -249,34 +280,50 @@ def colors(rows: list[Row], processes: tuple[str, ...]) -> Broken:
             if color < sender:
                 found["white-after-recording", sender, (p, q), send["snapshot.item"]] = True
             if color > sender:
-                found["red-before-recording", color, (p, q), send["snapshot.item"]] = _records(world, p, color)
+                found["red-before-recording", color, (p, q), send["snapshot.item"]] = _records(
+                    world, p, color
+                )
             if receipt and color > _color(world, receipt):
-                found["red-message-taken-white", color, (p, q), send["snapshot.item"]] = _records(world, q, color)
+                found["red-message-taken-white", color, (p, q), send["snapshot.item"]] = _records(
+                    world, q, color
+                )
     return found
 
 
 def _color(world: World, row: Row) -> int:
     """The colour of a process at an event: the latest snapshot that it had recorded."""
-    mine = [r for r in world.rows if r["process"] == row["process"] and r["name"] == "snapshot.record"]
-    return max((r["snapshot.id"] for r in mine if (world.cause(r) or r)["seq"] <= row["seq"]), default=0)
+    mine = [
+        r for r in world.rows if r["process"] == row["process"] and r["name"] == "snapshot.record"
+    ]
+    return max(
+        (r["snapshot.id"] for r in mine if (world.cause(r) or r)["seq"] <= row["seq"]), default=0
+    )
 
 
 def _records(world: World, process: str, id: int) -> bool:
-    """Whether a process recorded that snapshot at some time, or any: else its recordings are not recorded."""
+    """Whether a process recorded that snapshot at some time, or any: else its recordings are not
+    recorded.
+    """
     return world.records(process, "internal", "snapshot.record")
 
 
 def presumed(rows: list[Row]) -> bool:
     """Whether some state is only taken to be the one before a red message."""
     world = World(rows, 0, (), False)
-    states = [r for r in rows if r["name"] == "snapshot.record" and not r.get("snapshot.before_receive")]
+    states = [
+        r for r in rows if r["name"] == "snapshot.record" and not r.get("snapshot.before_receive")
+    ]
     return any(world.cause(r) for r in states)
 
 
 def _difference_of_histories(world: World, p: str, q: str) -> dict[str, bool]:
     states = world.of("channel_state", "internal", q, p)
     if not states:
-        return {"channel-not-recorded": world.records(q, "internal", "snapshot.channel_state")} if world.ended else {}
+        return (
+            {"channel-not-recorded": world.records(q, "internal", "snapshot.channel_state")}
+            if world.ended
+            else {}
+        )
     sent = [s for s in world.sends(p, q) if world.in_state(s)]
     waiting = [s for s in sent if (r := world.receipt(s)) is None or not world.in_state(r)]
     certain = [s["snapshot.item"] for s in waiting if world.receipt(s) or world.takes(q)]

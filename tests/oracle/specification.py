@@ -1,4 +1,6 @@
-"""Trace validation by its definition: every permutation of the events, and every state that it may lead to."""
+"""Trace validation by its definition: every permutation of the events, and every state that it may
+lead to.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,8 @@ def explained(
 ) -> Iterator[tuple[tuple[int, ...], set[int]]]:
     """Every sequence of events that some behaviour begins with, and the states possible behind it.
 
-    steps: for each event, the pairs of states that it may connect. before: pairs of events whose order is known.
+    steps: for each event, the pairs of states that it may connect. before: pairs of events whose
+        order is known.
     """
 
     def closed(states: set[int]) -> set[int]:

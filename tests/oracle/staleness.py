@@ -1,8 +1,10 @@
-"""Staleness by its definitions: pairs of operations one by one, and every order that real time allows.
+"""Staleness by its definitions: pairs of operations one by one, and every order that real time
+allows.
 
-Golab, Li and Shah, "Analyzing consistency properties for fun and profit", PODC 2011: a history is k-atomic if some
-total order of its operations, in which no operation stands before one that ended before it began, gives every read the
-value of one of the last k writes before it (the initial value counts as a write before all). One key.
+Golab, Li and Shah, "Analyzing consistency properties for fun and profit", PODC 2011: a history is
+k-atomic if some total order of its operations, in which no operation stands before one that ended
+before it began, gives every read the value of one of the last k writes before it (the initial value
+counts as a write before all). One key.
 """
 
 from __future__ import annotations
@@ -21,7 +23,9 @@ class Timed:
 
 
 def behind(ops: list[Timed], read: Timed, skew: int = 0) -> tuple[int, int]:
-    """Writes certainly between what was read and the read, and for how long the first of them had been done."""
+    """Writes certainly between what was read and the read, and for how long the first of them had
+    been done.
+    """
 
     def done(value: int) -> int:
         return min(op.end for op in ops if op.value == value)
@@ -43,7 +47,9 @@ def least_k(ops: list[Timed]) -> int | None:
     return min(best, default=None)
 
 
-def _place(ops: list[Timed], left: frozenset[int], written: list[int], k: int, best: list[int]) -> None:
+def _place(
+    ops: list[Timed], left: frozenset[int], written: list[int], k: int, best: list[int]
+) -> None:
     if best and k >= best[-1]:
         return
     if not left:

@@ -29,7 +29,9 @@ def passed(step: Step, revision: int) -> bool:
 
 def goes_back(watch: Watch) -> bool:
     early = any(key and revision < watch.start for revision, key in watch.steps)
-    return early or any(passed(a, b[0]) if b[1] else b[0] < a[0] for a, b in combinations(watch.steps, 2))
+    return early or any(
+        passed(a, b[0]) if b[1] else b[0] < a[0] for a, b in combinations(watch.steps, 2)
+    )
 
 
 def foreign(watch: Watch) -> list[Step]:

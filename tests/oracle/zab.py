@@ -1,4 +1,7 @@
-"""Zab's rules by brute force. A disk is the zxid of its newest snapshot, and its log as pairs of zxid and content."""
+"""Zab's rules by brute force.
+
+A disk is the zxid of its newest snapshot, and its log as pairs of zxid and content.
+"""
 
 from __future__ import annotations
 
@@ -22,4 +25,6 @@ def out_of_order(disks: list[Disk]) -> list[int]:
 
 def diverging(disks: list[Disk]) -> set[int]:
     """Zxids that are applied after different ones."""
-    return ambiguous([(b, a) for disk in disks for a, b in neighbours(disk) if disk[0] <= a < b or a + 1 == b])
+    return ambiguous(
+        [(b, a) for disk in disks for a, b in neighbours(disk) if disk[0] <= a < b or a + 1 == b]
+    )

@@ -1,4 +1,6 @@
-"""Candidates of receives by Lamport timestamps alone, against looking at each send; and what the check says of them."""
+"""Candidates of receives by Lamport timestamps alone, against looking at each send; and what the
+check says of them.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,11 @@ def recordings(draw: st.DrawFn) -> list[Row]:
     rows = []
     for _ in range(draw(st.integers(0, 14))):
         kind = draw(st.sampled_from(["internal", "send", "send", "receive", "receive", "fault"]))
-        row: Row = {"process": draw(st.sampled_from(PROCESSES)), "kind": kind, "lamport": draw(STAMPS)}
+        row: Row = {
+            "process": draw(st.sampled_from(PROCESSES)),
+            "kind": kind,
+            "lamport": draw(STAMPS),
+        }
         if kind in ("send", "receive"):
             row["peer"] = draw(st.none() | st.sampled_from([*PROCESSES, "stranger"]))
         rows.append({name: value for name, value in row.items() if value is not None})
@@ -36,14 +42,20 @@ def recordings(draw: st.DrawFn) -> list[Row]:
 
 @st.composite
 def runs(draw: st.DrawFn) -> list[Row]:
-    """Correct executions with true Lamport timestamps; some ends of messages are recorded, some are not. In the column
-    `sent` the send of each receive, which no trace here has."""
+    """Correct executions with true Lamport timestamps; some ends of messages are recorded, some are
+    not. In the column `sent` the send of each receive, which no trace here has.
+    """
     rows = with_seq(draw(executions()))
     stamps = order.lamport(rows, order.happens_before(rows, order.message_edges(rows)))
     of = {j: i for i, j in order.message_edges(rows)}
     out = []
     for number, row in enumerate(rows):
-        plain = {"process": row["process"], "kind": row["kind"], "seq": row["seq"], "lamport": stamps[number]}
+        plain = {
+            "process": row["process"],
+            "kind": row["kind"],
+            "seq": row["seq"],
+            "lamport": stamps[number],
+        }
         if number in of and draw(st.booleans()):
             plain["peer"] = rows[of[number]]["process"]
         receivers = {rows[j]["process"] for j, i in of.items() if i == number}
@@ -110,12 +122,19 @@ def test_a_receive_that_no_send_explains(rows: list[Row], data: st.DataObject) -
     assume(receives)
     row = data.draw(st.sampled_from(receives))
     plain[row] = {**plain[row], "lamport": data.draw(st.integers(0, 4))}
-    impossible = [i for i in receives if oracle.possible(plain, i)[0] and not oracle.possible(plain, i)[1]]
+    impossible = [
+        i for i in receives if oracle.possible(plain, i)[0] and not oracle.possible(plain, i)[1]
+    ]
     senders = {row["process"] for row in plain if row["kind"] == "send"}
     result = run(
-        [{**row, "name": "m"} for row in plain], Run(coverage={p: {"start": True, "end": True} for p in PROCESSES})
+        [{**row, "name": "m"} for row in plain],
+        Run(coverage={p: {"start": True, "end": True} for p in PROCESSES}),
     )
-    impossible = [i for i in impossible if ({plain[i]["peer"]} if plain[i].get("peer") else {*PROCESSES}) <= senders]
+    impossible = [
+        i
+        for i in impossible
+        if ({plain[i]["peer"]} if plain[i].get("peer") else {*PROCESSES}) <= senders
+    ]
     flagged = {v.facts["at"] for v in result.violations}
     assert {f"row {i}" for i in impossible} <= flagged
     early = {
@@ -138,13 +157,15 @@ PING: list[Row] = [
 
 def test_what_is_said() -> None:
     result = run(
-        [{**row, "name": "m"} for row in PING], Run(coverage={p: {"start": True, "end": True} for p in PROCESSES})
+        [{**row, "name": "m"} for row in PING],
+        Run(coverage={p: {"start": True, "end": True} for p in PROCESSES}),
     )
     (violation,) = result.violations
     assert violation.anomaly == "receive-not-after-send"
     assert violation.summary == (
-        "The Lamport time of b:0 is 5, but should be at least 6. It must be greater than that of its send, but each "
-        "of the 2 possible sends has at least 5 (a:0)."
+        "The Lamport time of b:0 is 5, but should be at least 6. "
+        "It must be greater than that of its send, but each of the 2 possible sends has at least 5 "
+        "(a:0)."
     )
     assert [e.event for e in violation.events] == ["a:0", "b:0"]
     assert (violation.facts["recorded"], violation.facts["expected"]) == (5, "at least 6")
@@ -161,15 +182,19 @@ def test_sends_that_may_be_missing_excuse_it() -> None:
     result = run(PING, Run(coverage={"a": {"start": False, "end": True}}))
     assert result.verdict is Verdict.UNKNOWN
     assert (
-        "(first: b:0): its timestamp is not greater than that of any matching send, but the start or end of a"
-        in result.reasons[0]
+        "(first: b:0): its timestamp is not greater than that of any matching send, "
+        "but the start or end of a" in result.reasons[0]
     )
 
 
 def test_exact_amounts_name_the_send() -> None:
-    steps = [{"process": "a", "kind": "send", "peer": "b", "lamport": stamp} for stamp in range(1, 7)]
+    steps = [
+        {"process": "a", "kind": "send", "peer": "b", "lamport": stamp} for stamp in range(1, 7)
+    ]
     receives = [{"process": "b", "kind": "internal", "lamport": 1}]
-    receives += [{"process": "b", "kind": "receive", "peer": "a", "lamport": stamp} for stamp in (4, 5)]
+    receives += [
+        {"process": "b", "kind": "receive", "peer": "a", "lamport": stamp} for stamp in (4, 5)
+    ]
     facts = run([*steps, *receives]).facts
     assert facts == {
         "receives": 2,
@@ -177,7 +202,9 @@ def test_exact_amounts_name_the_send() -> None:
         "with several possible sends": 1,
         "narrowed by the exact amounts of the clocks": 1,
     }
-    assert "narrowed" not in str(run([*steps, {**steps[0], "lamport": 9}, *receives]).facts), "a step of three"
+    assert "narrowed" not in str(run([*steps, {**steps[0], "lamport": 9}, *receives]).facts), (
+        "a step of three"
+    )
 
 
 def test_nothing_of_it_enters_the_order() -> None:

@@ -29,7 +29,9 @@ def readings(messages: list[tuple[str, int, str, int]]) -> Readings:
     builder = TraceBuilder(["a", "b", "c"])
     for number, (sender, sent, receiver, received) in enumerate(messages):
         builder.add({"process": sender, "kind": "send", "message": number, "time_ns": sent})
-        builder.add({"process": receiver, "kind": "receive", "message": number, "time_ns": received})
+        builder.add(
+            {"process": receiver, "kind": "receive", "message": number, "time_ns": received}
+        )
     execution = Execution(builder.build())
     return Readings.of(execution.trace, execution.happens_before)
 
@@ -43,15 +45,22 @@ Small = st.integers(0, 12)
 Directions = st.lists(st.tuples(st.booleans(), Small, Small), min_size=1, max_size=9)
 
 
-def messages_of(drawn: list[tuple[bool, int, int]], base: int = 0) -> list[tuple[str, int, str, int]]:
-    return [("a", base + s, "b", base + r) if forward else ("b", base + s, "a", base + r) for forward, s, r in drawn]
+def messages_of(
+    drawn: list[tuple[bool, int, int]], base: int = 0
+) -> list[tuple[str, int, str, int]]:
+    return [
+        ("a", base + s, "b", base + r) if forward else ("b", base + s, "a", base + r)
+        for forward, s, r in drawn
+    ]
 
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstElimination:
     @examples(200)
     @given(Directions, st.sampled_from([0, EPOCH]))
-    def test_rates_offsets_and_where_no_line_fits(self, drawn: list[tuple[bool, int, int]], base: int) -> None:
+    def test_rates_offsets_and_where_no_line_fits(
+        self, drawn: list[tuple[bool, int, int]], base: int
+    ) -> None:
         pair = only_pair(messages_of(drawn, base))
         above = [(base + s, base + r) for forward, s, r in drawn if forward]
         below = [(base + r, base + s) for forward, s, r in drawn if not forward]
@@ -92,15 +101,24 @@ class TestAgainstElimination:
 
     @examples(80)
     @given(
-        st.lists(st.tuples(st.booleans(), st.integers(0, 10**13), st.integers(1, 10**7)), min_size=2, max_size=60),
+        st.lists(
+            st.tuples(st.booleans(), st.integers(0, 10**13), st.integers(1, 10**7)),
+            min_size=2,
+            max_size=60,
+        ),
         st.integers(-300, 300),
         st.integers(-(10**9), 10**9),
     )
-    def test_true_linear_clocks_are_inside(self, sent: list[tuple[bool, int, int]], ppm: int, beta: int) -> None:
+    def test_true_linear_clocks_are_inside(
+        self, sent: list[tuple[bool, int, int]], ppm: int, beta: int
+    ) -> None:
         def b(t: int) -> int:
             return t + t * ppm // 10**6 + beta
 
-        drawn = [("a", t, "b", b(t + d) + 1) if forward else ("b", b(t), "a", t + d + 1) for forward, t, d in sent]
+        drawn = [
+            ("a", t, "b", b(t + d) + 1) if forward else ("b", b(t), "a", t + d + 1)
+            for forward, t, d in sent
+        ]
         pair = only_pair([(x, EPOCH + s, y, EPOCH + r) for x, s, y, r in drawn])
         line = pair.line
         assert line is not None, "rounding of readings is within the messages' delay"
@@ -139,11 +157,19 @@ def test_only_other_processes_with_readings_count() -> None:
     assert np.array_equal(some.sent[some.backwards], [5])
 
 
-@given(st.lists(st.tuples(st.sampled_from("abc"), Small, st.sampled_from("abc"), Small), max_size=9))
+@given(
+    st.lists(st.tuples(st.sampled_from("abc"), Small, st.sampled_from("abc"), Small), max_size=9)
+)
 def test_all_pairs_at_once_as_one_by_one(messages: list[tuple[str, int, str, int]]) -> None:
     found = readings(messages)
     pairs = list(found.pairs())
-    drifting = [k for k, pair in enumerate(pairs) if None not in pair.offset_ns and np.diff(pair.offset_ns) < 0]
+    drifting = [
+        k
+        for k, pair in enumerate(pairs)
+        if None not in pair.offset_ns and np.diff(pair.offset_ns) < 0
+    ]
     assert found.drifting.tolist() == drifting
     assert all(pair.line is not None for k, pair in enumerate(pairs) if k not in drifting)
-    assert found.exchanges.tolist() == [min(len(pair.forward), len(pair.backward)) for pair in pairs]
+    assert found.exchanges.tolist() == [
+        min(len(pair.forward), len(pair.backward)) for pair in pairs
+    ]

@@ -26,10 +26,17 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60 if request.param == "interpreted" else 0)
 
 
-def prepared(rows: list[Row]) -> tuple[list[Row], HappensBefore, set[tuple[int, int]], set[oracle.Counts]]:
+def prepared(
+    rows: list[Row],
+) -> tuple[list[Row], HappensBefore, set[tuple[int, int]], set[oracle.Counts]]:
     rows = with_seq(rows)
     before = order.happens_before(rows, order.message_edges(rows))
-    return rows, Execution(trace_of(rows)).happens_before, before, oracle.all_consistent(rows, PROCESSES, before)
+    return (
+        rows,
+        Execution(trace_of(rows)).happens_before,
+        before,
+        oracle.all_consistent(rows, PROCESSES, before),
+    )
 
 
 def any_cut(data: st.DataObject, rows: list[Row]) -> oracle.Counts:
@@ -67,15 +74,25 @@ class TestAgainstAllCuts:
         edges = order.message_edges(rows)
         assert {i for i in range(len(rows)) if i in cut} == inside
         pairs = lambda e: sorted(zip(e.sources.tolist(), e.targets.tolist(), strict=True))  # noqa: E731  used twice, here
-        assert pairs(cut.offending) == sorted((i, j) for i, j in edges if i not in inside and j in inside)
+        assert pairs(cut.offending) == sorted(
+            (i, j) for i, j in edges if i not in inside and j in inside
+        )
         arrivals = predicates.flights(rows, edges)
-        flying = sorted((i, j) for (i, _), j in arrivals.items() if i in inside and j is not None and j not in inside)
+        flying = sorted(
+            (i, j)
+            for (i, _), j in arrivals.items()
+            if i in inside and j is not None and j not in inside
+        )
         assert pairs(cut.in_flight) == flying
         assert sum(cut.channels().values()) == len(flying)
         for (a, b), number in cut.channels().items():
-            assert number == sum((rows[i]["process"], rows[j]["process"]) == (a, b) for i, j in flying)
+            assert number == sum(
+                (rows[i]["process"], rows[j]["process"]) == (a, b) for i, j in flying
+            )
         sent = {i for i, _ in edges}
-        assert set(cut.undelivered.tolist()) == {i for i in inside if rows[i]["kind"] == "send" and i not in sent}
+        assert set(cut.undelivered.tolist()) == {
+            i for i in inside if rows[i]["kind"] == "send" and i not in sent
+        }
 
     @examples(100)
     @given(executions(max_events=9), st.data())
@@ -89,7 +106,10 @@ class TestAgainstAllCuts:
         assert [sum(c) for c in found] == sorted(sum(c) for c in found)
         assert count_consistent_cuts(Cut.of(hb, low), Cut.of(hb, high)) == len(wanted)
         if wanted:
-            assert count_consistent_cuts(Cut.of(hb, low), Cut.of(hb, high), limit=len(wanted) - 1) is None
+            assert (
+                count_consistent_cuts(Cut.of(hb, low), Cut.of(hb, high), limit=len(wanted) - 1)
+                is None
+            )
 
     @examples(150)
     @given(executions(max_events=12), st.data())
@@ -110,7 +130,9 @@ class TestAgainstAllCuts:
             mine = [i for i in saved if rows[i]["process"] == PROCESSES[p]]
             assert (back.process, back.events) == (PROCESSES[p], end - at)
             assert back.checkpoints == sum(rows[i]["seq"] + 1 > at for i in mine)
-            assert back.checkpoint == next((i for i in mine if rows[i]["seq"] + 1 == at and at < end), None)
+            assert back.checkpoint == next(
+                (i for i in mine if rows[i]["seq"] + 1 == at and at < end), None
+            )
 
 
 def domino(rounds: int) -> list[Row]:
@@ -125,7 +147,11 @@ def domino(rounds: int) -> list[Row]:
             {"process": "a", "kind": "receive", "message": 2 * k + 1},
             {"process": "a", "kind": "internal", "name": "saved"},
         ]
-    return [*rows, {"process": "a", "kind": "send", "message": -1}, {"process": "b", "kind": "receive", "message": -1}]
+    return [
+        *rows,
+        {"process": "a", "kind": "send", "message": -1},
+        {"process": "b", "kind": "receive", "message": -1},
+    ]
 
 
 def test_the_domino_effect() -> None:
@@ -136,24 +162,38 @@ def test_the_domino_effect() -> None:
     assert counts(line) == (0, 0, 0, 0), "a never saved: b's failure takes both back to the start"
     assert (b.checkpoints, a.events, b.checkpoint) == (50, 151, None)
     line, (a, b, *_) = rollback_line(hb, saved, ["b"])
-    assert (a.checkpoints, b.checkpoints, counts(line)) == (50, 50, (0, 0, 0, 0)), "each rollback undoes a send"
+    assert (a.checkpoints, b.checkpoints, counts(line)) == (50, 50, (0, 0, 0, 0)), (
+        "each rollback undoes a send"
+    )
     rows = [row for row in rows if row["process"] == "a" or row["kind"] != "send"]
     hb = Execution(
-        trace_of([row for row in rows if row.get("name") or row["message"] % 2 == 0 or row["message"] < 0])
+        trace_of(
+            [
+                row
+                for row in rows
+                if row.get("name") or row["message"] % 2 == 0 or row["message"] < 0
+            ]
+        )
     ).happens_before
     line, (a, b, *_) = rollback_line(hb, np.flatnonzero(hb.trace.named("saved")), ["b"])
-    assert (a.events, b.checkpoints, b.events) == (0, 0, 1), "a need not go back for what it only sent"
+    assert (a.events, b.checkpoints, b.events) == (0, 0, 1), (
+        "a need not go back for what it only sent"
+    )
 
 
 def test_counts_by_name_and_wrong_counts() -> None:
     hb = Execution(trace_of(domino(1))).happens_before
     assert counts(Cut.of(hb, {"b": 2})) == (0, 2, 0, 0)
     assert Cut.whole(hb).consistent and Cut.past(hb, [1]) == Cut.of(hb, [1, 1, 0, 0])
-    assert Cut.of(hb, [1, 0, 0, 0]) <= Cut.of(hb, [1, 1, 0, 0]) and hash(Cut.whole(hb)) == hash(Cut.whole(hb))
+    assert Cut.of(hb, [1, 0, 0, 0]) <= Cut.of(hb, [1, 1, 0, 0]) and hash(Cut.whole(hb)) == hash(
+        Cut.whole(hb)
+    )
     for wrong in ([9, 0, 0, 0], [-1, 0, 0, 0], [0]):
         with pytest.raises(ValueError, match="one count per process"):
             Cut.of(hb, wrong)
-    with pytest.raises(ValueError, match="there is no process named A; the processes are a, b, c, d"):
+    with pytest.raises(
+        ValueError, match="there is no process named A; the processes are a, b, c, d"
+    ):
         Cut.of(hb, {"A": 1})
     with pytest.raises(ValueError, match="there is no process named A"):
         rollback_line(hb, np.array([0]), failed=["A"])
@@ -177,9 +217,15 @@ def test_what_is_not_known_is_told() -> None:
         {"process": "b", "kind": "receive", "message": 1},
         {"process": "b", "kind": "send", "message": 2},
     ]
-    rows = [{"process": "a", "kind": "internal"}, *rows, {"process": "c", "kind": "send", "message": 3}]
+    rows = [
+        {"process": "a", "kind": "internal"},
+        *rows,
+        {"process": "c", "kind": "send", "message": 3},
+    ]
     rows += [{"process": "d", "kind": "receive", "message": 3}]
     hb = Execution(trace_of(rows)).happens_before
     assert Cut.of(hb, [2, 0, 0, 0]).doubtful.tolist() == [1]
     assert not len(Cut.of(hb, [1, 0, 1, 1]).doubtful)
-    assert counts(Cut.of(hb, [3, 2, 0, 1]).largest_below())[2:] == (0, 0), "what does not depend on a cycle is ordered"
+    assert counts(Cut.of(hb, [3, 2, 0, 1]).largest_below())[2:] == (0, 0), (
+        "what does not depend on a cycle is ordered"
+    )

@@ -51,29 +51,40 @@ def check_against_definition(rows: list[Row]) -> None:
         assert set(future) == {j for j in range(n) if (i, j) in before}
         for some in (past, future):
             assert some == sorted(some, key=lambda j: (hb.trace.process[j], hb.program.index[j]))
-            assert hb.linearized(some).tolist() == by_timestamp(hb, some), "an order that respects the relation"
+            assert hb.linearized(some).tolist() == by_timestamp(hb, some), (
+                "an order that respects the relation"
+            )
         for j in range(n):
             check_path(rows, edges, before, hb.path(i, j).tolist(), i, j)
 
 
 def by_timestamp(hb: HappensBefore, rows: list[int]) -> list[int]:
     clock = hb.lamport(np.array(rows, np.int64)).tolist()
-    return [row for _, _, row in sorted(zip(clock, hb.trace.process[rows].tolist(), rows, strict=True))]
+    return [
+        row for _, _, row in sorted(zip(clock, hb.trace.process[rows].tolist(), rows, strict=True))
+    ]
 
 
 def check_path(
-    rows: list[Row], edges: list[tuple[int, int]], before: set[tuple[int, int]], path: list[int], i: int, j: int
+    rows: list[Row],
+    edges: list[tuple[int, int]],
+    before: set[tuple[int, int]],
+    path: list[int],
+    i: int,
+    j: int,
 ) -> None:
     if (i, j) not in before:
         assert path == []
         return
     assert (path[0], path[-1]) == (i, j)
     assert all(step in before for step in pairwise(path))
-    across = [step for step in pairwise(path) if rows[step[0]]["process"] != rows[step[1]]["process"]]
+    across = [
+        step for step in pairwise(path) if rows[step[0]]["process"] != rows[step[1]]["process"]
+    ]
     assert all(step in edges for step in across)
-    assert sum(step in edges for step in pairwise(path)) <= (oracle.shortest(rows, edges, i, j) or 0) + sum(
-        rows[a]["process"] == rows[b]["process"] for a, b in pairwise(path)
-    )
+    assert sum(step in edges for step in pairwise(path)) <= (
+        oracle.shortest(rows, edges, i, j) or 0
+    ) + sum(rows[a]["process"] == rows[b]["process"] for a, b in pairwise(path))
     assert len(across) == oracle.shortest(rows, edges, i, j)
 
 
@@ -102,12 +113,16 @@ class TestAgainstDefinition:
             return
         line = hb.linearized(np.arange(len(rows))).tolist()
         same = [rows[i]["process"] for i in line]
-        assert all(line[i] < line[j] for i, j in combinations(range(len(line)), 2) if same[i] == same[j])
+        assert all(
+            line[i] < line[j] for i, j in combinations(range(len(line)), 2) if same[i] == same[j]
+        )
         cycle = hb.cycle.tolist()
         assert cycle and set(cycle) <= cyclic
         ordered = [i for i in range(len(rows)) if i not in set(hb.unordered.tolist())]
         for i, j in product(ordered, repeat=2):
-            assert bool(hb.precedes(i, j)) == ((i, j) in before), "what does not depend on the cycle is still ordered"
+            assert bool(hb.precedes(i, j)) == ((i, j) in before), (
+                "what does not depend on the cycle is still ordered"
+            )
 
 
 def test_multicast_lost_duplicate_and_orphan() -> None:

@@ -51,7 +51,9 @@ def test_any_other_timestamp_is_found(rows: list[Row], data: st.DataObject) -> N
         return
     readings, found = draw_run(data, rows)
     at = data.draw(st.integers(0, len(rows) - 1))
-    stamp = data.draw(st.tuples(st.integers(0, 20), st.integers(0, 5)).filter(lambda s: s != found[at]))
+    stamp = data.draw(
+        st.tuples(st.integers(0, 20), st.integers(0, 5)).filter(lambda s: s != found[at])
+    )
     found[at] = stamp
     said = errors(rows, found, readings)
     edges = order.message_edges(rows)
@@ -67,7 +69,11 @@ def test_any_other_timestamp_is_found(rows: list[Row], data: st.DataObject) -> N
         assert said[at] == HybridError.BEHIND_CLOCK
     elif largest is not None and stamp[0] > max(largest[0], readings[at]):
         assert said[at] == HybridError.AHEAD
-    elif largest is not None and stamp != (largest[0], largest[1] + 1) and not (stamp[0] > largest[0] and not stamp[1]):
+    elif (
+        largest is not None
+        and stamp != (largest[0], largest[1] + 1)
+        and not (stamp[0] > largest[0] and not stamp[1])
+    ):
         assert said[at] == HybridError.WRONG_COUNT
     else:
         assert largest is None, "only a first timestamp is free"

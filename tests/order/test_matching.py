@@ -27,7 +27,9 @@ STEPS = st.lists(st.tuples(*(st.sampled_from(PROCESSES[:3]),) * 2, st.booleans()
 
 
 def channels_of(steps: list[tuple[str, str, bool]]) -> tuple[list[Row], list[int]]:
-    """Sends and receives without ids on FIFO channels that lose nothing, and which row each receive has its send at."""
+    """Sends and receives without ids on FIFO channels that lose nothing, and which row each receive
+    has its send at.
+    """
     rows: list[Row] = []
     waiting: dict[tuple[str, str], list[int]] = {}
     sender = []
@@ -56,12 +58,22 @@ def test_the_kth_receive_is_of_the_kth_send(steps: list[tuple[str, str, bool]]) 
     assert (edges.origin == Origin.MATCHED).all()
 
 
-PAIR: list[Row] = [{"process": "a", "kind": "send", "peer": "b"}, {"process": "b", "kind": "receive", "peer": "a"}]
+PAIR: list[Row] = [
+    {"process": "a", "kind": "send", "peer": "b"},
+    {"process": "b", "kind": "receive", "peer": "a"},
+]
 
 
 @examples(120)
-@given(st.lists(st.tuples(st.sampled_from("ab"), st.just("c"), st.booleans()), min_size=3, max_size=12), st.data())
-def test_what_is_missing_never_joins_a_receive_with_another_send(steps: Any, data: st.DataObject) -> None:
+@given(
+    st.lists(
+        st.tuples(st.sampled_from("ab"), st.just("c"), st.booleans()), min_size=3, max_size=12
+    ),
+    st.data(),
+)
+def test_what_is_missing_never_joins_a_receive_with_another_send(
+    steps: Any, data: st.DataObject
+) -> None:
     """Of a recording that tells of its gaps, every join is that of the whole one."""
     rows, sender = channels_of(steps)
     rows = with_seq(rows)
@@ -69,7 +81,8 @@ def test_what_is_missing_never_joins_a_receive_with_another_send(steps: Any, dat
     how = data.draw(st.sampled_from(["left out", "set aside", "without peer"]))
     old = [i for i in range(len(rows)) if how == "without peer" or i not in broken]
     if how == "left out":
-        rows = [{"process": "d", "kind": "internal", "seq": 0}, *(rows[i] for i in old)]  # says where places begin
+        # says where places begin
+        rows = [{"process": "d", "kind": "internal", "seq": 0}, *(rows[i] for i in old)]
         old = [-1, *old]
     for i in broken if how != "left out" else ():
         rows[i] = {**rows[i], "kind": "?"} if how == "set aside" else {**rows[i], "peer": None}
@@ -94,12 +107,18 @@ def test_nothing_is_matched_by_place_unless_declared() -> None:
 
 
 def test_ids_win_and_unknown_peers_match_nothing() -> None:
-    assert execution([{**PAIR[0], "message": 1}, PAIR[1]], fifo=True, reliable=True).messages.send_of.tolist() == [
+    assert execution(
+        [{**PAIR[0], "message": 1}, PAIR[1]], fifo=True, reliable=True
+    ).messages.send_of.tolist() == [
         -1,
         -1,
     ]
-    assert execution([PAIR[0], {**PAIR[1], "peer": "x"}], fifo=True, reliable=True).messages.send_of.tolist() == [
+    assert execution(
+        [PAIR[0], {**PAIR[1], "peer": "x"}], fifo=True, reliable=True
+    ).messages.send_of.tolist() == [
         -1,
         -1,
     ]
-    assert execution([{"process": "a", "kind": "send"}], fifo=True, reliable=True).messages.send_of.tolist() == [-1]
+    assert execution(
+        [{"process": "a", "kind": "send"}], fifo=True, reliable=True
+    ).messages.send_of.tolist() == [-1]

@@ -27,7 +27,8 @@ Meaning = Callable[[oracle.State], bool]
 OPERATORS = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 VALUES: dict[str, list[Any]] = {"x.n": [0, 1, 2], "x.s": ["u", "v"], "x.b": [True, False]}
 SETTLED: list[Row] = [
-    {"process": p, "kind": "internal", "x.n": 0, "x.s": "u", "x.b": False, "x.m": 1} for p in PROCESSES[:1]
+    {"process": p, "kind": "internal", "x.n": 0, "x.s": "u", "x.b": False, "x.m": 1}
+    for p in PROCESSES[:1]
 ]
 
 
@@ -45,7 +46,9 @@ def compared(operator: str, left: Any, right: Any) -> bool:
 
 @st.composite
 def local(draw: st.DrawFn) -> tuple[str, Callable[[str | None], str], Callable[[Any, str], bool]]:
-    """A comparison of one field with a literal: text for a process (None: inside of count), and meaning."""
+    """A comparison of one field with a literal: text for a process (None: inside of count), and
+    meaning.
+    """
     field = draw(st.sampled_from(sorted(VALUES)))
     ordered = field == "x.n" and draw(st.booleans())
     operator = draw(st.sampled_from(["<", "<=", ">", ">="] if ordered else ["==", "!="]))
@@ -61,7 +64,11 @@ def local(draw: st.DrawFn) -> tuple[str, Callable[[str | None], str], Callable[[
 @st.composite
 def conditions(draw: st.DrawFn, rows: list[Row], depth: int = 2) -> tuple[str, Meaning]:
     """An expression and, made independently, what it means."""
-    kind = draw(st.sampled_from(["local", "local", "count", "pair", "and", "or", "not"][: 7 if depth else 4]))
+    kind = draw(
+        st.sampled_from(
+            ["local", "local", "count", "pair", "and", "or", "not"][: 7 if depth else 4]
+        )
+    )
     if kind == "local":
         _, text, holds = draw(local())
         p = draw(st.sampled_from(PROCESSES))
@@ -70,7 +77,11 @@ def conditions(draw: st.DrawFn, rows: list[Row], depth: int = 2) -> tuple[str, M
         field, text, holds = draw(local())
         operator = draw(st.sampled_from(sorted(OPERATORS)))
         number = draw(st.integers(-1, 4))
-        members = [p for p in PROCESSES if any(r["process"] == p and r.get(field) is not None for r in rows)]
+        members = [
+            p
+            for p in PROCESSES
+            if any(r["process"] == p and r.get(field) is not None for r in rows)
+        ]
         meaning = lambda state: OPERATORS[operator](sum(holds(state, p) for p in members), number)  # noqa: E731
         return f"count({text(None)}) {operator} {number}", meaning
     if kind == "pair":
@@ -94,7 +105,9 @@ def conjunctions(draw: st.DrawFn) -> tuple[str, Meaning]:
     """One condition a process, for some processes."""
     chosen = draw(st.lists(st.sampled_from(PROCESSES), unique=True, min_size=1))
     parts = [(p, *draw(local())[1:]) for p in chosen]
-    return " and ".join(text(p) for p, text, _ in parts), lambda state: all(holds(state, p) for p, _, holds in parts)
+    return " and ".join(text(p) for p, text, _ in parts), lambda state: all(
+        holds(state, p) for p, _, holds in parts
+    )
 
 
 def with_states(rows: list[Row], data: st.DataObject) -> list[Row]:
@@ -113,7 +126,12 @@ def judged(rows: list[Row], text: str, meaning: Meaning) -> None:
     assert found.answer == bool(true), text
     if true:
         assert found.cut is not None and tuple(found.cut.counts.tolist()) in true
-        if found.method.startswith("conjunctive") and "or" not in text and "count" not in text and "not" not in text:
+        if (
+            found.method.startswith("conjunctive")
+            and "or" not in text
+            and "count" not in text
+            and "not" not in text
+        ):
             assert sum(found.cut.counts.tolist()) == min(sum(c) for c in true), "the earliest"
     found = definitely(execution, text)
     assert found.answer == oracle.definitely(cuts, holds.__getitem__), text
@@ -131,7 +149,9 @@ class TestAgainstAllObservations:
 
     @examples(150)
     @given(
-        executions(max_events=9, max_processes=2).filter(lambda rows: any(r["kind"] == "receive" for r in rows)),
+        executions(max_events=9, max_processes=2).filter(
+            lambda rows: any(r["kind"] == "receive" for r in rows)
+        ),
         st.data(),
     )
     def test_two_processes_that_talk(self, rows: list[Row], data: st.DataObject) -> None:
@@ -150,7 +170,9 @@ class TestAgainstAllObservations:
 def leaders(*steps: tuple[str, str, str, int | None]) -> Execution:
     """Rows of (process, kind, role, message)."""
     rows = [{"process": p, "kind": k, "raft.role": role, "message": m} for p, k, role, m in steps]
-    return Execution(trace_of([{key: v for key, v in row.items() if v is not None} for row in rows]))
+    return Execution(
+        trace_of([{key: v for key, v in row.items() if v is not None} for row in rows])
+    )
 
 
 TWO = 'raft.role["a"] == "leader" and raft.role["b"] == "leader"'
@@ -180,7 +202,10 @@ def test_two_leaders_at_once() -> None:
         ("a", "internal", "follower", None),
         ("b", "internal", "follower", None),
     )
-    assert definitely(surely, TWO).answer and definitely(surely, 'count(raft.role == "leader") >= 2').answer
+    assert (
+        definitely(surely, TWO).answer
+        and definitely(surely, 'count(raft.role == "leader") >= 2').answer
+    )
 
 
 def test_a_budget_that_does_not_suffice_is_no_answer() -> None:
@@ -204,11 +229,15 @@ def test_events_whose_past_is_not_known_make_no_witness() -> None:
     assert found.answer is None and "not known" in found.reason
     assert possibly(execution, 'x.n["c"] == 1').answer is True
     assert possibly(execution, 'x.n["a"] == 2').answer is False
-    assert definitely(execution, 'x.n["a"] == 1').answer is True, "its process passes through it whatever precedes it"
+    assert definitely(execution, 'x.n["a"] == 1').answer is True, (
+        "its process passes through it whatever precedes it"
+    )
 
 
 def test_many_processes_and_events() -> None:
-    rows = [{"process": f"p{i % 30}", "kind": "internal", "x.n": (i // 30) % 7} for i in range(30_000)]
+    rows = [
+        {"process": f"p{i % 30}", "kind": "internal", "x.n": (i // 30) % 7} for i in range(30_000)
+    ]
     from tracekit.trace.builder import TraceBuilder
 
     builder = TraceBuilder()
@@ -300,7 +329,9 @@ def test_names_and_types_that_the_trace_does_not_have(text: str, column: int, wo
 
 
 @pytest.mark.parametrize("decide", [possibly, definitely])
-@pytest.mark.parametrize("text", ['x.s["a"] == "nobody wrote it"', 'count(x.s == "nobody wrote it") >= 1'])
+@pytest.mark.parametrize(
+    "text", ['x.s["a"] == "nobody wrote it"', 'count(x.s == "nobody wrote it") >= 1']
+)
 def test_a_text_that_nobody_recorded_is_told(decide: Callable[..., Detection], text: str) -> None:
     found = decide(Execution(trace_of(SETTLED)), text)
     assert found.answer is False

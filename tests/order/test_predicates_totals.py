@@ -1,4 +1,6 @@
-"""Sums and messages in flight, crashes, windows and clocks: against all cuts and all observations."""
+"""Sums and messages in flight, crashes, windows and clocks: against all cuts and all
+observations.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +33,8 @@ OPERATORS = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60 if request.param == "interpreted" else 0)
     if request.param == "interpreted":
-        monkeypatch.setattr("tracekit.order.totals.STEPS_PER_TURN", 1)  # the flow in as many pieces as there can be
+        # the flow in as many pieces as there can be
+        monkeypatch.setattr("tracekit.order.totals.STEPS_PER_TURN", 1)
 
 
 class Small:
@@ -66,7 +69,9 @@ def terms(draw: st.DrawFn) -> tuple[str, Meaning]:
     if kind == "all":
         return "in_flight()", lambda s, cut: len(s.flying(cut))
     if kind == "amount":
-        return "in_flight(x.m)", lambda s, cut: sum(s.rows[i].get("x.m") or 0 for i, _ in s.flying(cut))
+        return "in_flight(x.m)", lambda s, cut: sum(
+            s.rows[i].get("x.m") or 0 for i, _ in s.flying(cut)
+        )
     return (
         f'in_flight("{a}", "{b}")',
         lambda s, cut: sum(s.rows[i]["process"] == a and to == b for i, to in s.flying(cut)),
@@ -96,7 +101,8 @@ def drawn_rows(rows: list[Row], data: st.DataObject) -> list[Row]:
     for row in rows:
         row = {**row, "x.n": data.draw(value), "x.m": data.draw(value)}
         if row["kind"] == "send":
-            # Without an address a lost message is on no channel that is known: such totals are undecided, tested below.
+            # Without an address a lost message is on no channel that is known: such totals are
+            # undecided, tested below.
             row["peer"] = data.draw(st.sampled_from(PROCESSES))
         out.append(row)
         if row["kind"] == "send" and data.draw(st.integers(0, 4)) == 0:
@@ -114,7 +120,9 @@ def agree(found: Detection, true: set[Counts], text: str) -> None:
 class TestAgainstAllCuts:
     @examples(150)
     @given(executions(max_events=8), totals(), st.data())
-    def test_extremes_and_comparisons(self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject) -> None:
+    def test_extremes_and_comparisons(
+        self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject
+    ) -> None:
         small = Small(drawn_rows(rows, data))
         execution = Execution(trace_of(small.rows))
         text, means = total
@@ -128,7 +136,9 @@ class TestAgainstAllCuts:
         holds = {cut: bool(OPERATORS[operator](v, number)) for cut, v in values.items()}
         text = f"{text} {operator} {number}"
         agree(possibly(execution, text), {cut for cut in small.cuts if holds[cut]}, text)
-        assert definitely(execution, text).answer == oracle.definitely(small.cuts, holds.__getitem__), text
+        assert definitely(execution, text).answer == oracle.definitely(
+            small.cuts, holds.__getitem__
+        ), text
         negated = f"not ({text})"
         agree(possibly(execution, negated), {cut for cut in small.cuts if not holds[cut]}, negated)
 
@@ -143,42 +153,71 @@ class TestAgainstAllCuts:
         word = data.draw(st.sampled_from(["and", "or"]))
         text = f'{text} >= {number} {word} x.n["a"] == 1'
         holds = {
-            cut: (all if word == "and" else any)([means(small, cut) >= number, small.latest(cut, "a", "x.n") == 1])
+            cut: (all if word == "and" else any)(
+                [means(small, cut) >= number, small.latest(cut, "a", "x.n") == 1]
+            )
             for cut in small.cuts
         }
         agree(possibly(execution, text), {cut for cut in small.cuts if holds[cut]}, text)
-        assert definitely(execution, text).answer == oracle.definitely(small.cuts, holds.__getitem__), text
+        assert definitely(execution, text).answer == oracle.definitely(
+            small.cuts, holds.__getitem__
+        ), text
 
     @examples(120)
     @given(executions(max_events=9), st.data())
     def test_up(self, rows: list[Row], data: st.DataObject) -> None:
         kinds = st.sampled_from(["internal", "crash", "restart"])
-        rows = [{**row, "kind": data.draw(kinds)} if row["kind"] == "internal" else row for row in rows]
+        rows = [
+            {**row, "kind": data.draw(kinds)} if row["kind"] == "internal" else row for row in rows
+        ]
         small = Small(drawn_rows(rows, data))
         execution = Execution(trace_of(small.rows))
         number = data.draw(st.integers(0, 4))
-        up = {cut: [oracle.is_up(small.rows, p, n) for p, n in zip(PROCESSES, cut, strict=True)] for cut in small.cuts}
-        recording = {p: any(r["process"] == p and r.get("x.n") is not None for r in small.rows) for p in PROCESSES}
-        ones = {cut: [small.latest(cut, p, "x.n") == 1 and recording[p] for p in PROCESSES] for cut in small.cuts}
-        both = {cut: sum(a and b for a, b in zip(up[cut], ones[cut], strict=True)) for cut in small.cuts}
+        up = {
+            cut: [oracle.is_up(small.rows, p, n) for p, n in zip(PROCESSES, cut, strict=True)]
+            for cut in small.cuts
+        }
+        recording = {
+            p: any(r["process"] == p and r.get("x.n") is not None for r in small.rows)
+            for p in PROCESSES
+        }
+        ones = {
+            cut: [small.latest(cut, p, "x.n") == 1 and recording[p] for p in PROCESSES]
+            for cut in small.cuts
+        }
+        both = {
+            cut: sum(a and b for a, b in zip(up[cut], ones[cut], strict=True)) for cut in small.cuts
+        }
         for text, true in (
             (f"count(up) <= {number}", {cut for cut in small.cuts if sum(up[cut]) <= number}),
-            ('not up["b"] and up["a"]', {cut for cut in small.cuts if up[cut][0] and not up[cut][1]}),
-            (f"count(x.n == 1 and up) >= {number}", {cut for cut in small.cuts if both[cut] >= number}),
+            (
+                'not up["b"] and up["a"]',
+                {cut for cut in small.cuts if up[cut][0] and not up[cut][1]},
+            ),
+            (
+                f"count(x.n == 1 and up) >= {number}",
+                {cut for cut in small.cuts if both[cut] >= number},
+            ),
         ):
             found = possibly(execution, text)
             agree(found, true, text)
             if found.cut is not None:
-                assert [found.states()[p]["up"] for p in PROCESSES] == up[tuple(found.cut.counts.tolist())]
+                assert [found.states()[p]["up"] for p in PROCESSES] == up[
+                    tuple(found.cut.counts.tolist())
+                ]
 
     @examples(150)
     @given(executions(max_events=9), totals(), st.data())
-    def test_windows(self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject) -> None:
+    def test_windows(
+        self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject
+    ) -> None:
         small = Small(drawn_rows(rows, data))
         execution = Execution(trace_of(small.rows))
         sizes = all_cuts.sizes(small.rows, PROCESSES)
         low = tuple(data.draw(st.integers(0, size)) for size in sizes)
-        high = tuple(data.draw(st.integers(least, size)) for least, size in zip(low, sizes, strict=True))
+        high = tuple(
+            data.draw(st.integers(least, size)) for least, size in zip(low, sizes, strict=True)
+        )
         within = (Cut.of(execution.happens_before, low), Cut.of(execution.happens_before, high))
         cuts = {cut for cut in small.cuts if all_cuts.below(low, cut) and all_cuts.below(cut, high)}
         number = data.draw(st.integers(-1, 3))
@@ -195,20 +234,31 @@ class TestAgainstAllCuts:
 
     @examples(100)
     @given(executions(max_events=8), totals(), st.integers(0, 6), st.data())
-    def test_clocks(self, rows: list[Row], total: tuple[str, Meaning], skew: int, data: st.DataObject) -> None:
+    def test_clocks(
+        self, rows: list[Row], total: tuple[str, Meaning], skew: int, data: st.DataObject
+    ) -> None:
         rows = drawn_rows(rows, data)
         now = {p: data.draw(st.integers(0, 4)) for p in PROCESSES}
-        read = data.draw(st.sampled_from(["time_ns", "time_ns", "true_time_ns"])) if skew == 0 else "time_ns"
+        read = (
+            data.draw(st.sampled_from(["time_ns", "time_ns", "true_time_ns"]))
+            if skew == 0
+            else "time_ns"
+        )
         largest = 0
         for row in rows:
             # Whoever receives has mostly seen the clock that the message was sent at.
             largest = max(largest, now[row["process"]]) if data.draw(st.booleans()) else largest
-            now[row["process"]] = max(now[row["process"]] + data.draw(st.integers(0, 3)), largest - skew)
+            now[row["process"]] = max(
+                now[row["process"]] + data.draw(st.integers(0, 3)), largest - skew
+            )
             row.update({read: now[row["process"]]} if data.draw(st.integers(0, 5)) else {})
         timed = [(i, row) for i, row in enumerate(rows) if read in row]
         assume(timed)
         clocks = [
-            (i, j) for i, e in timed for j, f in timed if e["process"] != f["process"] and e[read] + skew < f[read]
+            (i, j)
+            for i, e in timed
+            for j, f in timed
+            if e["process"] != f["process"] and e[read] + skew < f[read]
         ]
         plain = Small(rows)
         small = Small(rows, clocks)
@@ -230,7 +280,10 @@ class TestAgainstAllCuts:
                 continue
             agree(found, {cut for cut in small.cuts if holds(cut)}, text)
             if found.answer is False and free:
-                assert "only if the clocks are wrong" in found.reason and found.asynchronous is not None
+                assert (
+                    "only if the clocks are wrong" in found.reason
+                    and found.asynchronous is not None
+                )
                 assert tuple(found.asynchronous.counts.tolist()) in free
             wanted = oracle.definitely(small.cuts, holds)
             assert definitely(execution, text, skew_ns=skew).answer == wanted, text
@@ -261,10 +314,16 @@ class TestWhateverWasRecorded:
     def test_an_answer_is_right_or_none(
         self, rows: list[Row], total: tuple[str, Meaning], number: int, data: st.DataObject
     ) -> None:
-        """Cycles, orphans, ids sent twice, messages without ids: the totals of these may have no answer."""
+        """Cycles, orphans, ids sent twice, messages without ids: the totals of these may have no
+        answer.
+        """
         first: Row = {"process": PROCESSES[0], "kind": "internal", "x.n": 0, "x.m": 0}
         rows = [row for row in rows if row["kind"] != "fault"]
-        small = Small(with_seq([first, *({**row, "x.n": data.draw(st.integers(0, 2)), "x.m": 1} for row in rows)]))
+        small = Small(
+            with_seq(
+                [first, *({**row, "x.n": data.draw(st.integers(0, 2)), "x.m": 1} for row in rows)]
+            )
+        )
         trace = trace_of([{k: v for k, v in row.items() if v is not None} for row in small.rows])
         execution = Execution(trace)
         operator = data.draw(st.sampled_from(sorted(OPERATORS)))
@@ -292,7 +351,9 @@ def messages(*rows: tuple[str, str, int | str | None], **more: Any) -> Execution
 
 
 def test_what_was_sent_or_received_again_counts_once() -> None:
-    twice = messages(("a", "send", 1), ("b", "receive", 1), ("b", "receive", 1), ("c", "receive", 1))
+    twice = messages(
+        ("a", "send", 1), ("b", "receive", 1), ("b", "receive", 1), ("c", "receive", 1)
+    )
     low, high = extremes(twice, "in_flight()")
     assert (low.value, high.value) == (0, 2), "one for each receiver, until it arrives first"
     assert high.cut is not None and len(high.cut.in_flight) == 2
@@ -311,7 +372,10 @@ def test_messages_that_cannot_be_told_apart_are_no_answer() -> None:
     assert [end.value for end in extremes(unnamed, "in_flight()")] == [None, None]
     nowhere = messages(("a", "send", 1), ("b", "internal", None))
     assert "do not name their receiver" in possibly(nowhere, 'in_flight("a", "b") > 0').reason
-    assert possibly(nowhere, "in_flight() > 0").answer and definitely(nowhere, "in_flight() < 0").answer is False
+    assert (
+        possibly(nowhere, "in_flight() > 0").answer
+        and definitely(nowhere, "in_flight() < 0").answer is False
+    )
     clocks = [
         {"process": "a", "kind": "send", "vclock": [1]},
         {"process": "b", "kind": "receive", "vclock": [1, 1]},
@@ -359,7 +423,14 @@ def test_a_step_that_leaps_over_the_number() -> None:
 def test_events_that_change_nothing_cost_nothing() -> None:
     builder = TraceBuilder(PROCESSES)
     for i in range(8_000):
-        builder.add({"process": PROCESSES[i % 4], "kind": "internal", "x.n": 1 if i > 4_000 else 0, "x.m": 2})
+        builder.add(
+            {
+                "process": PROCESSES[i % 4],
+                "kind": "internal",
+                "x.n": 1 if i > 4_000 else 0,
+                "x.m": 2,
+            }
+        )
     execution = Execution(builder.build())
     found = possibly(execution, 'x.n["a"] > x.n["b"] and x.m["c"] > x.n["d"]', limit=500)
     assert found.answer and 0 < found.examined < 500
@@ -371,17 +442,32 @@ def test_a_budget_says_how_far_it_got() -> None:
     execution = Execution(trace_of(rows))
     never = 'x.n["a"] > x.n["b"] and x.n["c"] > x.n["d"] and x.n["b"] > 18'
     found = possibly(execution, never, limit=1_000)
-    assert found.answer is None and "of the 80 events" in found.reason and "a window" in found.reason
+    assert (
+        found.answer is None and "of the 80 events" in found.reason and "a window" in found.reason
+    )
     found = possibly(execution, never, budget_s=0)
     assert found.answer is None and "time ran out" in found.reason
     low = Cut.of(execution.happens_before, [18] * 4)
-    assert possibly(execution, never, within=(low, Cut.whole(execution.happens_before)), limit=1_000).answer is False
+    assert (
+        possibly(
+            execution, never, within=(low, Cut.whole(execution.happens_before)), limit=1_000
+        ).answer
+        is False
+    )
 
 
-BUSY = (("a", "send", 1), ("b", "receive", 1), ("b", "send", 2), ("a", "receive", 2), ("a", "send", 3))
+BUSY = (
+    ("a", "send", 1),
+    ("b", "receive", 1),
+    ("b", "send", 2),
+    ("a", "receive", 2),
+    ("a", "send", 3),
+)
 
 
-def test_the_time_is_asked_before_each_piece_of_a_minimum_cut(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_time_is_asked_before_each_piece_of_a_minimum_cut(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     total = 'in_flight() - 2 * in_flight("b", "a")'
     asked: list[int] = []
 
@@ -420,15 +506,26 @@ def test_windows_that_are_none() -> None:
     with pytest.raises(ValueError, match="first contained in the second"):
         possibly(execution, "in_flight() > 0", within=(Cut.whole(hb), Cut.of(hb, {})))
     torn = (Cut.of(hb, {"b": 1}), Cut.of(hb, {"b": 1}))
-    assert possibly(execution, "in_flight() > 0", within=torn).reason == "no consistent cut lies in the window"
+    assert (
+        possibly(execution, "in_flight() > 0", within=torn).reason
+        == "no consistent cut lies in the window"
+    )
     assert definitely(execution, "in_flight() > 0", within=torn).answer is None
-    assert extremes(execution, "in_flight()", within=torn)[0].reason == "no consistent cut lies in the window"
+    assert (
+        extremes(execution, "in_flight()", within=torn)[0].reason
+        == "no consistent cut lies in the window"
+    )
 
 
 def at_times(*rows: tuple[str, int, int]) -> Execution:
     """Rows of (process, x.n, time in ms)."""
     return Execution(
-        trace_of([{"process": p, "kind": "internal", "x.n": n, "time_ns": t * 1_000_000} for p, n, t in rows])
+        trace_of(
+            [
+                {"process": p, "kind": "internal", "x.n": n, "time_ns": t * 1_000_000}
+                for p, n, t in rows
+            ]
+        )
     )
 
 
@@ -439,8 +536,13 @@ def test_clocks_exclude_what_messages_allow() -> None:
     execution = at_times(("a", 1, 0), ("a", 0, 10), ("b", 1, 16), ("b", 0, 30))
     found = possibly(execution, ONE_EACH, skew_ns=5_000_000)
     assert found.answer is False and found.cut is None and found.asynchronous is not None
-    assert found.reason == "possible only if the clocks are wrong, since clocks within 5 ms (time_ns) rule it out"
-    assert possibly(execution, ONE_EACH, skew_ns=6_000_000).answer, "up to the skew the order is open"
+    assert (
+        found.reason
+        == "possible only if the clocks are wrong, since clocks within 5 ms (time_ns) rule it out"
+    )
+    assert possibly(execution, ONE_EACH, skew_ns=6_000_000).answer, (
+        "up to the skew the order is open"
+    )
     assert possibly(execution, ONE_EACH).answer
     assert definitely(execution, 'x.n["a"] == 0 and x.n["b"] == 1', skew_ns=5_000_000).answer
     assert not definitely(execution, 'x.n["a"] == 0 and x.n["b"] == 1').answer
@@ -452,7 +554,10 @@ def test_clocks_that_cannot_be_believed() -> None:
     assert found.answer is None and found.reason == "time_ns goes backward at a:1 (once at a)"
     untimed = Execution(trace_of([{"process": p, "kind": "internal", "x.n": 1} for p in "ab"]))
     assert "no clock readings" in possibly(untimed, ONE_EACH, skew_ns=0).reason
-    assert extremes(untimed, "sum(x.n)", skew_ns=0)[0].reason == "the trace has no clock readings (time_ns)"
+    assert (
+        extremes(untimed, "sum(x.n)", skew_ns=0)[0].reason
+        == "the trace has no clock readings (time_ns)"
+    )
     rows: list[Row] = [
         {"process": "a", "kind": "send", "message": 1, "x.n": 1, "time_ns": 20_000_000},
         {"process": "b", "kind": "receive", "message": 1, "x.n": 1, "time_ns": 10_000_000},
@@ -460,7 +565,8 @@ def test_clocks_that_cannot_be_believed() -> None:
     found = possibly(Execution(trace_of(rows)), ONE_EACH, skew_ns=5_000_000)
     assert found.answer is None
     assert found.reason == (
-        "time_ns contradicts the messages by more than 5 ms: a:0 happened before b:0, but is stamped 10 ms later"
+        "time_ns contradicts the messages by more than 5 ms: a:0 happened before b:0, "
+        "but is stamped 10 ms later"
     )
     assert possibly(Execution(trace_of(rows)), ONE_EACH, skew_ns=10_000_000).answer
 

@@ -1,4 +1,6 @@
-"""Whether clocks may be compared is decided once, and every check that uses real time follows that decision."""
+"""Whether clocks may be compared is decided once, and every check that uses real time follows that
+decision.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,9 @@ def trace_of(events: list[Event], run: Run | None = None) -> Trace:
     return replace(builder.build(), run=run or Run())
 
 
-def call(process: str, at: int, f: str, value: Any = None, result: Any = None, **fields: Any) -> list[Event]:
+def call(
+    process: str, at: int, f: str, value: Any = None, result: Any = None, **fields: Any
+) -> list[Event]:
     common = {"process": process, "f": f, **fields}
     return [
         {**common, "kind": "invoke", "value": value, "time_ns": at},
@@ -36,10 +40,18 @@ def call(process: str, at: int, f: str, value: Any = None, result: Any = None, *
     ]
 
 
-def message(number: int, sender: str, sent: int | None, receiver: str, received: int | None) -> list[Event]:
+def message(
+    number: int, sender: str, sent: int | None, receiver: str, received: int | None
+) -> list[Event]:
     return [
         {"process": sender, "kind": "send", "message": number, "peer": receiver, "time_ns": sent},
-        {"process": receiver, "kind": "receive", "message": number, "peer": sender, "time_ns": received},
+        {
+            "process": receiver,
+            "kind": "receive",
+            "message": number,
+            "peer": sender,
+            "time_ns": received,
+        },
     ]
 
 
@@ -64,7 +76,8 @@ CORRECT = [
     *message(2, "behind", 50, "ahead", 1060),
     *call("ahead", 1070, "read", result=2),
 ]
-"""By the messages, 1 was written, then 2, and then 2 was read. By the clocks, 2 was written first."""
+"""By the messages, 1 was written, then 2, and then 2 was read. By the clocks, 2 was written
+first."""
 
 
 @pytest.mark.parametrize(
@@ -77,8 +90,13 @@ CORRECT = [
         ((None, None), 20, Basis.REFUTED),
     ],
 )
-def test_a_proof_may_pass_through_a_server(at_server: tuple[Any, Any], received: int, expected: Basis) -> None:
-    events = [*message(1, "c1", 1000, "s", at_server[0]), *message(2, "s", at_server[1], "c2", received)]
+def test_a_proof_may_pass_through_a_server(
+    at_server: tuple[Any, Any], received: int, expected: Basis
+) -> None:
+    events = [
+        *message(1, "c1", 1000, "s", at_server[0]),
+        *message(2, "s", at_server[1], "c2", received),
+    ]
     assert basis(events, ["c1", "c2"]) is expected
 
 
@@ -94,7 +112,12 @@ def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause(search: Search
             events += message(number, a, 10 * number + offset[a], b, 10 * number + 1 + offset[b])
         order = Execution(trace_of(events)).happens_before
         rows = [row for row, event in enumerate(events) if event["process"] in names[:2]]
-        refuted = any(order.precedes(a, b) for a in rows for b in rows if events[b]["time_ns"] < events[a]["time_ns"])
+        refuted = any(
+            order.precedes(a, b)
+            for a in rows
+            for b in rows
+            if events[b]["time_ns"] < events[a]["time_ns"]
+        )
         assert (basis(events, names[:2]) is Basis.REFUTED) == refuted, seed
         seen.add(refuted)
     if search.is_full:
@@ -108,14 +131,18 @@ def test_a_history_without_messages_never_builds_happens_before() -> None:
 
 
 def test_a_bound_for_one_client_is_not_ignored() -> None:
-    trace = trace_of([*call("a", 0, "write", 1), *call("b", 10, "read")], Run(clocks={"a": {"skew_ns": 50}}))
+    trace = trace_of(
+        [*call("a", 0, "write", 1), *call("b", 10, "read")], Run(clocks={"a": {"skew_ns": 50}})
+    )
     assert Execution(trace).operations.real_time.skew_ns is None
     assert Execution(trace, Options(skew_ns=7)).operations.real_time.skew_ns == 7
 
 
 def test_wrong_clocks_make_no_violation_of_linearizability() -> None:
     assert judge("consistency.linearizable", CORRECT).verdict is Verdict.HOLDS
-    result = judge("consistency.linearizable", [event for event in CORRECT if event.get("message") != 2])
+    result = judge(
+        "consistency.linearizable", [event for event in CORRECT if event.get("message") != 2]
+    )
     assert result.verdict is Verdict.UNKNOWN
     assert "messages show clock skew" in result.reasons[0] and "--skew" in result.tried[0]
     assert judge("consistency.linearizable", CORRECT, skew="2us").verdict is Verdict.HOLDS
@@ -123,8 +150,17 @@ def test_wrong_clocks_make_no_violation_of_linearizability() -> None:
 
 @pytest.mark.parametrize("last", [2, 1], ids=["unique values", "a value written twice"])
 def test_a_clients_own_stale_read_stays_a_violation(last: int) -> None:
-    own = [*call("behind", 30, "write", 1), *call("behind", 40, "write", 3), *call("behind", 50, "read", result=1)]
-    events = [*call("ahead", 1000, "read", key="other"), *PROOF, *own, *call("behind", 60, "write", last)]
+    own = [
+        *call("behind", 30, "write", 1),
+        *call("behind", 40, "write", 3),
+        *call("behind", 50, "read", result=1),
+    ]
+    events = [
+        *call("ahead", 1000, "read", key="other"),
+        *PROOF,
+        *own,
+        *call("behind", 60, "write", last),
+    ]
     events = [event if "f" not in event else {"key": "x"} | event for event in events]
     result = judge("consistency.linearizable", events)
     assert result.verdict is Verdict.VIOLATED
@@ -140,8 +176,15 @@ def test_a_stale_read_that_messages_order_stays_a_violation(told: bool, expected
 
 
 def test_a_servers_wrong_clock_excuses_nothing() -> None:
-    events = [*call("a", 100, "write", 1), *call("a", 110, "write", 2), *message(1, "a", 120, "server", 3)]
-    assert judge("consistency.linearizable", [*events, *call("b", 200, "read", result=1)]).verdict is Verdict.VIOLATED
+    events = [
+        *call("a", 100, "write", 1),
+        *call("a", 110, "write", 2),
+        *message(1, "a", 120, "server", 3),
+    ]
+    assert (
+        judge("consistency.linearizable", [*events, *call("b", 200, "read", result=1)]).verdict
+        is Verdict.VIOLATED
+    )
 
 
 def test_staleness() -> None:
@@ -154,9 +197,15 @@ def test_staleness() -> None:
 
 
 def test_skew_does_not_apply_to_the_order_of_one_recorder() -> None:
-    events = [*call("a", 0, "write", 1), *call("a", 10, "write", 2), *call("b", 20, "read", result=1)]
+    events = [
+        *call("a", 0, "write", 1),
+        *call("a", 10, "write", 2),
+        *call("b", 20, "read", result=1),
+    ]
     events = [event | {"index": index} for index, event in enumerate(events)]
-    result = judge("consistency.bounded-staleness", events, Run(bounds={"staleness_versions": 0}), skew="1s")
+    result = judge(
+        "consistency.bounded-staleness", events, Run(bounds={"staleness_versions": 0}), skew="1s"
+    )
     assert result.verdict is Verdict.VIOLATED
 
 
@@ -167,7 +216,9 @@ def test_strict_serializability() -> None:
     assert judge(check, [*CORRECT, *own]).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.parametrize(("reader", "expected"), [("ahead", Verdict.UNKNOWN), ("behind", Verdict.VIOLATED)])
+@pytest.mark.parametrize(
+    ("reader", "expected"), [("ahead", Verdict.UNKNOWN), ("behind", Verdict.VIOLATED)]
+)
 def test_durability(reader: str, expected: Verdict) -> None:
     adds = [*call("ahead", 1000, "add", "1"), *PROOF, *call("behind", 30, "add", "2")]
     read = call(reader, 1070, "read", result="[1]", **{"final?": True})
@@ -175,7 +226,10 @@ def test_durability(reader: str, expected: Verdict) -> None:
 
 
 def run_with_wrong_clocks(rng: random.Random, model: str) -> list[Event]:
-    """A correct object whose clients call it in turn. Their clocks are far apart, and a message proves it."""
+    """A correct object whose clients call it in turn.
+
+    Their clocks are far apart, and a message proves it.
+    """
     offset = {"ahead": 1000, "behind": 0, "third": rng.choice([0, 500, 2000])}
     state: list[int] = []
     events = [*PROOF]
@@ -185,11 +239,15 @@ def run_with_wrong_clocks(rng: random.Random, model: str) -> list[Event]:
         value = rng.choice([number, number, 1])
         if rng.random() < 0.5:
             state.append(value)
-            events += call(client, at + offset[client], "write" if model == "register" else "enqueue", value)
+            events += call(
+                client, at + offset[client], "write" if model == "register" else "enqueue", value
+            )
         elif model == "register":
             events += call(client, at + offset[client], "read", result=state[-1] if state else None)
         else:
-            events += call(client, at + offset[client], "dequeue", result=state.pop(0) if state else None)
+            events += call(
+                client, at + offset[client], "dequeue", result=state.pop(0) if state else None
+            )
         peer = rng.choice([name for name in offset if name != client])
         if rng.random() < 0.5:
             events += message(number, client, at + 6 + offset[client], peer, at + 7 + offset[peer])
@@ -201,4 +259,7 @@ def test_a_correct_run_is_never_violated_by_wrong_clocks(model: str, search: Sea
     for seed in search.trials(40):
         events = run_with_wrong_clocks(random.Random(seed), model)
         if {"ahead", "behind"} <= {event["process"] for event in events if "f" in event}:
-            assert judge("consistency.linearizable", events, model=model).verdict is not Verdict.VIOLATED, seed
+            assert (
+                judge("consistency.linearizable", events, model=model).verdict
+                is not Verdict.VIOLATED
+            ), seed

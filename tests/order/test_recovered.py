@@ -1,4 +1,6 @@
-"""Happens-before from recorded vectors alone: against the definition, and against vectors that are wrong."""
+"""Happens-before from recorded vectors alone: against the definition, and against vectors that are
+wrong.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +39,9 @@ def truth(rows: list[Row]) -> set[tuple[int, int]]:
 
 
 def stamped(rows: list[Row], ticks: tuple[str, ...] = ("internal", "send", "receive")) -> list[Row]:
-    """The rows with vectors kept by the textbook's rules, in file order; only the given kinds advance the clock."""
+    """The rows with vectors kept by the textbook's rules, in file order; only the given kinds
+    advance the clock.
+    """
     now = {name: [0] * len(PROCESSES) for name in PROCESSES}
     sent: dict[int, list[int]] = {}
     out = []
@@ -66,7 +70,11 @@ def recovered(rows: list[Row], run: Run | None = None, kinds: bool = False) -> H
 def relation(hb: HappensBefore) -> set[tuple[int, int]]:
     n = len(hb.trace)
     pairs = np.array(list(product(range(n), repeat=2)), np.int64).reshape(-1, 2)
-    return {(i, j) for (i, j), yes in zip(pairs.tolist(), hb.precedes(pairs[:, 0], pairs[:, 1]), strict=True) if yes}
+    return {
+        (i, j)
+        for (i, j), yes in zip(pairs.tolist(), hb.precedes(pairs[:, 0], pairs[:, 1]), strict=True)
+        if yes
+    }
 
 
 @pytest.mark.usefixtures("mode")
@@ -77,7 +85,9 @@ class TestTrueVectors:
         rows = stamped(rows)
         random.shuffle(rows)
         before = truth(rows)
-        assert [row["vclock"] for row in rows] == clocks.vectors(rows, before, PROCESSES), "the test's own clocks"
+        assert [row["vclock"] for row in rows] == clocks.vectors(rows, before, PROCESSES), (
+            "the test's own clocks"
+        )
         hb = recovered(rows)
         edges = hb.edges()
         assert relation(hb) == before
@@ -93,8 +103,14 @@ class TestTrueVectors:
             for j in range(len(rows)):
                 path = hb.path(i, j).tolist()
                 assert bool(path) == ((i, j) in before)
-                across = [step for step in pairwise(path) if rows[step[0]]["process"] != rows[step[1]]["process"]]
-                assert all(step in before for step in pairwise(path)) and all(step in found for step in across)
+                across = [
+                    step
+                    for step in pairwise(path)
+                    if rows[step[0]]["process"] != rows[step[1]]["process"]
+                ]
+                assert all(step in before for step in pairwise(path)) and all(
+                    step in found for step in across
+                )
                 if path:
                     assert len(across) == oracle.shortest(rows, found, i, j)
 
@@ -102,7 +118,9 @@ class TestTrueVectors:
     @given(executions(), st.sampled_from([("send",), ("send", "receive"), ("send", "internal")]))
     def test_where_only_some_events_tick(self, rows: list[Row], ticks: tuple[str, ...]) -> None:
         rows = stamped(rows, ticks)
-        assert relation(recovered(rows)) == truth(rows), "every message comes from an event that ticked"
+        assert relation(recovered(rows)) == truth(rows), (
+            "every message comes from an event that ticked"
+        )
 
     @examples(100)
     @given(executions())
@@ -125,7 +143,9 @@ class TestTrueVectors:
         left = data.draw(st.lists(st.sampled_from(range(len(rows))), unique=True)) if rows else []
         left.sort()
         hb = recovered([rows[i] for i in left], OPEN_ENDED)
-        assert relation(hb) == {(a, b) for a, i in enumerate(left) for b, j in enumerate(left) if (i, j) in before}
+        assert relation(hb) == {
+            (a, b) for a, i in enumerate(left) for b, j in enumerate(left) if (i, j) in before
+        }
         assert not len(hb.unordered)
 
 
@@ -133,13 +153,22 @@ class TestTrueVectors:
 class TestWrongVectors:
     @examples(150)
     @given(executions(), st.data())
-    def test_few_wrong_clocks_put_few_events_out_of_order(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_few_wrong_clocks_put_few_events_out_of_order(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = stamped(rows)
-        wrong = data.draw(st.lists(st.sampled_from(range(len(rows))), unique=True, max_size=3)) if rows else []
+        wrong = (
+            data.draw(st.lists(st.sampled_from(range(len(rows))), unique=True, max_size=3))
+            if rows
+            else []
+        )
         for i in wrong:
             at = data.draw(st.integers(0, len(PROCESSES) - 1))
             value = data.draw(st.integers(0, 12))
-            rows[i] = {**rows[i], "vclock": [value if c == at else v for c, v in enumerate(rows[i]["vclock"])]}
+            rows[i] = {
+                **rows[i],
+                "vclock": [value if c == at else v for c, v in enumerate(rows[i]["vclock"])],
+            }
         hb = recovered(rows, OPEN_ENDED)
         assert len(hb.unordered) <= 2 * len(wrong)
         self.check(rows, hb)
@@ -154,11 +183,15 @@ class TestWrongVectors:
     def check(self, rows: list[Row], hb: HappensBefore) -> None:
         """What is claimed is an order; and what is left in order is what its vectors say."""
         before = relation(hb)
-        assert all((j, i) not in before for i, j in before), "no event comes before itself or what comes before it"
+        assert all((j, i) not in before for i, j in before), (
+            "no event comes before itself or what comes before it"
+        )
         assert all((i, k) in before for i, j in before for j2, k in before if j == j2)
         good = [i for i in range(len(rows)) if i not in set(hb.unordered.tolist())]
         kept = [rows[i] for i in good]
-        claimed = {(a, b) for a, i in enumerate(good) for b, j in enumerate(good) if (i, j) in before}
+        claimed = {
+            (a, b) for a, i in enumerate(good) for b, j in enumerate(good) if (i, j) in before
+        }
         said = oracle.recorded_order(kept, PROCESSES)
         shared = {
             (a, b)
@@ -173,7 +206,9 @@ class TestWrongVectors:
         }
         assert claimed <= said
         resets = len(hb.recovered.impossible) if hb.recovered else 0
-        assert resets or said - claimed <= shared, "of events that share a clock value, the first is known"
+        assert resets or said - claimed <= shared, (
+            "of events that share a clock value, the first is known"
+        )
         for a, b in claimed:
             assert all(x <= y for x, y in zip(kept[a]["vclock"], kept[b]["vclock"], strict=True))
         n = len(rows)
@@ -185,7 +220,12 @@ class TestWrongVectors:
 
 
 def test_one_wrong_clock_among_many_stays_one() -> None:
-    rows = stamped([{"process": "ab"[i % 2], "kind": ["send", "receive"][i % 2], "message": i // 2} for i in range(60)])
+    rows = stamped(
+        [
+            {"process": "ab"[i % 2], "kind": ["send", "receive"][i % 2], "message": i // 2}
+            for i in range(60)
+        ]
+    )
     rows[20] = {**rows[20], "vclock": [9_999, 0, 0, 0]}
     hb = recovered(rows)
     assert 20 in hb.unordered.tolist() and len(hb.unordered) <= 2
@@ -198,13 +238,17 @@ def test_a_restart_that_resets_the_clock_makes_both_lives_ambiguous() -> None:
     rows += [{**row, "seq": row["seq"] + 5} for row in rows]
     rows.append({"process": "b", "kind": "internal", "seq": 0, "vclock": [3, 1, 0, 0]})
     hb = recovered(rows)
-    assert bool(hb.precedes(2, 10)), "whichever of the two events stamped 3 was meant, this one came before"
+    assert bool(hb.precedes(2, 10)), (
+        "whichever of the two events stamped 3 was meant, this one came before"
+    )
     assert not bool(hb.precedes(7, 10)) and not bool(hb.precedes(3, 10))
     assert hb.reason(3, 10) == "order unknown"
     assert bool(hb.precedes(0, 9)), "program order stays"
     rows[-1] = {**rows[-1], "vclock": [5, 1, 0, 0]}
     hb = recovered(rows)
-    assert bool(hb.precedes(4, 10)) and not bool(hb.precedes(9, 10)) and not bool(hb.precedes(5, 10))
+    assert (
+        bool(hb.precedes(4, 10)) and not bool(hb.precedes(9, 10)) and not bool(hb.precedes(5, 10))
+    )
 
 
 def test_knowledge_of_events_beyond_the_recording() -> None:
@@ -244,7 +288,10 @@ def test_several_senders_words_and_reasons() -> None:
     assert sorted(hb.edges().sources.tolist()) == [0, 1]
     assert hb.reason(0, 2) == hb.reason(1, 2) == CAUSAL
     assert hb.reason(0, 3) == "happens before" and hb.reason(0, 1) == "concurrent"
-    assert "2 orderings between processes recovered; 1 of 2 receives added no new information" in hb.words
+    assert (
+        "2 orderings between processes recovered; 1 of 2 receives added no new information"
+        in hb.words
+    )
     assert hb.to_networkx().edges["b:0", "c:0"]["reason"] == CAUSAL
 
 
@@ -273,7 +320,11 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "events", "processes", "edges"),
-    [("chord.log", 1235, 8, 541), ("facebook.log", 47, 4, 23), ("simple-reliable-broadcast.log", 39, 3, 16)],
+    [
+        ("chord.log", 1235, 8, 541),
+        ("facebook.log", 47, 4, 23),
+        ("simple-reliable-broadcast.log", 39, 3, 16),
+    ],
 )
 def test_recordings_of_others(name: str, events: int, processes: int, edges: int) -> None:
     (trace,) = formats()["shiviz"].read(corpus(f"shiviz/{name}"))

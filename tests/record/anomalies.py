@@ -1,4 +1,6 @@
-"""Runs the rows of docs/reference/real-anomalies.md and their controls: ``python -m tests.record.anomalies``."""
+"""Runs the rows of docs/reference/real-anomalies.md and their controls:
+``python -m tests.record.anomalies``.
+"""
 
 from __future__ import annotations
 
@@ -22,19 +24,25 @@ NUMBER = r"\d+(?:[.,]\d+)*"
 
 
 def shows_finding(finding: str, output: str) -> bool:
-    """Whether the output has the finding, with any numbers, and with any text in place of an ellipsis."""
+    """Whether the output has the finding, with any numbers, and with any text in place of an
+    ellipsis.
+    """
     parts = [re.escape(re.sub(NUMBER, "0", part).strip()) for part in finding.split("…")]
     return bool(re.search(".*?".join(parts), re.sub(NUMBER, "0", " ".join(output.split()))))
 
 
 def run_once(row: Row, folder: Path, seed: int, *, is_control: bool) -> str:
-    """Runs a row's command in a folder, leaves what it prints in output.txt, and names the outcome."""
+    """Runs a row's command in a folder, leaves what it prints in output.txt, and names the
+    outcome.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     arguments = row.arguments(str(ROOT / EXAMPLES), is_control=is_control)
     command = [sys.executable, "-m", "tracekit", *arguments, "--seed", str(seed)]
     output = folder / "output.txt"
     with output.open("w") as file:
-        code = subprocess.call(command, cwd=folder, env=python_environment(), stdout=file, stderr=file)
+        code = subprocess.call(
+            command, cwd=folder, env=python_environment(), stdout=file, stderr=file
+        )
     if code == 1 and shows_finding(row.finding, output.read_text("utf-8")):
         return REPRODUCED
     return OUTCOMES.get(code, "failed")
@@ -45,13 +53,17 @@ def run_once(row: Row, folder: Path, seed: int, *, is_control: bool) -> str:
 @click.option("--times", default=1, help="Run each row's command this often.")
 @click.option("--controls", default=1, help="Run each control this often.")
 @click.option("--jobs", default=1, help="Work on this many rows at once.")
-@click.option("-o", "--output", type=Path, default="anomaly-runs", help="Keep all runs in this folder.")
+@click.option(
+    "-o", "--output", type=Path, default="anomaly-runs", help="Keep all runs in this folder."
+)
 def main(names: tuple[str, ...], times: int, controls: int, jobs: int, output: Path) -> None:
     def repeat(name: str, label: str, number: int, expected: str) -> bool:
         outcomes: Counter[str] = Counter()
         for turn in range(number):
             folder = output / name / f"{label}-{turn + 1}"
-            outcome = run_once(ROWS[name], folder, 1 + turn * ROWS[name].runs, is_control=expected == HELD)
+            outcome = run_once(
+                ROWS[name], folder, 1 + turn * ROWS[name].runs, is_control=expected == HELD
+            )
             outcomes[outcome] += 1
             if outcome != expected:
                 click.echo(f"  {outcome}: {folder / 'output.txt'}")

@@ -21,7 +21,10 @@ class Single(Cluster):
 
 
 class PgBouncer(Single):
-    """Pools by transaction, with one connection to the server. So every client inherits what another left on it."""
+    """Pools by transaction, with one connection to the server.
+
+    So every client inherits what another left on it.
+    """
 
     def __init__(self, server: PostgresCluster) -> None:
         super().__init__()
@@ -29,13 +32,16 @@ class PgBouncer(Single):
 
     @property
     def url(self) -> str:
-        return self._server.url.replace(self._server.endpoint("n1"), self.endpoint("n1")).partition("?")[0]
+        return self._server.url.replace(self._server.endpoint("n1"), self.endpoint("n1")).partition(
+            "?"
+        )[0]
 
     def prepare(self) -> None:
         (self.folder / "n1/users").write_text(f'"tracekit" "{self._server._password}"\n')
         (self.folder / "n1/pgbouncer.ini").write_text(
             f"[databases]\npostgres = host={LOOPBACK} port={self._server.port('n1', 'client')}\n"
-            f"[pgbouncer]\nlisten_addr = {LOOPBACK}\nlisten_port = {self.port('n1', 'client')}\nunix_socket_dir =\n"
+            f"[pgbouncer]\nlisten_addr = {LOOPBACK}\nlisten_port = {self.port('n1', 'client')}\n"
+            "unix_socket_dir =\n"
             "auth_type = md5\nauth_file = users\npool_mode = transaction\ndefault_pool_size = 1\n"
         )
         for file in (self.folder / "n1").iterdir():
@@ -54,22 +60,46 @@ class MariaDB(Single):
 
     def options(self) -> list[str]:
         folder = self.folder / "n1"
-        return ["--no-defaults", f"--datadir={folder}/data", f"--tmpdir={folder}", "--innodb-buffer-pool-size=16M"]
+        return [
+            "--no-defaults",
+            f"--datadir={folder}/data",
+            f"--tmpdir={folder}",
+            "--innodb-buffer-pool-size=16M",
+        ]
 
     def prepare(self) -> None:
         install = program("mariadb-install-db", "mariadb-server")
-        self.run("n1", [install, *self.options(), "--auth-root-authentication-method=normal", "--skip-test-db"])
+        self.run(
+            "n1",
+            [
+                install,
+                *self.options(),
+                "--auth-root-authentication-method=normal",
+                "--skip-test-db",
+            ],
+        )
 
     def server(self) -> list[str]:
         return [daemon("mariadbd", "mariadb-server"), *self.options()]
 
     def command(self, node: str) -> list[str]:
-        address = f"--bind-address={LOOPBACK}", f"--port={self.port(node, 'client')}", "--socket=socket"
-        return [*self.server(), *address, "--default-storage-engine=MyISAM", "--innodb-flush-log-at-trx-commit=0"]
+        address = (
+            f"--bind-address={LOOPBACK}",
+            f"--port={self.port(node, 'client')}",
+            "--socket=socket",
+        )
+        return [
+            *self.server(),
+            *address,
+            "--default-storage-engine=MyISAM",
+            "--innodb-flush-log-at-trx-commit=0",
+        ]
 
 
 class MySQL(MariaDB):
-    """Debian has no MySQL, so TRACEKIT_MYSQLD names one, such as that of conda-forge's mysql-server."""
+    """Debian has no MySQL, so TRACEKIT_MYSQLD names one, such as that of conda-forge's
+    mysql-server.
+    """
 
     def prepare(self) -> None:
         self.run("n1", [*self.server(), "--initialize-insecure"])
@@ -94,5 +124,10 @@ class ShardedRedis(RedisCluster):
     def form(self) -> None:
         self.ask("n1", "CLUSTER", "ADDSLOTSRANGE", 0, 8191)
         self.ask("n2", "CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
-        self.ask("n1", "CLUSTER", "MEET", LOOPBACK, self.port("n2", "client"), self.port("n2", "bus"))
-        self.wait_for("all slots", lambda: all("state:ok" in self.ask(node, "CLUSTER", "INFO") for node in self.nodes))
+        self.ask(
+            "n1", "CLUSTER", "MEET", LOOPBACK, self.port("n2", "client"), self.port("n2", "bus")
+        )
+        self.wait_for(
+            "all slots",
+            lambda: all("state:ok" in self.ask(node, "CLUSTER", "INFO") for node in self.nodes),
+        )

@@ -20,14 +20,21 @@ from tracekit.trace.trace import Trace
 
 ROOT = Path(__file__).parents[2]
 INSTALLED = {
-    "mariadb": lambda: (daemon("mariadbd", "mariadb-server"), program("mariadb-install-db", "mariadb-server")),
-    "mysql": lambda: os.environ.get("TRACEKIT_MYSQLD") or pytest.skip("set TRACEKIT_MYSQLD to MySQL's mysqld"),
+    "mariadb": lambda: (
+        daemon("mariadbd", "mariadb-server"),
+        program("mariadb-install-db", "mariadb-server"),
+    ),
+    "mysql": lambda: (
+        os.environ.get("TRACEKIT_MYSQLD") or pytest.skip("set TRACEKIT_MYSQLD to MySQL's mysqld")
+    ),
     "pgbouncer": lambda: daemon("pgbouncer", "pgbouncer"),
     "etcd": lambda: program("etcd", "etcd-server"),
     "postgres": programs,
     "redis": lambda: program("redis-server", "redis-server"),
     "zookeeper": lambda: (program("java", "zookeeper"), classpath()),
-    "pysyncobj": lambda: [pysyncobj.release(version, print) for version in (pysyncobj.BROKEN, pysyncobj.FIXED)],
+    "pysyncobj": lambda: [
+        pysyncobj.release(version, print) for version in (pysyncobj.BROKEN, pysyncobj.FIXED)
+    ],
 }
 
 

@@ -1,4 +1,7 @@
-"""Two rows of docs/reference/real-anomalies.md and their controls. `tests.record.anomalies` runs them all."""
+"""Two rows of docs/reference/real-anomalies.md and their controls.
+
+`tests.record.anomalies` runs them all.
+"""
 
 import pytest
 
@@ -11,7 +14,9 @@ from tracekit.record.systems import etcd
 
 @pytest.mark.slow
 @pytest.mark.parametrize("expected", [REPRODUCED, HELD])
-@pytest.mark.parametrize(("name", "server"), [("postgres-standby", "postgres"), ("mariadb", "mariadb")])
+@pytest.mark.parametrize(
+    ("name", "server"), [("postgres-standby", "postgres"), ("mariadb", "mariadb")]
+)
 def test_a_row_is_reproduced_and_its_control_holds(name, server, expected, tmp_path):
     require(server)
     outcome = run_once(ROWS[name], tmp_path, seed=1, is_control=expected == HELD)
@@ -21,7 +26,10 @@ def test_a_row_is_reproduced_and_its_control_holds(name, server, expected, tmp_p
 @pytest.mark.parametrize("name", ROWS)
 def test_a_row_and_its_control_name_real_classes_and_options(name):
     row = ROWS[name]
-    options = {"--isolation", *(option for one in command_for(etcd.SYSTEM).params for option in one.opts)}
+    options = {
+        "--isolation",
+        *(option for one in command_for(etcd.SYSTEM).params for option in one.opts),
+    }
     assert row.record.count(row.control[0]) == 1
     for is_control in (False, True):
         _, system, *arguments = row.arguments(is_control=is_control)
@@ -33,5 +41,7 @@ def test_a_row_and_its_control_name_real_classes_and_options(name):
 
 def test_a_finding_may_differ_in_its_numbers_but_not_in_its_words():
     finding = "3 of 7 writes were lost. … n1 was paused for 3.08 s."
-    assert shows_finding(finding, "12 of 1,200 writes were\n  lost. More text. n2 was paused for 4 s.")
+    assert shows_finding(
+        finding, "12 of 1,200 writes were\n  lost. More text. n2 was paused for 4 s."
+    )
     assert not shows_finding(finding, "12 of 1,200 writes were lost. n2 was down for 4 s.")

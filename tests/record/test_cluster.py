@@ -40,10 +40,23 @@ def test_a_correct_system_passes_under_every_fault_and_its_logs_are_kept():
     assert record("--start=3", "--faults=kill,pause,partition,delay", "--then=analyze") == 0
     recorded = events(read_trace("history.parquet"))
     faults = [event["name"].removeprefix("fault.") for event in recorded if event["name"]]
-    assert faults == ["kill", "kill-end", "pause", "pause-end", "partition", "heal", "delay", "delay-end"]
-    servers = {(event["process"], event["replica.server"]) for event in recorded if event["kind"] == "ok"}
+    assert faults == [
+        "kill",
+        "kill-end",
+        "pause",
+        "pause-end",
+        "partition",
+        "heal",
+        "delay",
+        "delay-end",
+    ]
+    servers = {
+        (event["process"], event["replica.server"]) for event in recorded if event["kind"] == "ok"
+    }
     assert servers == {(f"{role}{number}", f"n{number}") for role in "cr" for number in (1, 2, 3)}
-    starts = {log.name: log.read_text().count("starting\n") for log in Path("history-logs").glob("*.log")}
+    starts = {
+        log.name: log.read_text().count("starting\n") for log in Path("history-logs").glob("*.log")
+    }
     assert starts == {"n1.log": 2, "n2.log": 1, "n3.log": 1}
 
 
@@ -76,7 +89,9 @@ def test_a_shared_proxy_holds_back_only_the_node_that_is_cut_off():
 def test_a_client_reaches_an_advertised_address_during_a_partition_and_may_half_close():
     with Servers(2) as cluster, Nemesis(cluster, History(Run()), print).partition("n1"):
         assert ask(cluster.proxy("n1", "client"), "x", 1) == [1]
-        with socket.create_connection(tuple(cluster.proxy("n1", "client").split(":"))) as connection:
+        with socket.create_connection(
+            tuple(cluster.proxy("n1", "client").split(":"))
+        ) as connection:
             connection.sendall(b'["x"]\n')
             connection.shutdown(socket.SHUT_WR)
             assert connection.recv(100) == b"[1]\n"
@@ -87,7 +102,9 @@ def test_a_partition_that_holds_nothing_back_is_reported_and_not_counted():
     said = []
     with Servers(2) as cluster:
         Nemesis(cluster, history, said.append).inject(Turn("partition", "n2", False, 0, 0, False))
-    assert said[-1] == "the partition had no effect, because no traffic of n2 came through the proxies"
+    assert (
+        said[-1] == "the partition had no effect, because no traffic of n2 came through the proxies"
+    )
     assert not history.injected
 
 
@@ -110,7 +127,13 @@ def test_a_server_in_another_session_behind_a_script_is_paused_and_killed(scratc
 def test_a_server_that_goes_into_the_background_is_refused_and_killed(scratch):
     class Daemon(Servers):
         def command(self, node):
-            return ["sh", "-c", 'setsid "$@" & until [ -e go ]; do sleep 0.01; done', "sh", *super().command(node)]
+            return [
+                "sh",
+                "-c",
+                'setsid "$@" & until [ -e go ]; do sleep 0.01; done',
+                "sh",
+                *super().command(node),
+            ]
 
         def is_ready(self, node):
             return bool(ask(self.address(node), "go"))
@@ -122,11 +145,15 @@ def test_a_server_that_goes_into_the_background_is_refused_and_killed(scratch):
 
 @pytest.mark.parametrize("ip", ["0.0.0.0", "::", "::ffff:192.0.2.1"])
 def test_a_server_that_listens_beyond_loopback_is_stopped(ip, monkeypatch):
-    """Its real sockets are reported with another address, so that the test itself exposes nothing."""
+    """Its real sockets are reported with another address, so that the test itself exposes
+    nothing.
+    """
     real = Child.sockets
 
     def exposed(child):
-        return [one._replace(laddr=SimpleNamespace(ip=ip, port=one.laddr.port)) for one in real(child)]
+        return [
+            one._replace(laddr=SimpleNamespace(ip=ip, port=one.laddr.port)) for one in real(child)
+        ]
 
     monkeypatch.setattr(Child, "sockets", exposed)
     with pytest.raises(TracekitError, match=f"(?s)TK507.*n1.*listens on {ip},"), Servers(1):
@@ -136,7 +163,9 @@ def test_a_server_that_listens_beyond_loopback_is_stopped(ip, monkeypatch):
 def test_a_wait_that_gives_up_quotes_the_last_error_of_each_node():
     with Servers(2) as cluster:
         cluster.is_ready = {"n1": True}.__getitem__
-        with pytest.raises(TracekitError, match=r"(?s)TK503.*n1: ready.*n2: KeyError: 'n2' \(last line: starting"):
+        with pytest.raises(
+            TracekitError, match=r"(?s)TK503.*n1: ready.*n2: KeyError: 'n2' \(last line: starting"
+        ):
             cluster.wait_until_ready(seconds=0)
 
 
@@ -161,9 +190,21 @@ def test_a_crash_keeps_the_logs_and_a_history_that_cannot_pass(capsys, monkeypat
         ("return [sys", 'return "server -p 1" or [sys', "a command must be a list"),
         ("def command", "def start_command", "Servers has no method command(self, node)"),
         ("Servers(Cluster)", "Servers", "does not say how to start a server"),
-        ("class Store:", "class More(Servers): pass\nclass Store:", "cluster = Servers in the class Store"),
-        ("class Store:", "class Other:\n    read = write = None\nclass Store:", "system.py:Other or system.py:Store"),
-        ("    def is_leader", "    traces = '*.jsonl'\n    def is_leader", "n1 wrote no file that matches *.jsonl"),
+        (
+            "class Store:",
+            "class More(Servers): pass\nclass Store:",
+            "cluster = Servers in the class Store",
+        ),
+        (
+            "class Store:",
+            "class Other:\n    read = write = None\nclass Store:",
+            "system.py:Other or system.py:Store",
+        ),
+        (
+            "    def is_leader",
+            "    traces = '*.jsonl'\n    def is_leader",
+            "n1 wrote no file that matches *.jsonl",
+        ),
     ],
 )
 def test_a_mistake_in_the_file_is_explained(old, new, message, capsys):

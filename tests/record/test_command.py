@@ -1,4 +1,6 @@
-"""tracekit record: the commands of docs/guides/real-systems.md (shortened), signals, and mistakes."""
+"""tracekit record: the commands of docs/guides/real-systems.md (shortened), signals, and
+mistakes.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,9 @@ from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
-ETCD, REDIS, OWN, CLUSTER = (line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE))
+ETCD, REDIS, OWN, CLUSTER = (
+    line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE)
+)
 SHORT = ("--duration", "300ms", "--timeout", "60s")
 CLIENT = ROOT / "docs/examples/client.py"
 
@@ -31,8 +35,21 @@ CLIENT = ROOT / "docs/examples/client.py"
 def test_all_faults_in_one_run(capsys: pytest.CaptureFixture[str]) -> None:
     require("etcd")
     assert tracekit(*ETCD, "--duration", "1s", "--rate", 50) == 0
-    faults = [event["name"].removeprefix("fault.") for event in events(read_trace("history.parquet")) if event["name"]]
-    assert faults == ["kill", "kill-end", "pause", "pause-end", "partition", "heal", "delay", "delay-end"]
+    faults = [
+        event["name"].removeprefix("fault.")
+        for event in events(read_trace("history.parquet"))
+        if event["name"]
+    ]
+    assert faults == [
+        "kill",
+        "kill-end",
+        "pause",
+        "pause-end",
+        "partition",
+        "heal",
+        "delay",
+        "delay-end",
+    ]
     assert "1 process crashed" in " ".join(capsys.readouterr().out.split())
 
 
@@ -53,12 +70,15 @@ def test_a_running_server_keeps_its_data_and_its_password(monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-def test_the_example_cluster_loses_writes_when_its_primary_restarts(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_example_cluster_loses_writes_when_its_primary_restarts(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     require("redis")
     Path("docs").symlink_to(ROOT / "docs")
     assert tracekit(*CLUSTER, "--duration=2s", "--seed=1") == 1
     assert re.search(
-        r"acknowledged writes (was|were) lost.* n1 acknowledged", " ".join(capsys.readouterr().out.split())
+        r"acknowledged writes (was|were) lost.* n1 acknowledged",
+        " ".join(capsys.readouterr().out.split()),
     )
 
 
@@ -77,20 +97,35 @@ def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("docs").symlink_to(ROOT / "docs")
     with HTTPServer(("127.0.0.1", 0), Service) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        code = tracekit(*OWN, *SHORT, "--clients", 3, "--endpoints", f"http://127.0.0.1:{server.server_port}")
+        code = tracekit(
+            *OWN, *SHORT, "--clients", 3, "--endpoints", f"http://127.0.0.1:{server.server_port}"
+        )
         server.shutdown()
     assert code == 0 and data
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("setpriv"), reason="needs Linux")
-@pytest.mark.parametrize("number", [s for s in signal.Signals if s.name in ("SIGINT", "SIGTERM", "SIGKILL")])
+@pytest.mark.parametrize(
+    "number", [s for s in signal.Signals if s.name in ("SIGINT", "SIGTERM", "SIGKILL")]
+)
 def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> None:
     require("redis")
-    command = [sys.executable, "-m", "tracekit", "record", "redis", "--start=2", "--duration=4m", "--timeout=60s"]
+    command = [
+        sys.executable,
+        "-m",
+        "tracekit",
+        "record",
+        "redis",
+        "--start=2",
+        "--duration=4m",
+        "--timeout=60s",
+    ]
     env = {**os.environ, "TMPDIR": str(scratch), "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, env=env) as recorder:
-        while sum(file.read_bytes().count(b"tracekit-") for file in scratch.glob("*/n1/*/*.aof")) < 20:
+        while (
+            sum(file.read_bytes().count(b"tracekit-") for file in scratch.glob("*/n1/*/*.aof")) < 20
+        ):
             assert recorder.poll() is None
             time.sleep(0.05)
         assert len(processes_in(scratch)) >= 2
@@ -123,15 +158,24 @@ def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> Non
         ("sql --url mssql+pymssql://host/db", "driver is not installed"),
         ("sql --url sqlite://", "in-memory database"),
         ("sql --url sqlite:///a.db --isolation read-committed", "TK506"),
-        ("postgres --url postgresql://host/db --faults kill", "only injects faults into servers that it started"),
+        (
+            "postgres --url postgresql://host/db --faults kill",
+            "only injects faults into servers that it started",
+        ),
         ("missing.py:Store", "FileNotFoundError"),
         ("client.py:Shop", "client.py:Store"),
         ("client.py:Request", "enqueue and dequeue for --workload queue"),
-        ("client.py:Store --endpoints nonsense --duration 1ms --timeout 60s", "no operation succeeded"),
+        (
+            "client.py:Store --endpoints nonsense --duration 1ms --timeout 60s",
+            "no operation succeeded",
+        ),
     ],
 )
 def test_a_mistake_is_explained(
-    arguments: str, message: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    arguments: str,
+    message: str,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     shutil.copy(CLIENT, ".")
     monkeypatch.setenv("PATH", "")

@@ -29,7 +29,9 @@ from tracekit.trace.trace import Trace
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/databases.md").read_text()
-SQLITE, POSTGRES, BY_URL = (line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE))
+SQLITE, POSTGRES, BY_URL = (
+    line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE)
+)
 SHORT = ("--duration", "300ms", "--timeout", "60s", "--clients", 3)
 
 
@@ -42,7 +44,9 @@ def created(url: str, level: str = "serializable") -> Database:
 def broken_levels(trace: Trace) -> list[str]:
     """Of a history that keeps its own claim."""
     assert analyze(trace).exit_code == 0
-    codes = {level: analyze(trace, expect=level).exit_code for level in ("snapshot", "serializable")}
+    codes = {
+        level: analyze(trace, expect=level).exit_code for level in ("snapshot", "serializable")
+    }
     assert set(codes.values()) <= {0, 1}
     return [level for level, code in codes.items() if code]
 
@@ -59,7 +63,9 @@ def broken_levels(trace: Trace) -> list[str]:
         ("serializable", "write-skew", []),
     ],
 )
-def test_what_postgres_allows(level: str, name: str, broken: list[str], postgres: PostgresCluster) -> None:
+def test_what_postgres_allows(
+    level: str, name: str, broken: list[str], postgres: PostgresCluster
+) -> None:
     trace = race(postgres.url, level, name, print)
     assert broken_levels(trace) == broken
     assert events(trace)[-1]["kind"] == ("ok" if broken else "fail")
@@ -75,12 +81,18 @@ def test_sqlite_is_serializable(name: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("level", "code"), [("read-committed", 1), ("repeatable-read", 0)])
 @pytest.mark.parametrize("name", WORKLOADS)
-def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, postgres: PostgresCluster) -> None:
-    """c2 runs whole transactions after each read of c1, unless c1 holds a lock that c2 might wait for."""
+def test_each_workload_tells_the_levels_apart(
+    name: str, level: str, code: int, postgres: PostgresCluster
+) -> None:
+    """c2 runs whole transactions after each read of c1, unless c1 holds a lock that c2 might wait
+    for.
+    """
     workload = WORKLOADS[name]
     database = created(postgres.url, level)
     supply = Supply(5, seed=1)
-    history = History(Run(model=workload.model, claims=claims("postgresql", "repeatable-read", workload.model)))
+    history = History(
+        Run(model=workload.model, claims=claims("postgresql", "repeatable-read", workload.model))
+    )
     slow = workload.script(supply)
     fast = workload.script(supply)
     client = database.connect(WAIT_LIMIT_S)
@@ -100,7 +112,12 @@ def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, 
         for _ in range(12):
             c1.perform(next(slow))
     # Writers of single keys do not read, so only their session orders them.
-    assert analyze(history.trace(), expect="strong-session-snapshot" if name == "long-fork" else None).exit_code == code
+    assert (
+        analyze(
+            history.trace(), expect="strong-session-snapshot" if name == "long-fork" else None
+        ).exit_code
+        == code
+    )
 
 
 @pytest.mark.slow
@@ -108,7 +125,12 @@ def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, 
     ("when", "trouble", "kind", "connected"),
     [
         ("IMMEDIATE", "RAISE SQLSTATE '40003'", "fail", True),
-        ("IMMEDIATE", "PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)", "fail", False),
+        (
+            "IMMEDIATE",
+            "PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)",
+            "fail",
+            False,
+        ),
         ("DEFERRED", "RAISE SQLSTATE '40001'", "fail", True),
         ("DEFERRED", "RAISE SQLSTATE '40003'", "info", False),
         ("DEFERRED", "PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)", "info", False),
@@ -121,12 +143,15 @@ def test_errors_before_and_at_commit(
     name = database.table.name
     with psycopg.connect(postgres.url) as admin:
         admin.execute(
-            f"CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {trouble}; END $$;"
-            f"CREATE CONSTRAINT TRIGGER t AFTER INSERT ON {name} INITIALLY {when} "
-            f"FOR EACH ROW EXECUTE FUNCTION {name}()"
+            f"CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {trouble}; "
+            f"END $$;CREATE CONSTRAINT TRIGGER t AFTER INSERT ON {name} INITIALLY {when} FOR EACH "
+            f"ROW EXECUTE FUNCTION {name}()"
         )
     with closing(Session("c1", History(Run()), partial(database.connect, WAIT_LIMIT_S))) as session:
-        assert (session.perform(Transaction(Step("write", "x", 1))).kind, session.connected) == (kind, connected)
+        assert (session.perform(Transaction(Step("write", "x", 1))).kind, session.connected) == (
+            kind,
+            connected,
+        )
         assert session.perform(Transaction(Step("read", "x"))).value == [Step("read", "x", None)]
 
 
@@ -136,17 +161,31 @@ def test_a_commit_that_sqlite_refuses_does_not_ride_on_the_next() -> None:
         with closing(database.connect(WAIT_LIMIT_S)) as reader, reader.transaction():
             reader.read("x")
             assert session.perform(Transaction(Step("append", "x", 1))).kind == "fail"
-        assert session.perform(Transaction(Step("read_list", "x"))).value == [Step("read_list", "x", [])]
+        assert session.perform(Transaction(Step("read_list", "x"))).value == [
+            Step("read_list", "x", [])
+        ]
 
 
 @pytest.mark.slow
-def test_postgres_needs_its_password(postgres: PostgresCluster, capsys: pytest.CaptureFixture[str]) -> None:
-    assert tracekit("record", "postgres", "--url", f"postgres://tracekit:guess@{postgres.endpoint('n1')}/postgres") == 2
+def test_postgres_needs_its_password(
+    postgres: PostgresCluster, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert (
+        tracekit(
+            "record",
+            "postgres",
+            "--url",
+            f"postgres://tracekit:guess@{postgres.endpoint('n1')}/postgres",
+        )
+        == 2
+    )
     error = capsys.readouterr().err
     assert "TK506" in error and "authentication" in error and "guess" not in error
 
 
-@pytest.mark.parametrize("url", ["x://me:{}@host/db", "x://host/db?password={}&a=1", "x://host?odbc=PWD%3D{}"])
+@pytest.mark.parametrize(
+    "url", ["x://me:{}@host/db", "x://host/db?password={}&a=1", "x://host?odbc=PWD%3D{}"]
+)
 @pytest.mark.parametrize("password", ["secret", "se/cr et", "it's"])
 def test_passwords_are_hidden(url: str, password: str) -> None:
     assert without_passwords(url.format(password)) == url.replace("me:", "").format("***")
@@ -154,7 +193,10 @@ def test_passwords_are_hidden(url: str, password: str) -> None:
 
 def test_the_command_for_sqlite() -> None:
     assert tracekit(*SQLITE, *SHORT) == 0
-    assert read_trace("history.parquet").run.claims == ("isolation.serializable", "consistency.durability")
+    assert read_trace("history.parquet").run.claims == (
+        "isolation.serializable",
+        "consistency.durability",
+    )
 
 
 @pytest.mark.slow
@@ -162,7 +204,10 @@ def test_the_command_for_postgres_crashes_it() -> None:
     require("postgres")
     assert tracekit(*POSTGRES, *SHORT) == 0
     trace = read_trace("history.parquet")
-    assert trace.run.claims == ("isolation.snapshot", "consistency.durability") and "fault.kill-end" in trace.names
+    assert (
+        trace.run.claims == ("isolation.snapshot", "consistency.durability")
+        and "fault.kill-end" in trace.names
+    )
 
 
 def test_an_existing_database_is_left_as_it_was(tmp_path: Path) -> None:

@@ -31,4 +31,6 @@ def test_a_story(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     quotes = re.findall(r'"(.+?)"', story)
     assert quotes and list(Path(f"{name}-demo").glob("*.html"))
     for quote in quotes:
-        assert re.search(".+".join(map(re.escape, quote.split("…"))), " ".join(output.out.split())), output.out
+        assert re.search(
+            ".+".join(map(re.escape, quote.split("…"))), " ".join(output.out.split())
+        ), output.out

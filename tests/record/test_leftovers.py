@@ -48,17 +48,31 @@ def test_nothing_stays_on_a_pooled_connection(driver: str, postgres: PostgresClu
         return [other.execute(query).fetchall() for query in queries]
 
     require("pgbouncer")
-    with PgBouncer(postgres) as pool, psycopg.connect(pool.url, autocommit=True, prepare_threshold=None) as other:
+    with (
+        PgBouncer(postgres) as pool,
+        psycopg.connect(pool.url, autocommit=True, prepare_threshold=None) as other,
+    ):
         other.execute("PREPARE mine AS SELECT 1")
         before = state()
         url = pool.url.replace("postgresql:", f"postgresql+{driver}:")
-        assert tracekit("record", "postgres", "--url", url, *SHORT, "--rate=0", "--then=analyze") == 0
-        assert {event["kind"] for event in events(read_trace("history.parquet"))} == {"invoke", "ok"}
+        assert (
+            tracekit("record", "postgres", "--url", url, *SHORT, "--rate=0", "--then=analyze") == 0
+        )
+        assert {event["kind"] for event in events(read_trace("history.parquet"))} == {
+            "invoke",
+            "ok",
+        }
         with closing(Database(url, "repeatable-read").connect(7)) as client:
             for _ in range(8):  # psycopg would prepare a statement at its sixth use
                 with client.transaction() as connection:
-                    query = "SELECT current_setting('transaction_isolation'), current_setting('statement_timeout')"
-                    assert tuple(connection.exec_driver_sql(query).one()) == ("repeatable read", "7s")
+                    query = (
+                        "SELECT current_setting('transaction_isolation'), "
+                        "current_setting('statement_timeout')"
+                    )
+                    assert tuple(connection.exec_driver_sql(query).one()) == (
+                        "repeatable read",
+                        "7s",
+                    )
         assert state() == before
 
 
@@ -83,10 +97,14 @@ def test_ctrl_c_at_the_worst_moment_leaves_no_table(statement: str) -> None:
         assert not mine.execute("SELECT * FROM sqlite_master").fetchall()
 
 
-def test_a_table_of_the_same_name_is_kept(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_table_of_the_same_name_is_kept(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(secrets, "token_hex", lambda size: "same")
     with closing(sqlite3.connect("mine.db")) as mine:
-        mine.executescript("CREATE TABLE tracekit_same (k, v); INSERT INTO tracekit_same VALUES ('k1', '1')")
+        mine.executescript(
+            "CREATE TABLE tracekit_same (k, v); INSERT INTO tracekit_same VALUES ('k1', '1')"
+        )
         assert tracekit("record", "sqlite", "--url", "sqlite:///mine.db", *SHORT) == 2
         assert mine.execute("SELECT * FROM tracekit_same").fetchall() == [("k1", "1")]
     assert "already exists" in capsys.readouterr().err
@@ -95,11 +113,17 @@ def test_a_table_of_the_same_name_is_kept(monkeypatch: pytest.MonkeyPatch, capsy
 def all_keys(client: Any) -> Any:
     if isinstance(client, etcd.EtcdClient):
         return client.post("kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]
-    return client("KEYS", "*") if isinstance(client, redis.RedisClient) else sorted(client._zk.get_children("/"))
+    return (
+        client("KEYS", "*")
+        if isinstance(client, redis.RedisClient)
+        else sorted(client._zk.get_children("/"))
+    )
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name)
+@pytest.mark.parametrize(
+    "system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name
+)
 def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
     require(system.name)
     history = History(Run())
@@ -110,7 +134,10 @@ def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
             signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
 
     history.listener = interrupt
-    with system.cluster(1) as cluster, closing(system.connect(Target(cluster.endpoint("n1"), 10))) as other:
+    with (
+        system.cluster(1) as cluster,
+        closing(system.connect(Target(cluster.endpoint("n1"), 10))) as other,
+    ):
         other.write("k1", 7)
         before = all_keys(other)
         load = Load(WORKLOADS["register"], 3, 1000, 0, WAIT_LIMIT_S, 10)
@@ -120,7 +147,9 @@ def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
     assert len(history.keys) > 128 and "remain" not in " ".join(said)
 
 
-def test_a_late_read_does_not_see_the_deletion_and_a_failed_deletion_is_reported(monkeypatch) -> None:
+def test_a_late_read_does_not_see_the_deletion_and_a_failed_deletion_is_reported(
+    monkeypatch,
+) -> None:
     data = {}
     deleted = threading.Event()
     readers = []

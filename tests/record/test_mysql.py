@@ -1,4 +1,6 @@
-"""A mysql:// URL may lead to MySQL, MariaDB or TiDB, and each means something else by repeatable read."""
+"""A mysql:// URL may lead to MySQL, MariaDB or TiDB, and each means something else by repeatable
+read.
+"""
 
 from __future__ import annotations
 
@@ -35,16 +37,28 @@ def mariadb() -> Iterator[MariaDB]:
 
 def judge(url: str) -> tuple[str | None, list[str]]:
     """Returns what the command takes the server for, and the races that violate what it claims."""
-    assert tracekit("record", "sql", "--url", url, "--isolation", LEVEL, "--duration=200ms", "--timeout=60s") == 0
+    assert (
+        tracekit(
+            "record", "sql", "--url", url, "--isolation", LEVEL, "--duration=200ms", "--timeout=60s"
+        )
+        == 0
+    )
     run = read_trace("history.parquet").run
     traces = {name: race(url, LEVEL, name, print) for name in RACES}
-    codes = {name: analyze(replace(t, run=replace(t.run, claims=run.claims))).exit_code for name, t in traces.items()}
+    codes = {
+        name: analyze(replace(t, run=replace(t.run, claims=run.claims))).exit_code
+        for name, t in traces.items()
+    }
     assert set(codes.values()) <= {0, 1}
     return run.system, [name for name, code in codes.items() if code]
 
 
-@pytest.mark.parametrize(("value", "violating"), [("ON", []), ("OFF", ["lost-update", "write-skew"])])
-def test_mariadb(value: str, violating: list[str], mariadb: MariaDB, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(
+    ("value", "violating"), [("ON", []), ("OFF", ["lost-update", "write-skew"])]
+)
+def test_mariadb(
+    value: str, violating: list[str], mariadb: MariaDB, capsys: pytest.CaptureFixture[str]
+) -> None:
     url = f"{mariadb.url}?init_command={quote(f'SET innodb_snapshot_isolation={value}')}"
     assert judge(url) == ("mariadb", violating)
     assert ("known to lose updates" in capsys.readouterr().out) == bool(violating)
@@ -59,13 +73,20 @@ def test_mysql() -> None:
 @pytest.mark.parametrize(
     ("variables", "name", "claim", "loses"),
     [
-        ({"version": "8.0.11-TiDB-v8.5.0", "tidb_txn_mode": "optimistic"}, "tidb", "snapshot", False),
+        (
+            {"version": "8.0.11-TiDB-v8.5.0", "tidb_txn_mode": "optimistic"},
+            "tidb",
+            "snapshot",
+            False,
+        ),
         ({"version": "5.7.25", "tidb_txn_mode": "pessimistic"}, "tidb", "snapshot", True),
         ({"version": "10.5.29-MariaDB"}, "mariadb", LEVEL, True),
         ({"version": "8.4.3"}, "mysql", LEVEL, True),
     ],
 )
-def test_servers_that_are_not_installed(variables: dict[str, str], name: str, claim: str, loses: bool) -> None:
+def test_servers_that_are_not_installed(
+    variables: dict[str, str], name: str, claim: str, loses: bool
+) -> None:
     assert identify("mysql", variables) == name
     assert claims(name, LEVEL, "list-append", variables) == (f"isolation.{claim}",)
     assert claims(name, "serializable", "list-append", variables) == ("isolation.serializable",)
@@ -77,7 +98,10 @@ def test_a_failed_transaction_is_rolled_back_whatever_the_default_engine(mariadb
     database.create()
     with closing(Session("c1", History(Run()), partial(database.connect, WAIT_LIMIT_S))) as session:
         assert (
-            session.perform(Transaction(Step("write", "x", 1), Step("write", "too long a key" * 9, 1))).kind == "fail"
+            session.perform(
+                Transaction(Step("write", "x", 1), Step("write", "too long a key" * 9, 1))
+            ).kind
+            == "fail"
         )
         assert session.perform(Transaction(Step("read", "x"))).value == [Step("read", "x", None)]
 

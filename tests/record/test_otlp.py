@@ -1,4 +1,6 @@
-"""The OTLP receiver over real sockets, and with the real OpenTelemetry SDK as in docs/guides/spans.md."""
+"""The OTLP receiver over real sockets, and with the real OpenTelemetry SDK as in
+docs/guides/spans.md.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,14 @@ from tracekit.cli.main import main
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
 from tracekit.record import otlp as receiving
-from tracekit.record.otlp import JSON, LOSS_MARK, MAX_REQUEST_BYTES, PROTOBUF, Receiver, parse_request
+from tracekit.record.otlp import (
+    JSON,
+    LOSS_MARK,
+    MAX_REQUEST_BYTES,
+    PROTOBUF,
+    Receiver,
+    parse_request,
+)
 from tracekit.results import Verdict
 
 ROOT = Path(__file__).parents[2]
@@ -35,17 +44,42 @@ MAPPING = ROOT / "docs/examples/shop.toml"
 
 
 def run_shop(folder: Path, endpoint: str, *options: str) -> None:
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("OTEL_")}
-    environment |= {"OTEL_EXPORTER_OTLP_ENDPOINT": endpoint, "OTEL_EXPORTER_OTLP_TIMEOUT": "120", "no_proxy": "*"}
-    subprocess.run([sys.executable, ROOT / "docs/examples/shop.py", *options], cwd=folder, env=environment, check=True)
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith("OTEL_")
+    }
+    environment |= {
+        "OTEL_EXPORTER_OTLP_ENDPOINT": endpoint,
+        "OTEL_EXPORTER_OTLP_TIMEOUT": "120",
+        "no_proxy": "*",
+    }
+    subprocess.run(
+        [sys.executable, ROOT / "docs/examples/shop.py", *options],
+        cwd=folder,
+        env=environment,
+        check=True,
+    )
 
 
 @pytest.mark.slow
 def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "tracekit", "record", "otlp", "--port", "0", "--then", "analyze"]
+    command = [
+        sys.executable,
+        "-m",
+        "tracekit",
+        "record",
+        "otlp",
+        "--port",
+        "0",
+        "--then",
+        "analyze",
+    ]
     output = tmp_path / "spans.parquet"
     with subprocess.Popen(
-        [*command, "-o", output], cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        [*command, "-o", output],
+        cwd=ROOT,
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
     ) as recorder:
         try:
             line = next(line for line in recorder.stdout if "ENDPOINT=" in line)
@@ -87,11 +121,15 @@ def test_the_commands_of_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     assert (done.returncode, recorder.returncode, len(analyses)) == (0, 0, 2), done.stderr + said
     for analysis in analyses:
         done = shell(analysis.line, tmp_path)
-        assert analysis.accepts(done.returncode) and shows(analysis.shown, done.stdout), done.stderr + done.stdout
+        assert analysis.accepts(done.returncode) and shows(analysis.shown, done.stdout), (
+            done.stderr + done.stdout
+        )
 
 
 @pytest.mark.slow
-def test_the_shop_is_correct_without_its_cache(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_shop_is_correct_without_its_cache(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         run_shop(tmp_path, receiver.endpoint)
     assert analyze(read_trace(receiver.path, str(MAPPING))).verdict is Verdict.HOLDS
@@ -100,29 +138,49 @@ def test_the_shop_is_correct_without_its_cache(tmp_path: Path, capsys: pytest.Ca
     assert "9 sent, 9 received" in capsys.readouterr().out
 
 
-def exchange(port: int, body: Any, kind: str, path: str = "/v1/traces", **headers: str) -> tuple[int, str]:
-    """Returns the status and the message of the response, which must have the request's encoding."""
+def exchange(
+    port: int, body: Any, kind: str, path: str = "/v1/traces", **headers: str
+) -> tuple[int, str]:
+    """Returns the status and the message of the response, which must have the request's
+    encoding.
+    """
     headers = {name.replace("_", "-"): value for name, value in headers.items()}
     with closing(HTTPConnection("127.0.0.1", port)) as connection:
         connection.request("POST", path, body, {"Content-Type": kind, **headers})
         response = connection.getresponse()
         assert response.headers["Content-Type"] == (JSON if kind == JSON else PROTOBUF)
-        status = json_format.Parse(response.read(), Status()) if kind == JSON else Status.FromString(response.read())
+        status = (
+            json_format.Parse(response.read(), Status())
+            if kind == JSON
+            else Status.FromString(response.read())
+        )
     assert bool(status.message) == (response.status != 200)
     return response.status, status.message
 
 
-def post(receiver: Receiver, body: Any, kind: str = JSON, encoding: str = "identity", path: str = "/v1/traces") -> int:
+def post(
+    receiver: Receiver,
+    body: Any,
+    kind: str = JSON,
+    encoding: str = "identity",
+    path: str = "/v1/traces",
+) -> int:
     return exchange(receiver.server_port, body, kind, path, Content_Encoding=encoding)[0]
 
 
 def request(number: int, size: int | None = None) -> bytes:
     """One span as protobuf. An unknown field pads it to a size of some megabytes."""
-    body = parse_request(json.dumps(otlp([span(number, "client", 1, 9)])).encode(), JSON).SerializeToString()
+    body = parse_request(
+        json.dumps(otlp([span(number, "client", 1, 9)])).encode(), JSON
+    ).SerializeToString()
     if size is None:
         return body
     padding = size - len(body) - 5
-    return body + bytes([15 << 3 | 2, *(padding >> s & 127 | 128 for s in (0, 7, 14)), padding >> 21]) + bytes(padding)
+    return (
+        body
+        + bytes([15 << 3 | 2, *(padding >> s & 127 | 128 for s in (0, 7, 14)), padding >> 21])
+        + bytes(padding)
+    )
 
 
 def test_what_is_acknowledged_is_in_the_file(tmp_path: Path) -> None:
@@ -140,11 +198,17 @@ def test_refusals(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(receiving, "MAX_REQUEST_BYTES", 1000)
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         assert (
-            post(receiver, b"\xff", PROTOBUF) == post(receiver, b'{"resourceSpans":7}') == post(receiver, b"7") == 400
+            post(receiver, b"\xff", PROTOBUF)
+            == post(receiver, b'{"resourceSpans":7}')
+            == post(receiver, b"7")
+            == 400
         )
         assert post(receiver, gzip.compress(bytes(100_000)), encoding="gzip") == 413
         assert post(receiver, b"{}", "text/plain") == post(receiver, b"{}", encoding="zstd") == 415
-        assert (post(receiver, b"{}", path="/"), post(receiver, b"{}", path="/v1/metrics")) == (404, 200)
+        assert (post(receiver, b"{}", path="/"), post(receiver, b"{}", path="/v1/metrics")) == (
+            404,
+            200,
+        )
         with socket.create_connection(("127.0.0.1", receiver.server_port)) as grpc:
             grpc.sendall(b"PRI * HTTP/2.0\r\n")
             grpc.recv(1)
@@ -156,7 +220,9 @@ def test_refusals(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_no_spans_are_an_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
-        main(["record", "otlp", "--port", "0", "--duration", "1ms", "-o", str(tmp_path / "spans.pb")])
+        main(
+            ["record", "otlp", "--port", "0", "--duration", "1ms", "-o", str(tmp_path / "spans.pb")]
+        )
     assert "TK244" in capsys.readouterr().err
 
 
@@ -168,7 +234,12 @@ def test_what_http_allows_is_accepted(tmp_path: Path) -> None:
         assert post(receiver, zlib.compress(request(3)), PROTOBUF, "Deflate") == 200
         members = gzip.compress(request(4)) + gzip.compress(request(5))
         assert post(receiver, members, PROTOBUF, "gzip") == 200
-        for damaged in (members[:-3], members + b"more", members[:-8] + bytes(8), zlib.compress(request(6))[:-3]):
+        for damaged in (
+            members[:-3],
+            members + b"more",
+            members[:-8] + bytes(8),
+            zlib.compress(request(6))[:-3],
+        ):
             assert post(receiver, damaged, PROTOBUF, "gzip") == 400
     assert receiver.path.read_bytes() == b"".join(map(request, range(1, 6))) + LOSS_MARK
 
@@ -189,7 +260,11 @@ def test_a_recording_that_lost_spans_cannot_pass(
         fields = {"db.operation.name": f, "db.key": "x", field: value}
         return span(number, "client", 10 * number, 10 * number + 5, **fields)
 
-    correct = [call(1, "SET", "db.value", 1), call(2, "SET", "db.value", 2), call(3, "GET", "db.result", 2)]
+    correct = [
+        call(1, "SET", "db.value", 1),
+        call(2, "SET", "db.value", 2),
+        call(3, "GET", "db.result", 2),
+    ]
     correct.append(span(9, "server", 11, 14, 1, "store"))
     requests = [(correct, {}), ([call(4, "GET", "db.result", 1)], options)]
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
@@ -200,8 +275,21 @@ def test_a_recording_that_lost_spans_cannot_pass(
 
 
 def test_containers_may_send_spans_and_websites_may_not(tmp_path: Path) -> None:
-    local = ("localhost:9", "[::1]:4318", "172.17.0.1:4318", "host.docker.internal", "otel_1", "a.b.svc.cluster.local")
-    foreign = ("site.example:4318", "localhost.site.example", "127.0.0.1.site.example", "site.example#.local", "")
+    local = (
+        "localhost:9",
+        "[::1]:4318",
+        "172.17.0.1:4318",
+        "host.docker.internal",
+        "otel_1",
+        "a.b.svc.cluster.local",
+    )
+    foreign = (
+        "site.example:4318",
+        "localhost.site.example",
+        "127.0.0.1.site.example",
+        "site.example#.local",
+        "",
+    )
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         port = receiver.server_port
         for host in local:
@@ -234,7 +322,9 @@ def capped_receiver(path: Path, total: int) -> Iterator[tuple[int, subprocess.Po
     if sys.platform != "linux":
         pytest.skip("only Linux enforces the cap")
     command = [sys.executable, "-c", CAPPED, path, str(total)]
-    with subprocess.Popen(command, cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+    with subprocess.Popen(
+        command, cwd=ROOT, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ) as process:
         try:
             line = next(line for line in process.stdout if "ENDPOINT=" in line)
             yield int(line.split()[0].rpartition(":")[2]), process
@@ -250,7 +340,11 @@ def test_a_request_just_past_the_limit_is_refused(tmp_path: Path) -> None:
     with capped_receiver(tmp_path / "spans.pb", receiving.MAX_TOTAL_BYTES) as (port, _):
         assert exchange(port, fits, PROTOBUF)[0] == 200
         assert exchange(port, gzip.compress(fits, 1), PROTOBUF, Content_Encoding="gzip")[0] == 200
-        assert exchange(port, too_large, PROTOBUF) == exchange(port, iter([fits, b"1"]), PROTOBUF) == refusal
+        assert (
+            exchange(port, too_large, PROTOBUF)
+            == exchange(port, iter([fits, b"1"]), PROTOBUF)
+            == refusal
+        )
         gigabytes = gzip.compress(bytes(1 << 20)) * 4000
         for body in (gzip.compress(too_large, 1), zlib.compress(too_large, 1), gigabytes):
             assert exchange(port, body, PROTOBUF, Content_Encoding="gzip") == refusal
@@ -265,13 +359,29 @@ def test_a_full_recording_ends_and_keeps_its_spans(tmp_path: Path) -> None:
     with capped_receiver(tmp_path / "spans.pb", len(kept)) as (port, process):
         responses = [exchange(port, request(number), PROTOBUF) for number in (1, 2, 3)]
         assert [status for status, _ in responses] == [200, 200, 507]
-        assert "2 spans; 1 request refused (last: the recording has reached its limit" in process.stdout.read()
+        assert (
+            "2 spans; 1 request refused (last: the recording has reached its limit"
+            in process.stdout.read()
+        )
         assert process.wait() == 0
     assert (tmp_path / "spans.pb").read_bytes() == kept + LOSS_MARK
 
 
-def test_a_file_next_to_the_output_is_not_overwritten(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_file_next_to_the_output_is_not_overwritten(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "spans.parquet.pb").write_text("mine")
     with pytest.raises(SystemExit, match="2"):
-        main(["record", "otlp", "--port", "0", "--duration", "1ms", "-o", str(tmp_path / "spans.parquet")])
+        main(
+            [
+                "record",
+                "otlp",
+                "--port",
+                "0",
+                "--duration",
+                "1ms",
+                "-o",
+                str(tmp_path / "spans.parquet"),
+            ]
+        )
     assert "would be overwritten" in " ".join(capsys.readouterr().err.split())

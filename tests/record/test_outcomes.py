@@ -1,4 +1,7 @@
-"""A call is `fail` only if no attempt can have been sent. Real libraries retry and follow redirects silently."""
+"""A call is `fail` only if no attempt can have been sent.
+
+Real libraries retry and follow redirects silently.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +54,9 @@ def own_retry(url: str) -> None:
     socket.create_connection(("127.0.0.1", int(url.rpartition(":")[2])))
 
 
-@pytest.mark.parametrize("write", [retry_of_urllib3, retry_of_requests, redirect, two_requests, own_retry])
+@pytest.mark.parametrize(
+    "write", [retry_of_urllib3, retry_of_requests, redirect, two_requests, own_retry]
+)
 def test_a_write_that_is_stored_before_a_refusal_is_unknown(write: Callable[[str], None]) -> None:
     stored = []
 
@@ -81,9 +86,13 @@ def test_a_write_that_is_stored_before_a_refusal_is_unknown(write: Callable[[str
     ("error", "in_constructor", "kind"),
     [(Rejected(), False, "fail"), (TimeoutError(), True, "fail"), (TimeoutError(), False, "info")],
 )
-def test_what_proves_that_nothing_happened(error: Exception, in_constructor: bool, kind: str) -> None:
+def test_what_proves_that_nothing_happened(
+    error: Exception, in_constructor: bool, kind: str
+) -> None:
     def throw(*_: object) -> None:
         raise error
 
-    session = Session("c1", History(Run()), throw if in_constructor else lambda: SimpleNamespace(write=throw))
+    session = Session(
+        "c1", History(Run()), throw if in_constructor else lambda: SimpleNamespace(write=throw)
+    )
     assert session.perform(Call("write", "x", 1)).kind == kind

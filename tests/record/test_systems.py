@@ -36,14 +36,22 @@ def listening_hosts(cluster: Cluster) -> set[str]:
         for descriptor in Path(f"/proc/{process.pid}/fd").iterdir():
             with suppress(OSError):
                 files.add(str(descriptor.readlink()))
-    rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()]
-    return {row[1].partition(":")[0] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in files}
+    rows = [
+        line.split()
+        for table in Path("/proc/net").glob("tcp*")
+        for line in table.read_text().splitlines()
+    ]
+    return {
+        row[1].partition(":")[0] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in files
+    }
 
 
 def assert_holds(system: System, cluster: Cluster, workload: Workload) -> None:
     history = History(Run(model=workload.model))
     endpoints = [cluster.endpoint(node) for node in cluster.nodes]
-    clients = sessions(system, [Target(endpoint, 10, {}, endpoints) for endpoint in endpoints], history, 3)
+    clients = sessions(
+        system, [Target(endpoint, 10, {}, endpoints) for endpoint in endpoints], history, 3
+    )
     with running(clients, workload, keys=2, rate=500, grace=WAIT_LIMIT_S):
         cluster.wait_for("answers", lambda: history.outcomes["ok"] >= 20)
     assert analyze(history.trace()).exit_code == 0, workload.model
@@ -56,7 +64,9 @@ def write(system: System, cluster: Cluster, node: str, timeout: float) -> str:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name)
+@pytest.mark.parametrize(
+    "system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name
+)
 def test_workloads_and_faults(system: System) -> None:
     require(system.name)
     with system.cluster(3) as cluster:
@@ -68,9 +78,13 @@ def test_workloads_and_faults(system: System) -> None:
         with nemesis.partition(old):
             nemesis.fail_over(old)
             others = cluster.others(old)
-            cluster.wait_for("a write", lambda: any(write(system, cluster, node, 2) == "ok" for node in others))
+            cluster.wait_for(
+                "a write", lambda: any(write(system, cluster, node, 2) == "ok" for node in others)
+            )
             if system is redis.SYSTEM:
-                assert write(system, cluster, old, WAIT_LIMIT_S) == "ok", "Redis has two primaries now"
+                assert write(system, cluster, old, WAIT_LIMIT_S) == "ok", (
+                    "Redis has two primaries now"
+                )
             else:
                 assert write(system, cluster, old, 0.3) != "ok"
             with nemesis.kill(old):
@@ -82,11 +96,16 @@ def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
     require("redis")
     with redis.RedisCluster(1) as cluster:
         history = History(Run())
-        session = Session("c1", history, partial(redis.connect, Target(cluster.endpoint("n1"), 0.2)))
+        session = Session(
+            "c1", history, partial(redis.connect, Target(cluster.endpoint("n1"), 0.2))
+        )
         cluster.wait_for("a connection", lambda: session.perform(Call("read", "y")).kind == "ok")
         with Nemesis(cluster, history, print).pause("n1"):
             assert session.perform(Call("append", "x", 1)).kind == "info"
-        assert cluster.wait_for("the append", lambda: cluster.ask("n1", "LLEN", f"{history.prefix}x")) == 1
+        assert (
+            cluster.wait_for("the append", lambda: cluster.ask("n1", "LLEN", f"{history.prefix}x"))
+            == 1
+        )
 
 
 @pytest.mark.slow
@@ -101,21 +120,41 @@ def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
         assert outcome.kind == "fail" and "CLUSTERDOWN" in str(outcome.error)
         cluster.form()
 
-        options = "--workload=cas", "--keys=20", "--duration=300ms", "--timeout=60s", "--then=analyze"
+        options = (
+            "--workload=cas",
+            "--keys=20",
+            "--duration=300ms",
+            "--timeout=60s",
+            "--then=analyze",
+        )
         assert tracekit("record", "redis", "--endpoints", endpoint, *options) == 0
         assert not any(event.get("error") for event in events(read_trace("history.parquet")))
         assert [cluster.ask(node, "DBSIZE") for node in cluster.nodes] == [0, 0]
 
-        # x belongs to n2, so n1 answers MOVED. While the slot migrates to n1, n2 answers ASK for keys that it lacks.
-        assert session.perform(Call("write", "x", 1)).kind == "ok" and cluster.ask("n2", "GET", "x") == "1"
+        # x belongs to n2, so n1 answers MOVED. While the slot migrates to n1, n2 answers ASK for
+        # keys that it lacks.
+        assert (
+            session.perform(Call("write", "x", 1)).kind == "ok"
+            and cluster.ask("n2", "GET", "x") == "1"
+        )
         slot = cluster.ask("n1", "CLUSTER", "KEYSLOT", "x")
-        cluster.ask("n1", "CLUSTER", "SETSLOT", slot, "IMPORTING", cluster.ask("n2", "CLUSTER", "MYID"))
-        cluster.ask("n2", "CLUSTER", "SETSLOT", slot, "MIGRATING", cluster.ask("n1", "CLUSTER", "MYID"))
+        cluster.ask(
+            "n1", "CLUSTER", "SETSLOT", slot, "IMPORTING", cluster.ask("n2", "CLUSTER", "MYID")
+        )
+        cluster.ask(
+            "n2", "CLUSTER", "SETSLOT", slot, "MIGRATING", cluster.ask("n1", "CLUSTER", "MYID")
+        )
         assert session.perform(Call("append", "{x}new", 2)).kind == "ok"
-        assert session.perform(Call("read_list", "{x}new")).value == [2] and cluster.ask("n1", "DBSIZE") == 1
+        assert (
+            session.perform(Call("read_list", "{x}new")).value == [2]
+            and cluster.ask("n1", "DBSIZE") == 1
+        )
 
         cluster.kill("n2")
-        assert [session.perform(Call("write", "x", value)).kind for value in (3, 4)] == ["info", "fail"]
+        assert [session.perform(Call("write", "x", value)).kind for value in (3, 4)] == [
+            "info",
+            "fail",
+        ]
 
 
 @pytest.mark.slow

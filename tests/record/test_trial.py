@@ -1,4 +1,6 @@
-"""A recording reads its writes back, repeats by seed, runs a user's transactions, and pauses clients."""
+"""A recording reads its writes back, repeats by seed, runs a user's transactions, and pauses
+clients.
+"""
 
 import itertools
 import shlex
@@ -32,7 +34,14 @@ from tracekit.trace.run import Run
 
 pytestmark = pytest.mark.usefixtures("scratch")
 CLIENTS = 3
-SHORT = ("--duration=200ms", "--timeout=60s", "--settle=0s", f"--clients={CLIENTS}", "--rate=1000", "--endpoints=a,b")
+SHORT = (
+    "--duration=200ms",
+    "--timeout=60s",
+    "--settle=0s",
+    f"--clients={CLIENTS}",
+    "--rate=1000",
+    "--endpoints=a,b",
+)
 MEMORY = """
 import collections, contextlib, itertools, threading
 data = collections.defaultdict(list)
@@ -72,26 +81,47 @@ def steps_of(event):
 def test_every_written_key_is_read_through_every_endpoint(workload):
     assert record_store("--workload", workload, "--seed=1", "--then=analyze") == 0
     recorded = events(read_trace("history.parquet"))
-    written = {step["key"] for event in recorded for step in steps_of(event) if step["f"] not in ("read", "dequeue")}
+    written = {
+        step["key"]
+        for event in recorded
+        for step in steps_of(event)
+        if step["f"] not in ("read", "dequeue")
+    }
     final = [event for event in recorded if event["history.final"]]
     read = {(event["replica.server"], step["key"]) for event in final for step in steps_of(event)}
     assert read == set(itertools.product("ab", written))
     if workload == "queue":
         done = [event for event in recorded if event["kind"] == "ok" and event["value"]]
-        assert {e["value"] for e in done if e["f"] == "enqueue"} == {e["value"] for e in done if e["f"] == "dequeue"}
+        assert {e["value"] for e in done if e["f"] == "enqueue"} == {
+            e["value"] for e in done if e["f"] == "dequeue"
+        }
 
 
-@pytest.mark.parametrize("workload", ["register", "append", "list-append", "rw-register", "long-fork"])
+@pytest.mark.parametrize(
+    "workload", ["register", "append", "list-append", "rw-register", "long-fork"]
+)
 def test_writes_that_vanish_after_the_load_are_reported(workload, capsys):
-    assert record_store("--workload", workload, "--then=analyze", on_connect="if number > 3: data.clear()") == 1
-    acknowledged = [event for event in events(read_trace("history.parquet")) if event["kind"] == "ok"]
+    assert (
+        record_store(
+            "--workload", workload, "--then=analyze", on_connect="if number > 3: data.clear()"
+        )
+        == 1
+    )
+    acknowledged = [
+        event for event in events(read_trace("history.parquet")) if event["kind"] == "ok"
+    ]
     writes = sum(step["f"] != "read" for event in acknowledged for step in steps_of(event))
     if workload == "rw-register":  # A transaction may overwrite its own write.
-        writes = sum(len({step["key"] for step in event["txn"] if step["f"] != "read"}) for event in acknowledged)
+        writes = sum(
+            len({step["key"] for step in event["txn"] if step["f"] != "read"})
+            for event in acknowledged
+        )
     assert f"{writes} of {writes} acknowledged writes were lost" in output_of(capsys)
 
 
-@pytest.mark.parametrize("trouble", ["raise OSError('down')", "self.read = lambda key: threading.Event().wait()"])
+@pytest.mark.parametrize(
+    "trouble", ["raise OSError('down')", "self.read = lambda key: threading.Event().wait()"]
+)
 def test_a_history_that_was_not_read_back_does_not_pass(trouble, capsys, monkeypatch):
     monkeypatch.setattr(read_back, "STALL_TIMEOUTS", 0)
     monkeypatch.setattr(read_back, "PATIENCE_S", 0.2)
@@ -114,7 +144,9 @@ def test_one_endpoint_that_serves_no_reads_is_named_but_does_not_block_a_pass(ca
 
 def test_no_server_is_named_if_the_client_cannot_tell():
     assert record_store(on_connect="self.served_by = None") == 0
-    assert {event.get("replica.server") for event in events(read_trace("history.parquet"))} == {None}
+    assert {event.get("replica.server") for event in events(read_trace("history.parquet"))} == {
+        None
+    }
 
 
 def test_final_dequeues_that_time_out_do_not_excuse_a_lost_element():
@@ -123,14 +155,22 @@ def test_final_dequeues_that_time_out_do_not_excuse_a_lost_element():
     client = Mock(spec=["enqueue", "dequeue"])
     client.dequeue.side_effect = [TimeoutError, None]
     Session("c1", history, lambda: client).perform(Call("enqueue", "x", 1))
-    read_back.read_back([Session("r1", history, lambda: client)], history, partial(Call, "dequeue"), 60, print)
-    assert history.describe_unread_writes() == "the recording did not read back 1 of 1 acknowledged write"
+    read_back.read_back(
+        [Session("r1", history, lambda: client)], history, partial(Call, "dequeue"), 60, print
+    )
+    assert (
+        history.describe_unread_writes()
+        == "the recording did not read back 1 of 1 acknowledged write"
+    )
     assert analyze(history.trace()).exit_code == 3
 
 
 def test_a_client_can_name_its_server_but_not_reveal_a_password():
     assert record_store(on_connect="self.served_by = 'x://me:secret@primary'") == 0
-    assert {event["replica.server"] for event in events(read_trace("history.parquet"))} == {None, "x://***@primary"}
+    assert {event["replica.server"] for event in events(read_trace("history.parquet"))} == {
+        None,
+        "x://***@primary",
+    }
 
 
 @pytest.mark.parametrize("workload", TRANSACTIONS)
@@ -155,7 +195,9 @@ def test_a_seed_fixes_each_clients_calls():
     def first_calls(seed):
         calls = defaultdict(list)
         history = History(Run())
-        history.listener = lambda event, _: calls[event["process"]].append((event["f"], event["key"], event["value"]))
+        history.listener = lambda event, _: calls[event["process"]].append(
+            (event["f"], event["key"], event["value"])
+        )
         client = type("Client", (), {"read": lambda *_: None, "write": lambda *_: None})
         sessions = [Session(name, history, client) for name in "abc"]
         with running(sessions, WORKLOADS["register"], keys=5, rate=0, grace=60, seed=seed):
@@ -168,7 +210,9 @@ def test_a_seed_fixes_each_clients_calls():
 
 def test_a_seed_fixes_the_schedule():
     def first_turns(seed):
-        return list(itertools.islice(Schedule(FAULTS, 30, seed=seed).turns(["n1", "n2"], ["c1", "c2"]), 50))
+        return list(
+            itertools.islice(Schedule(FAULTS, 30, seed=seed).turns(["n1", "n2"], ["c1", "c2"]), 50)
+        )
 
     assert first_turns(1) == first_turns(1) != first_turns(2)
     assert {turn.victim for turn in first_turns(1) if turn.fault == "pause-client"} == {"c1", "c2"}
@@ -178,11 +222,21 @@ def test_a_seed_fixes_the_schedule():
 def test_runs_stop_at_the_first_violation_and_keep_it_with_its_command(capsys, monkeypatch):
     options = ["--seed=7", "--runs", "5"]
     monkeypatch.setattr(sys, "argv", ["tracekit", "record", "store.py", *SHORT, *options])
-    assert record_store(*options, on_connect="if number == 16: data.clear()") == 1  # Each run connects six times.
+    # Each run connects six times.
+    assert record_store(*options, on_connect="if number == 16: data.clear()") == 1
     output = capsys.readouterr().out
     assert "3 runs from seed 7: 2 held, 1 violated" in output
     command = output.splitlines()[-1].strip()
-    assert shlex.split(command) == ["tracekit", "record", "store.py", *SHORT, "--then", "analyze", "--seed", "9"]
+    assert shlex.split(command) == [
+        "tracekit",
+        "record",
+        "store.py",
+        *SHORT,
+        "--then",
+        "analyze",
+        "--seed",
+        "9",
+    ]
     run = read_trace("history.parquet").run
     assert (run.seed, run.command) == (9, command)
     assert tracekit("analyze", "history.parquet") == 1
@@ -191,7 +245,9 @@ def test_runs_stop_at_the_first_violation_and_keep_it_with_its_command(capsys, m
 def test_an_undecided_run_is_kept_and_a_later_pass_does_not_hide_it(capsys, monkeypatch):
     real = read_back.read_back
     readings = iter([lambda *_: None, real])
-    monkeypatch.setattr("tracekit.record.trial.read_back", lambda *arguments: next(readings)(*arguments))
+    monkeypatch.setattr(
+        "tracekit.record.trial.read_back", lambda *arguments: next(readings)(*arguments)
+    )
     assert record_store("--seed=1", "--runs=2") == 3
     assert "2 runs from seed 1: 1 undecided, 1 held" in output_of(capsys)
     assert tracekit("analyze", "history-seed-1.parquet") == 3
@@ -249,7 +305,11 @@ def test_the_process_of_a_client_is_paused_while_it_holds_a_lock(endpoint, code)
 
     recorded = sorted(events(read_trace("history.parquet")), key=lambda event: event["time_ns"])
     victim = next(event["fault.process"] for event in recorded if event["name"])
-    own = [e["name"] or f"{e['kind']} {e['f']}" for e in recorded if e["process"] in (victim, "nemesis")]
+    own = [
+        e["name"] or f"{e['kind']} {e['f']}"
+        for e in recorded
+        if e["process"] in (victim, "nemesis")
+    ]
     assert "ok acquire, fault.pause, fault.pause-end, invoke release" in ", ".join(own)
 
 
@@ -269,6 +329,13 @@ def test_a_client_releases_its_lock_before_it_disconnects():
         def close(self):
             calls.append("close")
 
-    with running([Session("c1", History(Run()), Lock)], WORKLOADS["lock"], keys=1, rate=1e-6, grace=60, seed=1):
+    with running(
+        [Session("c1", History(Run()), Lock)],
+        WORKLOADS["lock"],
+        keys=1,
+        rate=1e-6,
+        grace=60,
+        seed=1,
+    ):
         pass
     assert calls == ["acquire", "release", "close"]

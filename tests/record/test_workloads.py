@@ -1,4 +1,7 @@
-"""Workloads and outcomes: a correct store is never blamed, however late or lost its answers are. A broken one is."""
+"""Workloads and outcomes: a correct store is never blamed, however late or lost its answers are.
+
+A broken one is.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,9 @@ from tracekit.trace.run import Run
 
 
 class Unreliable(VersionedClient):
-    """A store whose writes may time out, and then take effect later or never. loses: share of writes lost."""
+    """A store whose writes may time out, and then take effect later or never. loses: share of
+    writes lost.
+    """
 
     def __init__(self, loses: float, chance: random.Random) -> None:
         self.random = chance
@@ -52,7 +57,9 @@ def judged(name: str, seed: int, loses: float = 0) -> Result:
     supply = Supply(2, seed)
     history = History(Run(model=WORKLOADS[name].model))
     store = Unreliable(loses, supply.random)
-    scripts = {Session(f"c{n}", history, lambda: store): WORKLOADS[name].script(supply) for n in range(3)}
+    scripts = {
+        Session(f"c{n}", history, lambda: store): WORKLOADS[name].script(supply) for n in range(3)
+    }
     calls = {session: next(script) for session, script in scripts.items()}
     for session in supply.random.choices(list(scripts), k=120):
         calls[session] = scripts[session].send(session.perform(calls[session]))

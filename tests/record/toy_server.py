@@ -1,4 +1,7 @@
-"""A store of lists that speaks JSON Lines. Arguments: its address, and that of the primary if it is not one."""
+"""A store of lists that speaks JSON Lines.
+
+Arguments: its address, and that of the primary if it is not one.
+"""
 
 import json
 import os

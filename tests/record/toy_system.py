@@ -1,4 +1,6 @@
-"""A user's file for `toy_server`. n1 keeps the data on its disk, and the other nodes forward requests to it."""
+"""A user's file for `toy_server`. n1 keeps the data on its disk, and the other nodes forward
+requests to it.
+"""
 
 import sys
 

@@ -10,19 +10,26 @@ from tracekit.trace.trace import Trace
 
 EARLIER_RULE = {
     ("chandy-lamport", "non-fifo-channel"): "channel.fifo",
-    ("dht", "hash-modulo-n"): "dht.lookup",  # A key goes to the wrong node before any key has to move.
-    ("multi-paxos", "shifted-catch-up"): "paxos.quorum",  # It learns a value that no majority accepted in that slot.
+    # A key goes to the wrong node before any key has to move.
+    ("dht", "hash-modulo-n"): "dht.lookup",
+    # It learns a value that no majority accepted in that slot.
+    ("multi-paxos", "shifted-catch-up"): "paxos.quorum",
     ("raft", "truncate-committed"): "raft.truncate-on-conflict",
     ("txn-store", "write-skew"): "isolation.repeatable-read",  # the weakest level that forbids it
 }
-"""For the mutants whose `caught_by` is a consequence, the check of the rule that they break first."""
+"""For the mutants whose `caught_by` is a consequence, the check of the rule that they break
+first."""
 
 
 def assert_blamed(trace: Trace, mutant: str, result: Result | None = None) -> None:
     """result: that of all the checks that the run claims, if it is at hand."""
     protocol = protocols()[trace.run.protocol or ""]
     named = next(one.caught_by for one in protocol.mutants if one.name == mutant)
-    violated = [c for c in causes_first((analyze(trace) if result is None else result).required) if c.violations]
+    violated = [
+        c
+        for c in causes_first((analyze(trace) if result is None else result).required)
+        if c.violations
+    ]
     order = [(c.check, c.violations[0].culprit, c.consequence_of) for c in violated]
     assert violated[0].check == EARLIER_RULE.get((protocol.name, mutant), named), (named, order)
     assert violated[0].consequence_of is None

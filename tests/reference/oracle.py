@@ -1,6 +1,8 @@
-"""Raft's rules read off a trace row by row, in true time, with plain dictionaries: independent of every check.
+"""Raft's rules read off a trace row by row, in true time, with plain dictionaries: independent of
+every check.
 
-A simulated trace stands in the order of true time, so a rule can be asked of the whole cluster at each row.
+A simulated trace stands in the order of true time, so a rule can be asked of the whole cluster at
+each row.
 """
 
 from __future__ import annotations
@@ -32,7 +34,9 @@ def values_of(column: pa.ChunkedArray) -> list[Any]:
 
 
 class Replay:
-    """State and log of every node, after each row in turn; and which rules were broken until then."""
+    """State and log of every node, after each row in turn; and which rules were broken until
+    then.
+    """
 
     def __init__(self, rows: list[dict[str, Any]]) -> None:
         self.rows = rows
@@ -67,7 +71,9 @@ class Replay:
         if "log_from" in new:
             entries = list(zip(new["entry_terms"], new["entry_digests"], strict=True))
             self.logs[node][new["log_from"] - 1 :] = entries
-            for (_, digest), text in zip(entries, new.get("entry_configurations", []), strict=False):
+            for (_, digest), text in zip(
+                entries, new.get("entry_configurations", []), strict=False
+            ):
                 if text:
                     voters, _, outgoing = text.partition(" / ")
                     self.configurations[digest] = (voters.split(), outgoing.split())
@@ -75,15 +81,28 @@ class Replay:
             if broken:
                 self.broken.append((name, row))
 
-    def _snapshot(self, row: dict[str, Any], node: str, before: dict[str, Any], new: dict[str, Any]) -> None:
-        """A snapshot stands for what is committed up to its last entry, and never takes a server back."""
+    def _snapshot(
+        self, row: dict[str, Any], node: str, before: dict[str, Any], new: dict[str, Any]
+    ) -> None:
+        """A snapshot stands for what is committed up to its last entry, and never takes a server
+        back.
+        """
         index = new["snapshot_index"]
         term = new["snapshot_term"]
         log = self.logs[node]
         covered = [self.committed.get(place) for place in range(1, index + 1)]
-        same = self.snapshots.setdefault(index, (term, new["snapshot_digest"])) == (term, new["snapshot_digest"])
+        same = self.snapshots.setdefault(index, (term, new["snapshot_digest"])) == (
+            term,
+            new["snapshot_digest"],
+        )
         last = covered[-1]
-        if None in covered or index < before["commit"] or not same or last is None or last[0] != term:
+        if (
+            None in covered
+            or index < before["commit"]
+            or not same
+            or last is None
+            or last[0] != term
+        ):
             self.broken.append(("snapshot-safety", row))
         elif len(log) < index or log[index - 1][0] != term:
             self.logs[node] = [entry for entry in covered if entry is not None]
@@ -96,11 +115,19 @@ class Replay:
         return 0, (self.nodes, [])
 
     def _configuration_rules(
-        self, before: dict[str, Any], state: dict[str, Any], log: list[Any], after: list[Any], new: dict[str, Any]
+        self,
+        before: dict[str, Any],
+        state: dict[str, Any],
+        log: list[Any],
+        after: list[Any],
+        new: dict[str, Any],
     ) -> Iterator[tuple[str, bool]]:
         index, (voters, outgoing) = self._latest(after)
         if state["effective"] == "append" and (new.keys() & {"log_from", "voters"}):
-            yield "configuration-in-use", (sorted(state["voters"]), state["voters_outgoing"]) != (voters, outgoing)
+            yield (
+                "configuration-in-use",
+                (sorted(state["voters"]), state["voters_outgoing"]) != (voters, outgoing),
+            )
         if state["role"] == "leader" and index > len(log) and before.get("role") == "leader":
             last, (old, old_outgoing) = self._latest(log)
             commit = before["commit"]
@@ -109,10 +136,18 @@ class Replay:
                 own = commit > 0 and log[commit - 1][0] == state["term"]
                 yield "configuration-change", len({*old} ^ {*voters}) > 1 or not own
             else:
-                yield "configuration-change", outgoing not in ([], old) or (bool(old_outgoing) and voters != old)
+                yield (
+                    "configuration-change",
+                    outgoing not in ([], old) or (bool(old_outgoing) and voters != old),
+                )
 
     def _rules(
-        self, row: dict[str, Any], node: str, before: dict[str, Any], log: list[Any], new: dict[str, Any]
+        self,
+        row: dict[str, Any],
+        node: str,
+        before: dict[str, Any],
+        log: list[Any],
+        new: dict[str, Any],
     ) -> Iterator[tuple[str, bool]]:
         state = self.state[node]
         after = self.logs[node]
@@ -122,14 +157,21 @@ class Replay:
             yield "log-recorded", (new["last_index"], new["last_term"]) != (len(after), last)
         yield "term-monotonic", state["term"] < before.get("term", 0)
         if state["vote"]:
-            yield "one-vote-per-term", self.votes.setdefault((node, state["term"]), state["vote"]) != state["vote"]
+            yield (
+                "one-vote-per-term",
+                self.votes.setdefault((node, state["term"]), state["vote"]) != state["vote"],
+            )
         if state["role"] != "leader" and row["kind"] != "restart" and "snapshot_index" not in new:
             yield "truncate-on-conflict", len(after) < len(log) and after == log[: len(after)]
         if state["role"] == "leader":
             yield "election-safety", self.leaders.setdefault(state["term"], node) != node
             if before.get("role") == "leader" and before["term"] == state["term"]:
                 yield "leader-append-only", after[: len(log)] != log
-        if row.get("name") == "raft.request_vote" and row["kind"] == "receive" and new.get("vote") == row["peer"]:
+        if (
+            row.get("name") == "raft.request_vote"
+            and row["kind"] == "receive"
+            and new.get("vote") == row["peer"]
+        ):
             own = (log[-1][0] if log else 0, len(log))
             yield "vote-up-to-date", (new["message_log_term"], new["message_index"]) < own
         commit = before.get("commit", 0)
@@ -138,10 +180,18 @@ class Replay:
             yield from self._commit_rules(node, state, before)
         if "apply_index" in new:
             entry = (new["apply_term"], new["apply_digest"])
-            yield "state-machine-safety", self.applied.setdefault(new["apply_index"], entry) != entry
-            yield "applied-from-log", after[new["apply_index"] - 1] != entry or new["apply_index"] > state["commit"]
+            yield (
+                "state-machine-safety",
+                self.applied.setdefault(new["apply_index"], entry) != entry,
+            )
+            yield (
+                "applied-from-log",
+                after[new["apply_index"] - 1] != entry or new["apply_index"] > state["commit"],
+            )
 
-    def _commit_rules(self, node: str, state: dict[str, Any], old: dict[str, Any]) -> Iterator[tuple[str, bool]]:
+    def _commit_rules(
+        self, node: str, state: dict[str, Any], old: dict[str, Any]
+    ) -> Iterator[tuple[str, bool]]:
         log = self.logs[node]
         index = state["commit"]
         before = old.get("commit", 0)
@@ -155,7 +205,9 @@ class Replay:
             yield "commit-quorum", any(len(holds & {*group}) * 2 <= len(group) for group in groups)
 
     def _logs_match(self) -> bool:
-        """Log Matching at the end of the run: same index and term, same entry and same entries before it."""
+        """Log Matching at the end of the run: same index and term, same entry and same entries
+        before it.
+        """
         logs = list(self.logs.values())
         for a in logs:
             for b in logs:
@@ -168,9 +220,11 @@ class Replay:
 
 
 def stale_reads(rows: list[dict[str, Any]]) -> list[tuple[Any, Any]]:
-    """Reads that returned a value although another write had, between that value's write and the read, its whole life.
+    """Reads that returned a value although another write had, between that value's write and the
+    read, its whole life.
 
-    Sound for any history in which no value is written twice: the other write overwrote the value before the read began.
+    Sound for any history in which no value is written twice: the other write overwrote the value
+    before the read began.
     """
     begun: dict[tuple[str, int], dict[str, Any]] = {}
     operations = []
@@ -183,7 +237,11 @@ def stale_reads(rows: list[dict[str, Any]]) -> list[tuple[Any, Any]]:
     value_of = {(o["key"], _new(o)): (i, o) for i, o in written}
     found = []
     for begin, end in operations:
-        source = value_of.get((end["key"], end["value"])) if end["f"] == "read" and "value" in end else None
+        source = (
+            value_of.get((end["key"], end["value"]))
+            if end["f"] == "read" and "value" in end
+            else None
+        )
         for i, o in written if end["f"] == "read" else ():
             after = (source is None and end.get("value") is None) or (
                 source is not None and i["true_time_ns"] > source[1]["true_time_ns"]

@@ -1,4 +1,6 @@
-"""OM(m): every lie that one traitor can tell, and whole runs with as many traitors as there may be, and more."""
+"""OM(m): every lie that one traitor can tell, and whole runs with as many traitors as there may be,
+and more.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,13 @@ from typing import Any
 
 import pytest
 
-from reference_impls.protocols.byzantine_generals.node import ATTACK, RETREAT, General, Order, majority
+from reference_impls.protocols.byzantine_generals.node import (
+    ATTACK,
+    RETREAT,
+    General,
+    Order,
+    majority,
+)
 from reference_impls.protocols.byzantine_generals.traitors import BUGS, STRATEGIES
 from reference_impls.runtime.effects import Note, Send
 from reference_impls.runtime.process import Stable
@@ -42,14 +50,20 @@ def obeyed(n: int, order: str, traitor: int, lies: Iterator[str | None]) -> dict
     for general in generals.values():
         general.on_start(Stable())
     for number in (0, 1, 2):
-        effects = [(name, effect) for name in names for effect in generals[name].on_timer(0, f"1 {number}")]
+        effects = [
+            (name, effect) for name in names for effect in generals[name].on_timer(0, f"1 {number}")
+        ]
         for name, effect in effects:
             if isinstance(effect, Send):
                 message: Any = effect.message
                 said = next(lies) if name == names[traitor] else message.order
                 if said is not None:
                     generals[effect.to].on_message(0, name, Order(1, message.path, said))
-            elif isinstance(effect, Note) and effect.name == "generals.obey" and name != names[traitor]:
+            elif (
+                isinstance(effect, Note)
+                and effect.name == "generals.obey"
+                and name != names[traitor]
+            ):
                 done[name] = str(effect.fields["generals.order"])
     return done
 
@@ -80,14 +94,19 @@ def test_3_without_a_majority_lieutenants_retreat() -> None:
 def test_lieutenants_do_what_the_paper_says_of_what_they_heard() -> None:
     """OM(2), from the messages that are recorded."""
     settings = {"byzantine": "two-faced"}
-    rows = rows_of(PROTOCOL.simulate(Simulation(7, 3, "sync", operations=2, settings=settings), None))
+    rows = rows_of(
+        PROTOCOL.simulate(Simulation(7, 3, "sync", operations=2, settings=settings), None)
+    )
     names = [f"n{i + 1}" for i in range(7)]
 
     def use(me: str, battle: int, path: tuple[str, ...]) -> str:
         mine = heard.get((me, battle, path), RETREAT)
         if len(path) == 3:
             return mine
-        values = [mine, *(use(me, battle, (*path, other)) for other in names if other not in (me, *path))]
+        values = [
+            mine,
+            *(use(me, battle, (*path, other)) for other in names if other not in (me, *path)),
+        ]
         value, count = Counter(values).most_common()[0]
         return value if 2 * count > len(values) else RETREAT
 
@@ -105,15 +124,25 @@ def test_lieutenants_do_what_the_paper_says_of_what_they_heard() -> None:
 
 @pytest.mark.parametrize("strategy", STRATEGIES)
 def test_as_many_traitors_as_there_may_be(strategy: str) -> None:
-    result = analyze(PROTOCOL.simulate(Simulation(4, 2, "sync", operations=8, settings={"byzantine": strategy}), None))
+    result = analyze(
+        PROTOCOL.simulate(
+            Simulation(4, 2, "sync", operations=8, settings={"byzantine": strategy}), None
+        )
+    )
     assert result.verdict is Verdict.HOLDS and not result.broken_assumptions
 
 
-@pytest.mark.parametrize(("nodes", "strategy", "rule"), [(3, "contrary", "validity"), (6, "two-faced", "agreement")])
+@pytest.mark.parametrize(
+    ("nodes", "strategy", "rule"), [(3, "contrary", "validity"), (6, "two-faced", "agreement")]
+)
 def test_one_more_is_too_many(nodes: int, strategy: str, rule: str) -> None:
     settings = {"byzantine": strategy, "faulty": "f+1"}
-    result = analyze(PROTOCOL.simulate(Simulation(nodes, 0, "sync", operations=8, settings=settings), None))
-    assert f"generals.{rule}" in {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
+    result = analyze(
+        PROTOCOL.simulate(Simulation(nodes, 0, "sync", operations=8, settings=settings), None)
+    )
+    assert f"generals.{rule}" in {
+        check.check for check in result.checks if check.verdict is Verdict.VIOLATED
+    }
     assert len(result.broken_assumptions) == 1
 
 
@@ -125,4 +154,6 @@ def test_every_mutant_is_caught_by_its_check(mutant: str) -> None:
 
 
 def test_rounds_stay_together_in_a_long_war() -> None:
-    assert analyze(protocols()["byzantine-generals"].simulate(Simulation(4, 3, "sync", operations=600), None))
+    assert analyze(
+        protocols()["byzantine-generals"].simulate(Simulation(4, 3, "sync", operations=600), None)
+    )

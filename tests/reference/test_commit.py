@@ -1,4 +1,6 @@
-"""Two-phase and three-phase commit: sentences of the book as tests of single steps, and whole runs by the rules."""
+"""Two-phase and three-phase commit: sentences of the book as tests of single steps, and whole runs
+by the rules.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +74,12 @@ class Bench:
 
     @property
     def noted(self) -> dict[str, Any]:
-        return {k.partition(".")[2]: v for e in self.effects if isinstance(e, Note) for k, v in e.fields.items()}
+        return {
+            k.partition(".")[2]: v
+            for e in self.effects
+            if isinstance(e, Note)
+            for k, v in e.fields.items()
+        }
 
     @property
     def kinds(self) -> list[str]:
@@ -96,7 +103,10 @@ class TestTwoPhaseCommit:
         bench = two_begun()
         assert bench.order() == ["Persist", "Note", "Send", "Send"]
         assert bench.stable.log == [Record("start", "t", "n1", MEMBERS, ("k1",))]
-        assert bench.sent == {"n2": VoteRequest("t", MEMBERS, ("k2",)), "n3": VoteRequest("t", MEMBERS, ("k3",))}
+        assert bench.sent == {
+            "n2": VoteRequest("t", MEMBERS, ("k2",)),
+            "n3": VoteRequest("t", MEMBERS, ("k3",)),
+        }
 
     def test_a_coordinator_that_cannot_do_its_part_aborts_and_asks_nobody(self) -> None:
         bench = two_begun().hear("c2", Request("u", ("k1", "k2")))
@@ -147,7 +157,12 @@ class TestTwoPhaseCommit:
         assert bench.hear("n1", VoteRequest("u", MEMBERS, ("k2",))).sent == {"n1": Vote("u", "yes")}
 
     def test_the_end_record_follows_the_last_acknowledgement(self) -> None:
-        bench = two_begun().hear("n2", Vote("t", "yes")).hear("n3", Vote("t", "yes")).hear("n2", two.Ack("t"))
+        bench = (
+            two_begun()
+            .hear("n2", Vote("t", "yes"))
+            .hear("n3", Vote("t", "yes"))
+            .hear("n2", two.Ack("t"))
+        )
         assert bench.kinds == ["start", "commit"]
         assert bench.again().sent.keys() == {"n2", "n3"}, "they are told again"
         assert bench.hear("n3", two.Ack("t")).kinds == ["start", "commit", "end"]
@@ -156,9 +171,13 @@ class TestTwoPhaseCommit:
     def test_cooperative_termination(self) -> None:
         bench = participant(TwoPhaseCommitNode).wait("decision t")
         assert bench.sent == {"n1": two.DecisionRequest("t"), "n3": two.DecisionRequest("t")}
-        assert not bench.hear("n3", two.DecisionRequest("t")).sent, "it is uncertain itself and cannot help"
+        assert not bench.hear("n3", two.DecisionRequest("t")).sent, (
+            "it is uncertain itself and cannot help"
+        )
         assert bench.hear("n3", two.DecisionResponse("t", "commit")).noted["decision"] == "commit"
-        assert bench.hear("n3", two.DecisionRequest("t")).sent == {"n3": two.DecisionResponse("t", "commit")}
+        assert bench.hear("n3", two.DecisionRequest("t")).sent == {
+            "n3": two.DecisionResponse("t", "commit")
+        }
 
     def test_who_has_not_voted_aborts_when_it_is_asked_and_votes_no_from_then_on(self) -> None:
         bench = Bench(TwoPhaseCommitNode, "n3").hear("n2", two.DecisionRequest("t"))
@@ -223,20 +242,33 @@ class TestThreePhaseCommit:
         assert set(bench.wait("send t").sent) == {"n3"}
 
     def test_the_next_in_the_order_becomes_coordinator(self) -> None:
-        bench = Bench(ThreePhaseCommitNode, "n3").hear("n1", VoteRequest("t", MEMBERS, ("k3",))).wait("wait t")
+        bench = (
+            Bench(ThreePhaseCommitNode, "n3")
+            .hear("n1", VoteRequest("t", MEMBERS, ("k3",)))
+            .wait("wait t")
+        )
         assert bench.sent == {"n2": three.Elected("t", MEMBERS)}
-        assert bench.wait("wait t").noted["decision"] == "abort", "n2 has failed too: n3 is alone, and uncertain"
+        assert bench.wait("wait t").noted["decision"] == "abort", (
+            "n2 has failed too: n3 is alone, and uncertain"
+        )
         told = participant(ThreePhaseCommitNode).hear("n3", three.Elected("t", MEMBERS))
         assert told.sent == {"n3": three.StateRequest("t")}
 
     def test_tr1_one_has_aborted(self) -> None:
-        assert elected().hear("n3", three.StateResponse("t", "aborted")).noted["decision"] == "abort"
+        assert (
+            elected().hear("n3", three.StateResponse("t", "aborted")).noted["decision"] == "abort"
+        )
 
     def test_tr2_one_has_committed(self) -> None:
-        assert elected().hear("n3", three.StateResponse("t", "committed")).noted["decision"] == "commit"
+        assert (
+            elected().hear("n3", three.StateResponse("t", "committed")).noted["decision"]
+            == "commit"
+        )
 
     def test_tr3_all_are_uncertain(self) -> None:
-        assert elected().hear("n3", three.StateResponse("t", "uncertain")).noted["decision"] == "abort"
+        assert (
+            elected().hear("n3", three.StateResponse("t", "uncertain")).noted["decision"] == "abort"
+        )
         assert elected().wait("wait t").noted["decision"] == "abort"
 
     def test_tr4_pre_commits_before_it_commits(self) -> None:
@@ -247,10 +279,16 @@ class TestThreePhaseCommit:
         assert (other.noted["committable"], other.noted["decision"]) == (True, "commit")
 
     def test_who_has_not_voted_has_aborted(self) -> None:
-        for asks in (three.StateRequest("t"), three.DecisionRequest("t"), three.Elected("t", MEMBERS)):
+        for asks in (
+            three.StateRequest("t"),
+            three.DecisionRequest("t"),
+            three.Elected("t", MEMBERS),
+        ):
             bench = Bench(ThreePhaseCommitNode, "n3").hear("n2", asks)
             assert bench.noted["decision"] == "abort"
-            assert bench.hear("n1", VoteRequest("t", MEMBERS, ("k3",))).sent == {"n1": Vote("t", "no")}
+            assert bench.hear("n1", VoteRequest("t", MEMBERS, ("k3",))).sent == {
+                "n1": Vote("t", "no")
+            }
 
     def test_who_recovers_asks_and_takes_no_part_in_elections(self) -> None:
         for before, kinds in (
@@ -260,19 +298,31 @@ class TestThreePhaseCommit:
             bench = before.again()
             assert set(bench.sent.values()) == {three.DecisionRequest("t")}
             other = "n3"
-            for message in (three.StateRequest("t"), three.Elected("t", MEMBERS), three.PreCommit("t")):
+            for message in (
+                three.StateRequest("t"),
+                three.Elected("t", MEMBERS),
+                three.PreCommit("t"),
+            ):
                 assert not bench.hear(other, message).sent
             assert bench.kinds == kinds
-            assert bench.hear(other, three.DecisionResponse("t", "committed", False)).noted["decision"] == "commit"
+            assert (
+                bench.hear(other, three.DecisionResponse("t", "committed", False)).noted["decision"]
+                == "commit"
+            )
 
-    @pytest.mark.parametrize(("state", "decision"), [("uncertain", "abort"), ("committable", "commit")])
+    @pytest.mark.parametrize(
+        ("state", "decision"), [("uncertain", "abort"), ("committable", "commit")]
+    )
     def test_after_a_total_failure_all_have_to_be_back(self, state: str, decision: str) -> None:
         bench = participant(ThreePhaseCommitNode).again()
         bench.hear("n1", three.DecisionResponse("t", state, True))
         assert "decision" not in bench.noted
         bench.hear("n3", three.DecisionResponse("t", "uncertain", False))
         assert "decision" not in bench.noted, "n3 has not failed: it will decide"
-        assert bench.hear("n3", three.DecisionResponse("t", "uncertain", True)).noted["decision"] == decision
+        assert (
+            bench.hear("n3", three.DecisionResponse("t", "uncertain", True)).noted["decision"]
+            == decision
+        )
 
 
 @pytest.mark.slow
@@ -283,15 +333,23 @@ def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
     network = protocol.networks[seed % len(protocol.networks)]
     trace = protocol.simulate(Simulation((4, 3, 2)[seed % 3], seed, network, operations=20), None)
     run = oracle.Run(rows_of(trace))
-    rules = {rule: broken for rule, broken in oracle.RULES.items() if rule != "pre-commit" or name.startswith("three")}
+    rules = {
+        rule: broken
+        for rule, broken in oracle.RULES.items()
+        if rule != "pre-commit" or name.startswith("three")
+    }
     assert {rule: broken(run) for rule, broken in rules.items()} == {rule: set() for rule in rules}
 
 
 @pytest.mark.sweep(quick=3)
-@pytest.mark.parametrize(("name", "fault"), [(n, fault) for n, p in BOTH.items() for fault in p.faults])
+@pytest.mark.parametrize(
+    ("name", "fault"), [(n, fault) for n, p in BOTH.items() for fault in p.faults]
+)
 def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     protocol = BOTH[name]
-    trace = protocol.simulate(Simulation(4, 3, protocol.networks[0], faults=(fault,), operations=150), None)
+    trace = protocol.simulate(
+        Simulation(4, 3, protocol.networks[0], faults=(fault,), operations=150), None
+    )
     assert f"fault.{fault}" in trace.names or (fault == "crash" and "commit.crash" in trace.names)
     result = analyze(trace)
     assert result.exit_code == 0, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
@@ -304,13 +362,17 @@ def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
     """The nodes go on, whatever comes; what they break is told beside what the checks find."""
     protocol = BOTH[name]
     for fault in protocol.other_faults:
-        trace = protocol.simulate(Simulation(4, 1, protocol.networks[0], faults=(fault,), operations=120), None)
+        trace = protocol.simulate(
+            Simulation(4, 1, protocol.networks[0], faults=(fault,), operations=120), None
+        )
         assert bool(trace.run.broken_assumptions) == (f"fault.{fault}" in trace.names)
         assert all(c.verdict is not Verdict.UNKNOWN for c in analyze(trace).required)
 
 
 @pytest.mark.sweep(quick=2)
-@pytest.mark.parametrize(("name", "mutant"), [(n, m.name) for n, p in BOTH.items() for m in p.mutants])
+@pytest.mark.parametrize(
+    ("name", "mutant"), [(n, m.name) for n, p in BOTH.items() for m in p.mutants]
+)
 def test_every_mutant_is_caught_within_ten_seeds(name: str, mutant: str) -> None:
     protocol = BOTH[name]
     rule = next(m.caught_by for m in protocol.mutants if m.name == mutant)
@@ -326,12 +388,20 @@ def test_every_mutant_is_caught_within_ten_seeds(name: str, mutant: str) -> None
 @pytest.mark.parametrize("name", BOTH)
 def test_clients_and_the_end(name: str) -> None:
     protocol = BOTH[name]
-    trace = protocol.simulate(Simulation(4, 2, protocol.networks[0], faults=("crash",), operations=60), None)
+    trace = protocol.simulate(
+        Simulation(4, 2, protocol.networks[0], faults=("crash",), operations=60), None
+    )
     rows = rows_of(trace)
     requests = [row for row in rows if row["name"] == "commit.request" and row["kind"] == "send"]
     assert len({row["commit.txn"] for row in requests}) == len(requests) == 60
-    outcomes = {row["commit.txn"]: row["commit.message_decision"] for row in rows if row["name"] == "commit.outcome"}
-    decisions = {row["commit.txn"]: row["commit.decision"] for row in rows if "commit.decision" in row}
+    outcomes = {
+        row["commit.txn"]: row["commit.message_decision"]
+        for row in rows
+        if row["name"] == "commit.outcome"
+    }
+    decisions = {
+        row["commit.txn"]: row["commit.decision"] for row in rows if "commit.decision" in row
+    }
     assert all(decisions[txn] == outcome for txn, outcome in outcomes.items())
     assert {"commit", "abort"} == set(outcomes.values())
     assert rows[-1]["true_time_ns"] < max(r["true_time_ns"] for r in requests) + 2 * REST + 10**9
@@ -339,8 +409,12 @@ def test_clients_and_the_end(name: str) -> None:
 
 
 def blocked_while_up(name: str, seed: int) -> int:
-    """ns that a process was blocked at most, of those that did not crash meanwhile, in a run with crashes only."""
-    trace = BOTH[name].simulate(Simulation(4, seed, "sync", faults=("crash",), operations=200), None)
+    """ns that a process was blocked at most, of those that did not crash meanwhile, in a run with
+    crashes only.
+    """
+    trace = BOTH[name].simulate(
+        Simulation(4, seed, "sync", faults=("crash",), operations=200), None
+    )
     result = analyze(trace, check=["atomic-commit.blocking"])
     blocking = next(c for c in result.checks if c.check == "atomic-commit.blocking")
     crashes = {(r["process"], r["true_time_ns"]) for r in rows_of(trace) if r["kind"] == "crash"}
@@ -355,7 +429,9 @@ def blocked_while_up(name: str, seed: int) -> int:
 
 
 def test_three_phase_commit_does_not_block_where_two_phase_commit_does() -> None:
-    """Crashes, and nothing else: who is up and uncertain decides within the bounded time of an election."""
+    """Crashes, and nothing else: who is up and uncertain decides within the bounded time of an
+    election.
+    """
     assert 0 < max(blocked_while_up("three-phase-commit", seed) for seed in (2, 7)) < 100_000_000
     assert blocked_while_up("two-phase-commit", 3) > 300_000_000
 
@@ -364,9 +440,13 @@ def test_three_phase_commit_does_not_block_where_two_phase_commit_does() -> None
 def test_other_networks_break_an_assumption_of_three_phase_commit(network: str) -> None:
     trace = THREE.simulate(Simulation(4, 0, network, faults=(), operations=40), None)
     was = "asynchronous" if network == "async" else "partially synchronous"
-    assert trace.run.broken_assumptions == (f"The network was {was}; three-phase-commit needs a synchronous one.",)
+    assert trace.run.broken_assumptions == (
+        f"The network was {was}; three-phase-commit needs a synchronous one.",
+    )
     assert "--network" in (trace.run.command or "")
-    assert "--network" not in (THREE.simulate(Simulation(4, 0, "sync", operations=1), None).run.command or "")
+    assert "--network" not in (
+        THREE.simulate(Simulation(4, 0, "sync", operations=1), None).run.command or ""
+    )
 
 
 @pytest.mark.slow
@@ -374,7 +454,9 @@ def test_a_partition_breaks_three_phase_commit_and_is_said_so() -> None:
     """What the book warns of: after a partition, both sides elect a coordinator."""
     verdicts = []
     for seed in range(12):
-        trace = THREE.simulate(Simulation(4, seed, "sync", faults=("partition",), operations=200), None)
+        trace = THREE.simulate(
+            Simulation(4, seed, "sync", faults=("partition",), operations=200), None
+        )
         result = analyze(trace, check=["atomic-commit.agreement"])
         assert any("partition" in told for told in result.broken_assumptions)
         verdicts.append(result.verdict)

@@ -51,7 +51,10 @@ def test_the_nemesis_leaves_a_majority_up_and_ends_with_everything_healed() -> N
     rows = rows_of(cluster.run().trace(Run()))
     names = {row["name"] for row in rows if "name" in row}
     assert 1 <= most <= 2
-    assert {f"fault.{name}" for name in FAULTS if name != "crash"} | {"raft.crash", "fault.heal"} <= names
+    assert {f"fault.{name}" for name in FAULTS if name != "crash"} | {
+        "raft.crash",
+        "fault.heal",
+    } <= names
     assert set(cluster.nemesis.happened) == set(FAULTS)
     network = cluster.network
     assert (network.loss, network.duplication, network.reordering) == (0, 0, 0)
@@ -83,7 +86,9 @@ time = "-2s"
 @pytest.mark.slow
 def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
     path = written(tmp_path, SCRIPT)
-    trace = RAFT.simulate(Simulation(5, 1, faults=(path,), operations=2000, settings={"membership": "none"}), None)
+    trace = RAFT.simulate(
+        Simulation(5, 1, faults=(path,), operations=2000, settings={"membership": "none"}), None
+    )
     told = [
         (row["true_time_ns"] // MILLISECOND, row["process"], row["name"])
         for row in rows_of(trace)
@@ -97,7 +102,9 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
         (1000, "nemesis", "fault.clock-step"),
         (told[5][0], "nemesis", "fault.heal"),
     ]
-    groups = next(row["fault.groups"] for row in rows_of(trace) if row.get("name") == "fault.partition")
+    groups = next(
+        row["fault.groups"] for row in rows_of(trace) if row.get("name") == "fault.partition"
+    )
     assert groups == ["n1 n2", "n3", "n4 n5"]
     times = [row["time_ns"] for row in rows_of(trace) if row["process"] == "n1"]
     falls = [before - after for before, after in itertools.pairwise(times) if after < before]
@@ -118,7 +125,11 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n1'\nrate = 1", "TK406", "rate"),
         ("[[fault]]\nat = 1\nfault = 'crash'\nprocess = 'n1'", "TK406", "a duration with a unit"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n9'", "TK406", "n9"),
-        ("[[fault]]\nat = '1s'\nfault = 'partition'\ngroups = ['n1']", "TK406", "lists of process names"),
+        (
+            "[[fault]]\nat = '1s'\nfault = 'partition'\ngroups = ['n1']",
+            "TK406",
+            "lists of process names",
+        ),
         ("[[fault]]\nat = '1s'\nfault = 'loss'\nrate = 'much'", "TK406", "fraction of messages"),
         ("fault = 3", "TK406", "[[fault]]"),
         ("[[fault]]\nat = '1s'\nname = 'crash'", "TK406", "does not name its fault"),
@@ -140,7 +151,9 @@ def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_p
     asked = Simulation(protocol.default_nodes, faults=(str(file),), operations=400)
     trace = protocol.simulate(asked, None)
     assert len(trace)
-    assert "fault.partition" in trace.names or name in ("chandy-lamport", "lai-yang"), "their runs are over by then"
+    assert "fault.partition" in trace.names or name in ("chandy-lamport", "lai-yang"), (
+        "their runs are over by then"
+    )
 
 
 def test_a_schedule_that_is_not_there() -> None:
@@ -158,11 +171,15 @@ def test_a_majority_that_is_down_at_once_is_a_broken_assumption(tmp_path: Path) 
     crash = "[[fault]]\nat = '200ms'\nfault = 'crash'\nprocess = '{}'\nfor = '300ms'\n"
     path = written(tmp_path, "".join(crash.format(name) for name in ("n1", "n2", "n3")))
     trace = RAFT.simulate(Simulation(5, 1, faults=(path,), operations=300), None)
-    assert trace.run.broken_assumptions == ("3 of 5 nodes were down at one time; raft tolerates 2.",)
+    assert trace.run.broken_assumptions == (
+        "3 of 5 nodes were down at one time; raft tolerates 2.",
+    )
     assert analyze(trace).exit_code == 0, "safety does not rest on it"
 
 
-@pytest.mark.parametrize(("side", "expected"), [("send_omission", ("a", "b")), ("receive_omission", ("b", "a"))])
+@pytest.mark.parametrize(
+    ("side", "expected"), [("send_omission", ("a", "b")), ("receive_omission", ("b", "a"))]
+)
 def test_omissions_strike_one_side_of_one_process(side: str, expected: tuple[str, str]) -> None:
     network = Network(Random(5))
     getattr(network, side)["a"] = 0.3
@@ -181,13 +198,19 @@ def test_a_paused_process_does_nothing_and_loses_nothing() -> None:
     for row in paused:
         begin = row["true_time_ns"]
         end = row["true_time_ns"] + row["fault.service_ns"]
-        inside = [r for r in rows if r["process"] == row["fault.process"] and begin < r["true_time_ns"] < end]
+        inside = [
+            r
+            for r in rows
+            if r["process"] == row["fault.process"] and begin < r["true_time_ns"] < end
+        ]
         assert inside == []
     assert not trace.is_kind(Kind.CRASH).any()
 
 
 def test_an_ambush_may_isolate_instead_of_crash() -> None:
-    """A leader that has just committed is cut off from all other nodes for a while; nobody crashes."""
+    """A leader that has just committed is cut off from all other nodes for a while; nobody
+    crashes.
+    """
     ambush = Ambush("raft.commit", 1.0, 300 * MILLISECOND, 2, fault="partition")
     schedule = Schedule(ambushes=(ambush,))
     assert schedule.kinds == ("partition",)
@@ -195,7 +218,11 @@ def test_an_ambush_may_isolate_instead_of_crash() -> None:
     cluster = Cluster(replace(plan_of(design, Simulation(5, 1, operations=100)), schedule=schedule))
     cluster.run()
     assert cluster.nemesis.happened == {"partition": None}
-    rows = [r for r in rows_of(cluster.simulator.recording.trace(Run())) if r["kind"] in ("fault", "crash")]
+    rows = [
+        r
+        for r in rows_of(cluster.simulator.recording.trace(Run()))
+        if r["kind"] in ("fault", "crash")
+    ]
     cuts = [row for row in rows if row["name"] == "fault.partition"]
     assert len(cuts) == 2
     for row in cuts:

@@ -1,4 +1,6 @@
-"""The lock service step by step, sentence by sentence, and whole runs of it and of Lamport's mutual exclusion."""
+"""The lock service step by step, sentence by sentence, and whole runs of it and of Lamport's mutual
+exclusion.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +40,11 @@ from tracekit.results import Verdict
 
 LOCK = protocols()["lock"]
 LAMPORT = protocols()["lamport-mutex"]
-RARE = {"storage-forgets-token": (4, 1000), "extend-after-expiry": (2, 1000), "no-fencing": (2, 300)}
+RARE = {
+    "storage-forgets-token": (4, 1000),
+    "extend-after-expiry": (2, 1000),
+    "no-fencing": (2, 300),
+}
 """Bugs that need a pause at the right moment: a seed and a length of the run that bring it."""
 MUTANTS = [(p, m.name, m.caught_by) for p in (LOCK, LAMPORT) for m in p.mutants]
 
@@ -74,7 +80,11 @@ def notes(effects: list[Effect]) -> list[str]:
 
 
 def answers(effects: list[Effect]) -> list[tuple[str, str]]:
-    return [(e.to, e.message.status) for e in effects if isinstance(e, Reply) and isinstance(e.message, Answer)]
+    return [
+        (e.to, e.message.status)
+        for e in effects
+        if isinstance(e, Reply) and isinstance(e.message, Answer)
+    ]
 
 
 def test_nobody_is_told_of_a_grant_that_a_majority_has_not_stored() -> None:
@@ -142,7 +152,9 @@ def test_who_takes_over_has_the_newest_table_and_lets_every_lease_begin_anew() -
     server = Server("n3")
     server.now = 10 * LEASE
     effects = server.lead((before.node.version, before.node.table))
-    assert notes(effects) == ["lock.lead", "lock.grant"], "told again: the server before may not have told it"
+    assert notes(effects) == ["lock.lead", "lock.grant"], (
+        "told again: the server before may not have told it"
+    )
     assert server.node.until["l"] == server.now + LEASE
     assert answers(server.tell("b", Acquire(1, "l", 0))) == [("b", "refused")]
 
@@ -150,7 +162,9 @@ def test_who_takes_over_has_the_newest_table_and_lets_every_lease_begin_anew() -
 def test_a_promise_keeps_servers_of_earlier_epochs_from_deciding() -> None:
     follower = Server("n2")
     follower.tell("n3", Prepare(5))
-    (answer,) = [e for e in follower.tell("n1", Store(Version(3, 1), Table({}))) if isinstance(e, Send)]
+    (answer,) = [
+        e for e in follower.tell("n1", Store(Version(3, 1), Table({}))) if isinstance(e, Send)
+    ]
     assert answer.message == Stored(5, Version(3, 1))
     assert follower.node.version == Version(0, 0)
     leader = Server()
@@ -216,8 +230,12 @@ def test_lamports_rules() -> None:
     assert isinstance(acknowledgement, Send)
     assert isinstance(acknowledgement.message, lamport.Acknowledge), "rule 2"
     assert acknowledgement.message.time > 1
-    assert not node.on_message(0, "c", lamport.Acknowledge(9)), "rule 5 (i): a asked at the same time and is first"
-    assert notes(list(node.on_message(0, "a", lamport.Release(10)))) == ["lock.grant"], "rules 4 and 5"
+    assert not node.on_message(0, "c", lamport.Acknowledge(9)), (
+        "rule 5 (i): a asked at the same time and is first"
+    )
+    assert notes(list(node.on_message(0, "a", lamport.Release(10)))) == ["lock.grant"], (
+        "rules 4 and 5"
+    )
     assert notes(list(node.on_timer(0, "release"))) == ["lock.release"], "rule 3"
 
 
@@ -239,9 +257,13 @@ def held_at_once(rows: list[dict[str, Any]], begin: str, ends: set[str]) -> bool
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_of_the_service(seed: int) -> None:
-    trace = LOCK.simulate(Simulation((3, 1, 5)[seed % 3], seed, NETWORKS[seed // 2], operations=100), None)
+    trace = LOCK.simulate(
+        Simulation((3, 1, 5)[seed % 3], seed, NETWORKS[seed // 2], operations=100), None
+    )
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
     examined = {c.check: c.examined for c in result.required}
     assert examined["lock.mutual-exclusion"]["grants"] >= 20
     assert examined["lock.lease"]["leases"] >= 20
@@ -252,7 +274,9 @@ def test_a_correct_run_of_the_service(seed: int) -> None:
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = LOCK.simulate(Simulation(3, 3, faults=(fault,), operations=80), None)
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
     assert not result.broken_assumptions
 
 
@@ -263,19 +287,25 @@ def test_a_clock_that_jumps_is_a_broken_assumption() -> None:
 
 def test_clocks_of_clients_drift_too() -> None:
     rows = rows_of(LOCK.simulate(Simulation(3, 3, faults=("clock-drift",), operations=5), None))
-    assert {"c1", "storage", "n1"} <= {row["fault.process"] for row in rows if row.get("name") == "fault.clock-drift"}
+    assert {"c1", "storage", "n1"} <= {
+        row["fault.process"] for row in rows if row.get("name") == "fault.clock-drift"
+    }
 
 
 def test_lamports_sections_exclude_each_other() -> None:
     trace = LAMPORT.simulate(Simulation(4, 7, operations=200), None)
     assert not held_at_once(rows_of(trace), "lock.grant", {"lock.release"})
     assert analyze(trace).verdict is Verdict.HOLDS
-    broken = LAMPORT.simulate(Simulation(4, 7, mutant="without-acknowledgements", operations=200), None)
+    broken = LAMPORT.simulate(
+        Simulation(4, 7, mutant="without-acknowledgements", operations=200), None
+    )
     assert held_at_once(rows_of(broken), "lock.grant", {"lock.release"})
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("protocol", "mutant", "caught_by"), MUTANTS, ids=lambda v: v if isinstance(v, str) else "")
+@pytest.mark.parametrize(
+    ("protocol", "mutant", "caught_by"), MUTANTS, ids=lambda v: v if isinstance(v, str) else ""
+)
 def test_a_mutant_is_caught(protocol: Any, mutant: str, caught_by: str) -> None:
     """Within few seeds; rarer ones begin at a seed that shows them."""
     first, operations = RARE.get(mutant, (0, 300))

@@ -1,4 +1,6 @@
-"""Multi-Paxos: sentences of the papers asked of one node, and whole runs judged by the brute-force definitions."""
+"""Multi-Paxos: sentences of the papers asked of one node, and whole runs judged by the brute-force
+definitions.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +60,9 @@ def carry_out(effects: Sequence[Effect], stable: Stable) -> None:
 
 
 def sent(effects: Sequence[Effect], kind: type) -> list[Any]:
-    found = [e.message for e in effects if isinstance(e, (Send, Reply)) and isinstance(e.message, kind)]
+    found = [
+        e.message for e in effects if isinstance(e, (Send, Reply)) and isinstance(e.message, kind)
+    ]
     return list(dict.fromkeys(found))
 
 
@@ -90,7 +94,8 @@ def test_3_a_leader_executes_phase_1_for_all_slots_at_once() -> None:
 
 def test_3_a_new_leader_proposes_what_was_reported_and_fills_the_gaps_with_no_ops() -> None:
     process, effects = leader(
-        Promise(0, (Pvalue(1, 2, write(2)), Pvalue(1, 4, write(4)))), Promise(0, (Pvalue(3, 2, write(9)),))
+        Promise(0, (Pvalue(1, 2, write(2)), Pvalue(1, 4, write(4)))),
+        Promise(0, (Pvalue(3, 2, write(9)),)),
     )
     commands = {m.pvalue.slot: m.pvalue.command for m in sent(effects, Accept)}
     assert commands == {1: None, 2: write(9), 3: None, 4: write(4)}
@@ -108,14 +113,20 @@ def test_3_a_new_leader_learns_what_is_chosen_from_those_that_know() -> None:
 def test_2_2_one_promise_holds_for_every_slot() -> None:
     acceptor = node()
     assert sent(acceptor.on_message(0, "n2", Prepare(12, 1)), Promise) == [Promise(12, (), 1, ())]
-    assert sent(acceptor.on_message(0, "n3", Accept(Pvalue(8, 77, None))), Refusal) == [Refusal(8, 12)]
+    assert sent(acceptor.on_message(0, "n3", Accept(Pvalue(8, 77, None))), Refusal) == [
+        Refusal(8, 12)
+    ]
     assert sent(acceptor.on_message(0, "n3", Prepare(8, 1)), Refusal) == [Refusal(8, 12)]
     assert sent(acceptor.on_message(0, "n2", Accept(Pvalue(12, 3, write(1)))), Accepted)
-    assert sent(acceptor.on_message(0, "n2", Prepare(17, 1)), Promise)[0].accepted == (Pvalue(12, 3, write(1)),)
+    assert sent(acceptor.on_message(0, "n2", Prepare(17, 1)), Promise)[0].accepted == (
+        Pvalue(12, 3, write(1)),
+    )
 
 
 @pytest.mark.parametrize("message", [Prepare(12, 1), Accept(Pvalue(12, 1, None))])
-def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(message: Any) -> None:
+def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(
+    message: Any,
+) -> None:
     stable = Stable()
     effects = node(stable).on_message(0, "n2", message)
     order = [type(effect) for effect in effects if isinstance(effect, (Persist, Note, Send))]
@@ -187,7 +198,11 @@ def test_a_restart_goes_on_from_the_checkpoint_and_the_log() -> None:
     again = MultiPaxosNode("n1", MEMBERS, Random(0))
     effects = again.on_start(stable)
     assert notes(effects, "smr.restart")[0]["smr.index"] == CHECKPOINT
-    assert [f["smr.index"] for f in notes(effects, "smr.apply")] == [CHECKPOINT + 1, CHECKPOINT + 2, CHECKPOINT + 3]
+    assert [f["smr.index"] for f in notes(effects, "smr.apply")] == [
+        CHECKPOINT + 1,
+        CHECKPOINT + 2,
+        CHECKPOINT + 3,
+    ]
     assert again.machine.digest == replica.machine.digest
 
 
@@ -211,7 +226,9 @@ def test_the_digest_is_of_the_state_and_not_of_the_way_there() -> None:
 
 @pytest.mark.parametrize("seed", range(4))
 def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
-    trace = PROTOCOL.simulate(Simulation((3, 5, 1, 2)[seed], seed, NETWORKS[seed % 3], operations=8, clients=2), None)
+    trace = PROTOCOL.simulate(
+        Simulation((3, 5, 1, 2)[seed], seed, NETWORKS[seed % 3], operations=8, clients=2), None
+    )
     rows = rows_of(trace)
     run = paxos.Run(rows, [row["process"] for row in rows if row.get("name") == "smr.init"])
     for name, definition in paxos.RULES.items():
@@ -224,9 +241,13 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
-    trace = PROTOCOL.simulate(Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None)
+    trace = PROTOCOL.simulate(
+        Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None
+    )
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
     assert trace.is_kind(Kind.OK).sum() > 50
 
 

@@ -1,4 +1,6 @@
-"""Sentences of the Raft paper, asked of one server at a time; section and figure stand with each test."""
+"""Sentences of the Raft paper, asked of one server at a time; section and figure stand with each
+test.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +39,9 @@ def node(*terms: int, term: int = 0, vote: str = "", members: Sequence[str] = ME
 
 
 def candidate(*terms: int) -> tuple[RaftNode, Sequence[Effect]]:
-    """n1 as a candidate of the term after `terms`, whose pre-votes were granted; and what it did to become one."""
+    """n1 as a candidate of the term after `terms`, whose pre-votes were granted; and what it did to
+    become one.
+    """
     server = node(*terms)
     server.on_timer(0, "election")
     server.on_message(0, "n2", PreVoteResponse(server.term + 1, True))
@@ -85,7 +89,12 @@ def test_5_2_a_candidate_raises_its_term_votes_for_itself_and_asks_all_others() 
 
 def test_5_2_the_election_timeout_is_chosen_at_random_from_its_interval() -> None:
     server = node()
-    delays = {e.delay_ns for _ in range(50) for e in server.on_timer(0, "election") if isinstance(e, SetTimer)}
+    delays = {
+        e.delay_ns
+        for _ in range(50)
+        for e in server.on_timer(0, "election")
+        if isinstance(e, SetTimer)
+    }
     assert len(delays) > 40
     assert min(delays) >= ELECTION_TIMEOUT[0]
     assert max(delays) <= ELECTION_TIMEOUT[1]
@@ -95,9 +104,9 @@ def test_5_2_a_server_votes_once_in_a_term_first_come_first_served() -> None:
     server = node()
     assert sent(server.on_message(0, "n2", RequestVote(1, 0, 0))) == [RequestVoteResponse(1, True)]
     assert sent(server.on_message(0, "n3", RequestVote(1, 0, 0))) == [RequestVoteResponse(1, False)]
-    assert sent(server.on_message(0, "n2", RequestVote(1, 0, 0))) == [RequestVoteResponse(1, True)], (
-        "a repeated request"
-    )
+    assert sent(server.on_message(0, "n2", RequestVote(1, 0, 0))) == [
+        RequestVoteResponse(1, True)
+    ], "a repeated request"
 
 
 def test_5_2_a_majority_of_different_voters_makes_a_leader() -> None:
@@ -126,9 +135,12 @@ def test_5_2_a_candidate_that_hears_from_the_leader_of_its_term_becomes_follower
 
 
 @pytest.mark.parametrize(
-    ("last_term", "last_index", "granted"), [(2, 3, True), (2, 4, True), (3, 1, True), (2, 2, False), (1, 9, False)]
+    ("last_term", "last_index", "granted"),
+    [(2, 3, True), (2, 4, True), (3, 1, True), (2, 2, False), (1, 9, False)],
 )
-def test_5_4_1_a_vote_goes_to_a_log_at_least_as_up_to_date(last_term: int, last_index: int, granted: bool) -> None:
+def test_5_4_1_a_vote_goes_to_a_log_at_least_as_up_to_date(
+    last_term: int, last_index: int, granted: bool
+) -> None:
     server = node(1, 1, 2)
     (answer,) = sent(server.on_message(0, "n2", RequestVote(5, last_index, last_term)))
     assert answer.granted == granted
@@ -149,7 +161,8 @@ def test_figure_2_entries_are_stable_before_they_are_acknowledged() -> None:
 
 
 @pytest.mark.parametrize(
-    ("previous", "previous_term", "success"), [(0, 0, True), (2, 1, True), (3, 2, True), (3, 1, False), (4, 2, False)]
+    ("previous", "previous_term", "success"),
+    [(0, 0, True), (2, 1, True), (3, 2, True), (3, 1, False), (4, 2, False)],
 )
 def test_5_3_the_consistency_check(previous: int, previous_term: int, success: bool) -> None:
     server = node(1, 1, 2)
@@ -169,10 +182,14 @@ def test_5_3_the_consistency_check(previous: int, previous_term: int, success: b
         (4, [4, 4], [1, 1, 2, 2, 4, 4]),
     ],
 )
-def test_figure_2_conflicting_entries_go_others_stay(previous: int, new: list[int], after: list[int]) -> None:
+def test_figure_2_conflicting_entries_go_others_stay(
+    previous: int, new: list[int], after: list[int]
+) -> None:
     server = node(1, 1, 2, 2)
     term = server.log.term_at(previous)
-    server.on_message(0, "n2", AppendEntries(4, previous, term, tuple(Entry(t, None) for t in new), 0))
+    server.on_message(
+        0, "n2", AppendEntries(4, previous, term, tuple(Entry(t, None) for t in new), 0)
+    )
     assert terms_of(server) == after
 
 

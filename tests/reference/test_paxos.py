@@ -1,4 +1,6 @@
-"""Paxos: sentences of the paper asked of one node, and whole runs judged by the brute-force definitions."""
+"""Paxos: sentences of the paper asked of one node, and whole runs judged by the brute-force
+definitions.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +38,9 @@ PROTOCOL = protocols()["paxos"]
 MEMBERS = ("n1", "n2", "n3")
 
 
-def node(stable: Stable | None = None, name: str = "n1", members: Sequence[str] = MEMBERS) -> PaxosNode:
+def node(
+    stable: Stable | None = None, name: str = "n1", members: Sequence[str] = MEMBERS
+) -> PaxosNode:
     process = PaxosNode(name, members, Random(0))
     carry_out(process.on_start(stable or Stable()), stable or Stable())
     return process
@@ -57,7 +61,9 @@ def test_2_2_an_acceptor_answers_a_prepare_request_with_a_greater_number_than_an
     assert sent(acceptor.on_message(0, "n2", Prepare(1, 7))) == [Promise(1, 7, None)]
     assert sent(acceptor.on_message(0, "n2", Prepare(1, 7))) == []
     assert sent(acceptor.on_message(0, "n3", Prepare(1, 5))) == [Refusal(1, 5, 7)]
-    assert sent(acceptor.on_message(0, "n3", Prepare(2, 5))) == [Promise(2, 5, None)], "another instance"
+    assert sent(acceptor.on_message(0, "n3", Prepare(2, 5))) == [Promise(2, 5, None)], (
+        "another instance"
+    )
 
 
 def test_2_2_the_promise_reports_the_highest_numbered_proposal_accepted() -> None:
@@ -73,11 +79,15 @@ def test_p1a_an_acceptor_accepts_unless_it_has_answered_a_greater_prepare_reques
     acceptor = node()
     acceptor.on_message(0, "n2", Prepare(1, 7))
     assert sent(acceptor.on_message(0, "n3", Accept(1, Proposal(6, "x")))) == [Refusal(1, 6, 7)]
-    assert sent(acceptor.on_message(0, "n2", Accept(1, Proposal(7, "x")))) == [Accepted(1, Proposal(7, "x"))]
+    assert sent(acceptor.on_message(0, "n2", Accept(1, Proposal(7, "x")))) == [
+        Accepted(1, Proposal(7, "x"))
+    ]
 
 
 @pytest.mark.parametrize("message", [Prepare(1, 7), Accept(1, Proposal(7, "x"))])
-def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(message: Any) -> None:
+def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(
+    message: Any,
+) -> None:
     effects = node().on_message(0, "n2", message)
     kinds = [type(effect) for effect in effects]
     assert kinds == [Persist, Note, Send]
@@ -94,7 +104,9 @@ def test_2_5_an_acceptor_remembers_after_a_failure() -> None:
 
 
 def prepared(*reports: Proposal | None) -> tuple[PaxosNode, list[Any]]:
-    """n1 of five, which has put x forward, after promises with these reports; and what it sent then."""
+    """n1 of five, which has put x forward, after promises with these reports; and what it sent
+    then.
+    """
     proposer = node(members=("n1", "n2", "n3", "n4", "n5"))
     ballot = sent(proposer.on_message(0, "c1", Submit(1, "x")))[0].ballot
     effects: list[Any] = []
@@ -118,7 +130,9 @@ def test_2_2_a_majority_of_acceptances_chooses_and_everybody_hears() -> None:
     proposer, requests = prepared(None, None)
     proposal = requests[0].proposal
     assert sent(proposer.on_message(0, "n2", Accepted(1, proposal))) == []
-    assert sent(proposer.on_message(0, "n2", Accepted(1, proposal))) == [], "the same acceptor counts once"
+    assert sent(proposer.on_message(0, "n2", Accepted(1, proposal))) == [], (
+        "the same acceptor counts once"
+    )
     told = sent(proposer.on_message(0, "n3", Accepted(1, proposal)))
     assert told == [Answer(1, "x")] + [Chosen(1, "x")] * 4
 
@@ -159,7 +173,9 @@ def test_2_2_a_refused_proposer_abandons_its_ballot_for_a_higher_one_after_a_ran
 
 @pytest.mark.parametrize("seed", range(6))
 def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
-    trace = PROTOCOL.simulate(Simulation((3, 5, 1)[seed % 3], seed, NETWORKS[seed % 3], operations=10, clients=3), None)
+    trace = PROTOCOL.simulate(
+        Simulation((3, 5, 1)[seed % 3], seed, NETWORKS[seed % 3], operations=10, clients=3), None
+    )
     rows = rows_of(trace)
     run = oracle.Run(rows, [row["process"] for row in rows if row.get("name") == "paxos.init"])
     assert run.learned
@@ -170,9 +186,13 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
-    trace = PROTOCOL.simulate(Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None)
+    trace = PROTOCOL.simulate(
+        Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None
+    )
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
     assert trace.is_kind(Kind.OK).sum() > 120
 
 
@@ -202,7 +222,9 @@ def test_every_instance_that_a_client_was_told_of_has_one_value() -> None:
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) -> None:
     for seed in range(20):
-        trace = PROTOCOL.simulate(Simulation(PROTOCOL.default_nodes, seed, mutant=mutant, operations=150), None)
+        trace = PROTOCOL.simulate(
+            Simulation(PROTOCOL.default_nodes, seed, mutant=mutant, operations=150), None
+        )
         assert trace.run.claims == PROTOCOL.claims
         result = analyze(trace, check=[BUGS[mutant].mutant.caught_by])
         if result.verdict is Verdict.VIOLATED:

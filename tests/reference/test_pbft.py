@@ -1,4 +1,6 @@
-"""PBFT: sentences of the paper asked of one replica, and whole runs judged by the brute-force definitions."""
+"""PBFT: sentences of the paper asked of one replica, and whole runs judged by the brute-force
+definitions.
+"""
 
 from __future__ import annotations
 
@@ -62,19 +64,31 @@ def replica(name: str = "n2", stable: process.Stable | None = None) -> PbftNode:
 
 def hear(node: PbftNode, *messages: tuple[str, Any]) -> list[Effect]:
     """The effects of all of these messages."""
-    return [effect for sender, message in messages for effect in node.on_message(0, sender, message)]
+    return [
+        effect for sender, message in messages for effect in node.on_message(0, sender, message)
+    ]
 
 
 def sent(done: Sequence[Effect], kind: type) -> list[Any]:
-    found = [e.message for e in done if isinstance(e, (Send, effects.Reply)) and isinstance(e.message, kind)]
+    found = [
+        e.message
+        for e in done
+        if isinstance(e, (Send, effects.Reply)) and isinstance(e.message, kind)
+    ]
     return [message for i, message in enumerate(found) if message not in found[:i]]
 
 
 def executed(done: Sequence[Effect]) -> list[str]:
-    return [str(e.fields["pbft.digest"]) for e in done if isinstance(e, Note) and e.name == "pbft.execute"]
+    return [
+        str(e.fields["pbft.digest"])
+        for e in done
+        if isinstance(e, Note) and e.name == "pbft.execute"
+    ]
 
 
-def ordered(node: PbftNode, sequence: int, request: Request | None = None, view: int = 0) -> list[Effect]:
+def ordered(
+    node: PbftNode, sequence: int, request: Request | None = None, view: int = 0
+) -> list[Effect]:
     """A request through all three phases, at a backup."""
     request = request or write(sequence)
     said = proposal(sequence, request, view)
@@ -97,7 +111,8 @@ def test_4_2_a_backup_prepares_what_the_primary_proposes_and_nothing_else() -> N
         ("n1", PrePrepare(said._replace(view=1), request)),  # not this view
         ("n1", PrePrepare(said, write(2))),  # d is not the digest for m
         ("n1", PrePrepare(said, Request(request.command, "n1"))),  # not signed by the client
-        ("n1", PrePrepare(said._replace(sequence=WINDOW + 1), request)),  # not between the water marks
+        # not between the water marks
+        ("n1", PrePrepare(said._replace(sequence=WINDOW + 1), request)),
     ]
     for message in refused:
         assert sent(hear(replica(), message), Prepare) == []
@@ -112,8 +127,12 @@ def test_4_2_one_pre_prepare_for_a_view_and_a_sequence_number() -> None:
 def test_4_2_prepared_takes_prepares_from_different_backups() -> None:
     node = replica()
     said = proposal(1)
-    early = hear(node, ("n1", PrePrepare(said, write(1))), ("n1", Prepare(said)), ("n2", Prepare(said)))
-    assert sent(early, Commit) == [], "the primary's does not count, nor does one's own a second time"
+    early = hear(
+        node, ("n1", PrePrepare(said, write(1))), ("n1", Prepare(said)), ("n2", Prepare(said))
+    )
+    assert sent(early, Commit) == [], (
+        "the primary's does not count, nor does one's own a second time"
+    )
     assert sent(hear(node, ("n3", Prepare(said))), Commit) == [Commit(said)]
 
 
@@ -130,7 +149,9 @@ def test_4_1_a_request_executed_before_is_answered_again_and_not_executed() -> N
     ordered(node, 1)
     (answer,) = sent(hear(node, ("c1", write(1))), Reply)
     assert (answer.number, answer.status) == (1, "ok")
-    assert sent(hear(node, ("c1", write(2))), Request) == [write(2)], "a backup relays it to the primary"
+    assert sent(hear(node, ("c1", write(2))), Request) == [write(2)], (
+        "a backup relays it to the primary"
+    )
 
 
 def test_4_1_a_client_waits_for_the_same_result_from_f_plus_1_replicas() -> None:
@@ -179,7 +200,9 @@ class TestViewChanges:
         hear(node, ("n1", PrePrepare(proposal(2), write(2))), ("n2", Prepare(proposal(2))))
         (change,) = sent(node.on_timer(0, "suspect"), ViewChange)
         assert (change.view, [p.proposal for p in change.prepared]) == (1, [proposal(2)])
-        assert sent(hear(node, ("n1", PrePrepare(proposal(3), write(3)))), Prepare) == [], "it takes part in no view"
+        assert sent(hear(node, ("n1", PrePrepare(proposal(3), write(3)))), Prepare) == [], (
+            "it takes part in no view"
+        )
 
     def test_f_plus_1_view_changes_are_enough_to_join(self) -> None:
         node = replica("n3")
@@ -195,7 +218,9 @@ class TestViewChanges:
         (message,) = sent(hear(node, ("n3", changes[0]), ("n4", changes[1])), NewView)
         return message  # type: ignore[no-any-return]
 
-    def test_the_new_primary_keeps_what_was_prepared_in_the_highest_view_and_fills_gaps(self) -> None:
+    def test_the_new_primary_keeps_what_was_prepared_in_the_highest_view_and_fills_gaps(
+        self,
+    ) -> None:
         assert self.new_view().proposals == (Proposal(5, 1, NO_OP), proposal(2, view=5))
 
     def test_a_backup_computes_it_itself(self) -> None:
@@ -224,12 +249,15 @@ class TestViewChanges:
         null = Proposal(5, 1, NO_OP)
         commits = [(name, Commit(one)) for one in (null, said) for name in ("n1", "n2", "n3")]
         backups = [(name, Prepare(null)) for name in ("n1", "n3")]
-        assert executed(hear(again, *backups, *commits)) == [NO_OP], "it must not take the other for null"
+        assert executed(hear(again, *backups, *commits)) == [NO_OP], (
+            "it must not take the other for null"
+        )
         assert executed(hear(again, ("n3", write(2)))) == [said.digest]
 
     def test_what_is_not_proven_does_not_count(self) -> None:
         node = replica()
-        forged = ViewChange(1, self.nothing, (Prepared(proposal(2), ("n1", "n4")),))  # n1 is the primary, no backup
+        # n1 is the primary, no backup
+        forged = ViewChange(1, self.nothing, (Prepared(proposal(2), ("n1", "n4")),))
         hear(node, ("n3", forged), ("n4", ViewChange(1, Stable(5, "x", ("n4",)), ())))
         assert node.active
 
@@ -237,7 +265,9 @@ class TestViewChanges:
 def test_a_restart_goes_on_with_what_was_said() -> None:
     stable = process.Stable()
     node = replica()
-    for effect in hear(node, ("n1", PrePrepare(proposal(1), write(1))), ("n3", Prepare(proposal(1)))):
+    for effect in hear(
+        node, ("n1", PrePrepare(proposal(1), write(1))), ("n3", Prepare(proposal(1)))
+    ):
         if isinstance(effect, Persist):
             stable.write(*effect)
     stable.write({"view": (0, None)}, 0, ())
@@ -261,25 +291,39 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("strategy", "nodes"), [*((strategy, 4) for strategy in STRATEGIES), ("equivocate", 7)])
+@pytest.mark.parametrize(
+    ("strategy", "nodes"), [*((strategy, 4) for strategy in STRATEGIES), ("equivocate", 7)]
+)
 def test_every_strategy_of_f_byzantine_replicas_is_tolerated(strategy: str, nodes: int) -> None:
-    trace = PROTOCOL.simulate(Simulation(nodes, 1, operations=30, settings={"byzantine": strategy}), None)
+    trace = PROTOCOL.simulate(
+        Simulation(nodes, 1, operations=30, settings={"byzantine": strategy}), None
+    )
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.reasons, c.violations[:1]) for c in result.required
+    ]
     assert not result.broken_assumptions
     assert sum(row.get("name") == "fault.byzantine" for row in rows_of(trace)) == (nodes - 1) // 3
 
 
 def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     settings = {"byzantine": "equivocate", "faulty": "f+1"}
-    result = analyze(PROTOCOL.simulate(Simulation(4, 1, faults=(), operations=6, settings=settings), None))
-    assert "pbft.agreement" in {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
+    result = analyze(
+        PROTOCOL.simulate(Simulation(4, 1, faults=(), operations=6, settings=settings), None)
+    )
+    assert "pbft.agreement" in {
+        check.check for check in result.checks if check.verdict is Verdict.VIOLATED
+    }
     assert result.broken_assumptions == ("2 of 4 replicas are Byzantine, but PBFT tolerates 1.",)
-    assert {violation.broken_assumption for violation in result.violations} == set(result.broken_assumptions)
+    assert {violation.broken_assumption for violation in result.violations} == set(
+        result.broken_assumptions
+    )
 
 
 @pytest.mark.sweep(quick=1)

@@ -29,10 +29,16 @@ MUTANTS = [(name, mutant.name) for name in NAMES for mutant in protocols()[name]
 @pytest.mark.parametrize("network", NETWORKS)
 def test_a_correct_run_holds(name: str, network: str) -> None:
     protocol = protocols()[name]
-    result = analyze(protocol.simulate(Simulation(protocol.default_nodes, 5, network, operations=60), None))
+    result = analyze(
+        protocol.simulate(Simulation(protocol.default_nodes, 5, network, operations=60), None)
+    )
     if network in protocol.networks:
-        assert result.exit_code == 0, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
-    assert any(" needs a " in told for told in result.broken_assumptions) == (network not in protocol.networks)
+        assert result.exit_code == 0, [
+            (c.check, c.reasons, c.violations[:1]) for c in result.required
+        ]
+    assert any(" needs a " in told for told in result.broken_assumptions) == (
+        network not in protocol.networks
+    )
 
 
 @pytest.mark.sweep(quick=3)
@@ -66,7 +72,9 @@ def test_claims_name_checks(name: str) -> None:
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str) -> None:
     protocol = protocols()[name]
-    trace = protocol.simulate(Simulation(protocol.default_nodes, 0, mutant=mutant, operations=3), None)
+    trace = protocol.simulate(
+        Simulation(protocol.default_nodes, 0, mutant=mutant, operations=3), None
+    )
     correct = Simulation(protocol.default_nodes, 0, settings=trace.run.other.get("settings", {}))
     assert trace.run.claims == declared(plan_of(designs()[name], correct)).claims
     bug = next(m for m in protocol.mutants if m.name == mutant)
@@ -75,7 +83,9 @@ def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("name", "mutant"), [pair for pair in MUTANTS if pair[0] in ("ben-or", "dht")])
+@pytest.mark.parametrize(
+    ("name", "mutant"), [pair for pair in MUTANTS if pair[0] in ("ben-or", "dht")]
+)
 def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
     """The other protocols have this test in their own files."""
     protocol = protocols()[name]
@@ -93,7 +103,9 @@ def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", NAMES)
 def test_everything_that_is_recorded_is_in_the_vocabulary(name: str) -> None:
-    trace = protocols()[name].simulate(Simulation(protocols()[name].default_nodes, 2, operations=60), None)
+    trace = protocols()[name].simulate(
+        Simulation(protocols()[name].default_nodes, 2, operations=60), None
+    )
     described = {event for vocabulary in vocabularies().values() for event in vocabulary.events}
     domains = {vocabulary.domain for vocabulary in vocabularies().values()}
     unknown = {event for event in trace.names if event.partition(".")[0] in domains} - described
@@ -106,7 +118,12 @@ def test_help_shows_what_a_protocol_takes(name: str) -> None:
     shown = CliRunner().invoke(tracekit_command, ["simulate", name, "--help"])
     assert shown.exit_code == 0
     protocol = protocols()[name]
-    for word in (*protocol.faults, *protocol.other_faults, *(m.name for m in protocol.mutants), *protocol.claims):
+    for word in (
+        *protocol.faults,
+        *protocol.other_faults,
+        *(m.name for m in protocol.mutants),
+        *protocol.claims,
+    ):
         assert word in shown.output
     for setting in protocol.settings:
         assert f"--{setting}" in shown.output
@@ -118,7 +135,10 @@ def test_the_page_of_mutants_shows_each_one_caught() -> None:
         part = page.partition(f"## {name}\n")[2].partition("\n## ")[0]
         for mutant in protocols()[name].mutants:
             row = re.search(rf"^\| `{mutant.name}`, \d+ runs \|.*$", part, re.MULTILINE)
-            assert row, f"{name} {mutant.name}: python -m reference_impls.matrix > docs/reference/mutants.md"
+            assert row, (
+                f"{name} {mutant.name}: python -m reference_impls.matrix > "
+                "docs/reference/mutants.md"
+            )
             assert re.search(r"\*\*\d+\*\*", row[0]), f"{name} {mutant.name} is not caught"
             assert f"`{mutant.name}` breaks the rule that {mutant.breaks}." in part
         correct = re.search(r"^\| correct, \d+ runs \|(.*)\|", part, re.MULTILINE)

@@ -30,7 +30,9 @@ def simulate(simulation: Simulation) -> Trace:
 
 
 @cache
-def run(seed: int, network: str = "async", faults: tuple[str, ...] | None = None, nodes: int = 5) -> Trace:
+def run(
+    seed: int, network: str = "async", faults: tuple[str, ...] | None = None, nodes: int = 5
+) -> Trace:
     return simulate(Simulation(nodes, seed, network, faults, operations=200))
 
 
@@ -112,7 +114,9 @@ def test_leases_rest_on_clocks() -> None:
     kinds = {
         fault
         for seed in range(30)
-        for fault in plan_of(designs()["raft"], Simulation(3, seed, settings={"reads": "lease"})).schedule.kinds
+        for fault in plan_of(
+            designs()["raft"], Simulation(3, seed, settings={"reads": "lease"})
+        ).schedule.kinds
     }
     assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step"}
 
@@ -144,7 +148,11 @@ def test_what_gives_a_bug_its_opportunity_breaks_nothing_by_itself(mutant: str) 
     """The faults, clients and settings of a mutant, and correct nodes."""
     design = designs()["raft"]
     bugs = {name: replace(bug, node=None) for name, bug in design.bugs.items()}
-    rows = rows_of(run_design(replace(design, bugs=bugs), Simulation(5, SEEDS[mutant], mutant=mutant, operations=100)))
+    rows = rows_of(
+        run_design(
+            replace(design, bugs=bugs), Simulation(5, SEEDS[mutant], mutant=mutant, operations=100)
+        )
+    )
     assert Replay(rows).run() == set()
     assert stale_reads(rows) == []
 
@@ -160,7 +168,11 @@ def test_every_operation_is_completed_and_the_end_is_calm() -> None:
     assert 0.9 * SETTLE < time.values.max() - last <= SETTLE + THINK[1]
     faulty = trace.is_kind(Kind.FAULT, Kind.CRASH, Kind.RESTART)
     assert time.values[faulty].max() <= last + THINK[1], "all is healed once the clients are done"
-    leaders = [row for row in rows_of(trace) if row.get("name") == "raft.append_entries" and row["true_time_ns"] > last]
+    leaders = [
+        row
+        for row in rows_of(trace)
+        if row.get("name") == "raft.append_entries" and row["true_time_ns"] > last
+    ]
     assert leaders, "heartbeats go on"
 
 
@@ -172,7 +184,10 @@ def test_an_operation_that_nobody_answers_is_left_open_and_its_process_ends() ->
     for process in open_ends:
         mine = [row for row in rows if row["process"] == process]
         assert mine[-1]["kind"] == "info"
-    kinds = {process: [r["kind"] for r in rows if r["process"] == process] for process in {r["process"] for r in rows}}
+    kinds = {
+        process: [r["kind"] for r in rows if r["process"] == process]
+        for process in {r["process"] for r in rows}
+    }
     for process, sequence in kinds.items():
         assert all(kind == "invoke" for kind in sequence[::2]), f"{process} is not sequential"
         assert all(kind != "invoke" for kind in sequence[1::2]), f"{process} is not sequential"
@@ -187,7 +202,11 @@ def test_written_values_are_unique() -> None:
 
 @pytest.mark.slow
 def test_a_cas_may_fail_and_may_succeed() -> None:
-    ends = [row["kind"] for row in rows_of(simulate(Simulation(5, 1, faults=()))) if row.get("f") == "cas"]
+    ends = [
+        row["kind"]
+        for row in rows_of(simulate(Simulation(5, 1, faults=())))
+        if row.get("f") == "cas"
+    ]
     assert ends.count("ok") > 20
     assert ends.count("fail") > 20
 
@@ -196,16 +215,26 @@ def test_what_the_trace_declares() -> None:
     trace = simulate(Simulation(5, 9, "sync", ("loss", "slow"), operations=20, clients=3))
     declared = trace.run
     assert declared.command == (
-        "tracekit simulate raft --nodes 5 --seed 9 --network sync --faults loss,slow --clients 3 --operations 20 "
-        "-o run.parquet"
+        "tracekit simulate raft --nodes 5 --seed 9 --network sync --faults loss,slow --clients 3 "
+        "--operations 20 -o run.parquet"
     )
-    assert (declared.protocol, declared.seed, declared.n, declared.f, declared.model) == ("raft", 9, 5, 2, "kv")
+    assert (declared.protocol, declared.seed, declared.n, declared.f, declared.model) == (
+        "raft",
+        9,
+        5,
+        2,
+        "kv",
+    )
     assert declared.claims == ("clock.*", "channel.delivery", "raft.*", "consistency.linearizable")
     assert declared.other["faults"] == ["loss", "slow"]
-    assert declared.other["settings"] == {name: setting.default for name, setting in PROTOCOL.settings.items()}
+    assert declared.other["settings"] == {
+        name: setting.default for name, setting in PROTOCOL.settings.items()
+    }
     assert set(declared.coverage) == set(trace.processes) - {"nemesis"}
     assert declared.bounds == {}, "a slow node keeps no bound"
-    assert simulate(Simulation(5, 9, "sync", (), operations=20)).run.bounds == {"delay_ns": 10_000_000}
+    assert simulate(Simulation(5, 9, "sync", (), operations=20)).run.bounds == {
+        "delay_ns": 10_000_000
+    }
 
 
 @pytest.mark.sweep(quick=3)
@@ -215,7 +244,9 @@ def test_claims_are_the_same_under_a_mutant(mutant: str) -> None:
 
 
 def test_a_synchronous_network_keeps_its_bound() -> None:
-    trace = simulate(Simulation(5, 4, "sync", ("loss", "duplication", "reordering", "partition"), operations=200))
+    trace = simulate(
+        Simulation(5, 4, "sync", ("loss", "duplication", "reordering", "partition"), operations=200)
+    )
     sent: dict[int, int] = {}
     delays = []
     for row in rows_of(trace):

@@ -1,4 +1,6 @@
-"""Sentences of the paper's sections 6 to 8 and of Ongaro's thesis, asked of one Raft server at a time."""
+"""Sentences of the paper's sections 6 to 8 and of Ongaro's thesis, asked of one Raft server at a
+time.
+"""
 
 from __future__ import annotations
 
@@ -43,8 +45,12 @@ def follower(*terms: int, members: Sequence[str] = MEMBERS, **settings: Any) -> 
     return server
 
 
-def leader(*terms: int, members: Sequence[str] = MEMBERS, committed: bool = True, **settings: Any) -> RaftNode:
-    """n1 as the leader of the term after `terms`; with its no-op committed, unless told otherwise."""
+def leader(
+    *terms: int, members: Sequence[str] = MEMBERS, committed: bool = True, **settings: Any
+) -> RaftNode:
+    """n1 as the leader of the term after `terms`; with its no-op committed, unless told
+    otherwise.
+    """
     server = follower(*terms, members=members, **settings)
     server.on_timer(0, "election")
     others = [member for member in members if member != "n1"]
@@ -63,7 +69,11 @@ def stores(server: RaftNode, *others: str, now: int = 0) -> list[Any]:
     number = server.round
     out = []
     for other in others:
-        out += sent(server.on_message(now, other, AppendEntriesResponse(server.term, True, match=match, round=number)))
+        out += sent(
+            server.on_message(
+                now, other, AppendEntriesResponse(server.term, True, match=match, round=number)
+            )
+        )
     return out
 
 
@@ -100,7 +110,9 @@ class TestPreVote:
         assert (server.term, server.vote) == (1, "")
 
     @pytest.mark.parametrize("request_", [PreVote(2, 0, 0), PreVote(1, 9, 1)])
-    def test_9_6_it_is_refused_to_a_log_that_is_behind_and_for_an_old_term(self, request_: PreVote) -> None:
+    def test_9_6_it_is_refused_to_a_log_that_is_behind_and_for_an_old_term(
+        self, request_: PreVote
+    ) -> None:
         assert sent(follower(1).on_message(0, "n2", request_)) == [PreVoteResponse(1, False)]
 
     def test_a_refusal_brings_a_newer_term(self) -> None:
@@ -116,7 +128,9 @@ class TestPreVote:
         assert server.term == 1
         assert sent(server.on_message(0, "n3", PreVote(2, 9, 1))) == [PreVoteResponse(1, False)]
         server.on_timer(0, "quiet")
-        assert sent(server.on_message(0, "n3", RequestVote(7, 9, 1))) == [RequestVoteResponse(7, True)]
+        assert sent(server.on_message(0, "n3", RequestVote(7, 9, 1))) == [
+            RequestVoteResponse(7, True)
+        ]
 
 
 class TestSnapshots:
@@ -130,20 +144,34 @@ class TestSnapshots:
 
     def test_7_a_restarted_server_begins_with_its_snapshot(self) -> None:
         server = RaftNode("n1", MEMBERS, Random(0))
-        server.on_start(Stable({"term": 3, "vote": "", "snapshot": snapshot(5, 2)}, [Entry(3, None)]))
-        assert (server.commit, server.applied, server.log.last_index, server.log.last_term) == (5, 5, 6, 3)
+        server.on_start(
+            Stable({"term": 3, "vote": "", "snapshot": snapshot(5, 2)}, [Entry(3, None)])
+        )
+        assert (server.commit, server.applied, server.log.last_index, server.log.last_term) == (
+            5,
+            5,
+            6,
+            3,
+        )
         assert server.store.values == {"k": "5"}
 
     def test_7_the_leader_sends_it_where_the_entries_are_gone(self) -> None:
         server = leader(1, 1, 1, compaction=2)
-        (message, *_) = sent(server.on_message(0, "n2", AppendEntriesResponse(2, False, hint=1, round=server.round)))
+        (message, *_) = sent(
+            server.on_message(0, "n2", AppendEntriesResponse(2, False, hint=1, round=server.round))
+        )
         assert isinstance(message, InstallSnapshot)
         assert message.snapshot.last_index == server.log.base == 4
 
     def test_figure_13_a_new_snapshot_takes_the_place_of_a_conflicting_log(self) -> None:
         server = follower(1, 1, 1)
         effects = server.on_message(0, "n2", InstallSnapshot(4, snapshot(2, 3), 7))
-        assert (server.log.base, server.log.last_index, server.commit, server.applied) == (2, 2, 2, 2)
+        assert (server.log.base, server.log.last_index, server.commit, server.applied) == (
+            2,
+            2,
+            2,
+            2,
+        )
         assert server.store.values == {"k": "2"}
         assert sent(effects) == [InstallSnapshotResponse(4, 2, 7)]
 
@@ -154,7 +182,9 @@ class TestSnapshots:
 
     def test_figure_13_1_an_old_term_is_refused(self) -> None:
         server = follower(5)
-        assert sent(server.on_message(0, "n2", InstallSnapshot(4, snapshot(9, 4)))) == [InstallSnapshotResponse(5, 0)]
+        assert sent(server.on_message(0, "n2", InstallSnapshot(4, snapshot(9, 4)))) == [
+            InstallSnapshotResponse(5, 0)
+        ]
         assert server.log.base == 0
 
     def test_7_a_snapshot_of_what_is_known_already_changes_nothing(self) -> None:
@@ -176,7 +206,9 @@ class TestMembership:
     def test_6_old_and_new_configuration_are_joint_until_that_is_committed(self) -> None:
         server = leader()
         server.on_message(0, "admin", AdminRequest(1, ("n1", "n2", "n3")))
-        assert server.configuration == Configuration(("n1", "n2", "n3"), MEMBERS), "in use though not committed"
+        assert server.configuration == Configuration(("n1", "n2", "n3"), MEMBERS), (
+            "in use though not committed"
+        )
         assert server.commit == 1
         stores(server, "n2", "n3")
         assert server.commit == 2, "a majority of each"
@@ -213,12 +245,16 @@ class TestMembership:
 
     def test_6_a_server_follows_the_configuration_of_its_log_back_as_well(self) -> None:
         server = follower(1)
-        server.on_message(0, "n2", AppendEntries(1, 1, 1, (Entry(1, Configuration(("n1", "n2"))),), 0))
+        server.on_message(
+            0, "n2", AppendEntries(1, 1, 1, (Entry(1, Configuration(("n1", "n2"))),), 0)
+        )
         assert server.configuration.voters == ("n1", "n2")
         server.on_message(0, "n3", AppendEntries(2, 1, 1, (Entry(2, None),), 0))
         assert server.configuration.voters == MEMBERS
 
-    def test_6_a_leader_that_is_removed_steps_down_once_the_new_configuration_is_committed(self) -> None:
+    def test_6_a_leader_that_is_removed_steps_down_once_the_new_configuration_is_committed(
+        self,
+    ) -> None:
         server = leader(members=("n1", "n2", "n3"))
         server.on_message(0, "admin", AdminRequest(1, ("n2", "n3")))
         stores(server, "n2", "n3")
@@ -277,7 +313,9 @@ class TestTransfer:
         assert sent(effects) == [RequestVote(2, 1, 1, transfer=True)] * 4
         voter = follower(1)
         voter.on_message(0, "n2", AppendEntries(1, 1, 1, (), 0))
-        assert sent(voter.on_message(0, "n3", RequestVote(2, 1, 1, transfer=True))) == [RequestVoteResponse(2, True)]
+        assert sent(voter.on_message(0, "n3", RequestVote(2, 1, 1, transfer=True))) == [
+            RequestVoteResponse(2, True)
+        ]
 
 
 class TestReads:
@@ -318,7 +356,9 @@ class TestReads:
 
     def test_6_4_1_a_restarted_voter_keeps_the_promise_that_it_may_have_given(self) -> None:
         assert follower(1, reads="lease").on_message(0, "n2", RequestVote(2, 1, 1)) == []
-        assert sent(follower(1).on_message(0, "n2", RequestVote(2, 1, 1))) == [RequestVoteResponse(2, True)]
+        assert sent(follower(1).on_message(0, "n2", RequestVote(2, 1, 1))) == [
+            RequestVoteResponse(2, True)
+        ]
 
     def test_6_2_a_leader_that_no_majority_answers_steps_down(self) -> None:
         server = leader()

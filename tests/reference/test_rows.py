@@ -1,4 +1,6 @@
-"""What every simulated trace must be as a record: clocks, messages, crashes, rows without half-made states."""
+"""What every simulated trace must be as a record: clocks, messages, crashes, rows without half-made
+states.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,9 @@ FAULTS = ("duplication", "reordering", "crash", "loss")
 
 @cache
 def rows(seed: int) -> list[dict[str, Any]]:
-    return rows_of(protocols()["raft"].simulate(Simulation(5, seed, faults=FAULTS, operations=150), None))
+    return rows_of(
+        protocols()["raft"].simulate(Simulation(5, seed, faults=FAULTS, operations=150), None)
+    )
 
 
 @cache
@@ -66,7 +70,11 @@ def test_messages_are_sent_once_and_arrive_where_they_were_sent(seed: int) -> No
         elif row["kind"] == "receive":
             send = sent[row["message"]]
             received.append(row["message"])
-            assert (send["peer"], send["process"], send["name"]) == (row["process"], row["peer"], row["name"])
+            assert (send["peer"], send["process"], send["name"]) == (
+                row["process"],
+                row["peer"],
+                row["name"],
+            )
             carried = {k: v for k, v in send.items() if k.startswith("raft.message_")}
             assert carried == {k: v for k, v in row.items() if k.startswith("raft.message_")}
     assert len(set(received)) < len(received), "some arrive twice"
@@ -97,10 +105,17 @@ def test_no_row_shows_half_a_state(seed: int) -> None:
         state = [name in row for name in ("raft.role", "raft.term", "raft.vote")]
         assert all(state) or not any(state)
         if "raft.log_from" in row:
-            assert {"raft.entry_terms", "raft.entry_digests", "raft.last_index", "raft.last_term"} <= set(row)
+            assert {
+                "raft.entry_terms",
+                "raft.entry_digests",
+                "raft.last_index",
+                "raft.last_term",
+            } <= set(row)
         if row.get("raft.role") == "leader":
             kinds.add((row["kind"], row["name"]))
-            assert row["raft.log_from"] == row["raft.last_index"], "the no-op comes with the leadership"
+            assert row["raft.log_from"] == row["raft.last_index"], (
+                "the no-op comes with the leadership"
+            )
             assert row["raft.vote"] == row["process"]
         if row["kind"] == "restart":
             assert (row["name"], row["raft.commit"]) == ("raft.restart", snapshots[row["process"]])
@@ -109,9 +124,15 @@ def test_no_row_shows_half_a_state(seed: int) -> None:
 
 
 def test_a_receive_its_state_and_its_log_change_are_one_row() -> None:
-    stored = [row for row in rows(0) if row.get("name") == "raft.append_entries" and "raft.log_from" in row]
+    stored = [
+        row
+        for row in rows(0)
+        if row.get("name") == "raft.append_entries" and "raft.log_from" in row
+    ]
     assert stored
     assert {row["kind"] for row in stored} == {"receive"}
-    voted = [row for row in rows(0) if row.get("name") == "raft.request_vote" and row.get("raft.vote")]
+    voted = [
+        row for row in rows(0) if row.get("name") == "raft.request_vote" and row.get("raft.vote")
+    ]
     assert voted
     assert all(row["kind"] == "receive" and row["raft.vote"] == row["peer"] for row in voted)

@@ -89,5 +89,7 @@ def test_the_same_seed_makes_the_same_trace_whatever_the_hash_seed(mutant: str) 
 
 
 def test_another_seed_makes_another_trace() -> None:
-    first, second = (to_table(RAFT.simulate(Simulation(3, seed, operations=20), None)) for seed in (1, 2))
+    first, second = (
+        to_table(RAFT.simulate(Simulation(3, seed, operations=20), None)) for seed in (1, 2)
+    )
     assert not first.equals(second)

@@ -102,7 +102,12 @@ def shape(rows: list[dict[str, Any]]) -> list[tuple[str, str, str | None]]:
 def test_a_note_without_a_name_joins_the_row_of_the_cause() -> None:
     a = Scripted(start_with(Send("b", Word("hello"))))
     b = Scripted(
-        message=lambda s, m: [Persist({}), Note({"test.heard": 1}), Send("a", Word("yes")), Note({}, "test.end")]
+        message=lambda s, m: [
+            Persist({}),
+            Note({"test.heard": 1}),
+            Send("a", Word("yes")),
+            Note({}, "test.end"),
+        ]
     )
     rows = Lab(a=a, b=b).rows()
     assert shape(rows) == [
@@ -127,9 +132,18 @@ def test_timers_fire_once_at_their_time_and_can_be_moved_and_cancelled() -> None
 
     def timer(now: int, name: str) -> Sequence[Effect]:
         fired.append((now, name))
-        return [SetTimer("late", 10), SetTimer("gone", 500), CancelTimer("gone")] if name == "first" else []
+        return (
+            [SetTimer("late", 10), SetTimer("gone", 500), CancelTimer("gone")]
+            if name == "first"
+            else []
+        )
 
-    effects = [SetTimer("first", 100), SetTimer("late", 1000), SetTimer("moved", 50), SetTimer("moved", 300)]
+    effects = [
+        SetTimer("first", 100),
+        SetTimer("late", 1000),
+        SetTimer("moved", 50),
+        SetTimer("moved", 300),
+    ]
     Lab(a=Scripted(start_with(*effects), timer=timer)).rows()
     assert fired == [(100, "first"), (110, "late"), (300, "moved")]
 
@@ -230,5 +244,7 @@ def test_partial_synchrony_keeps_the_bound_from_gst_on() -> None:
     network.reordering = 0.2
     before = [a for _ in range(20_000) for a in network.arrivals("a", "b", 1)]
     assert DELAY_BOUND < max(before) <= network.gst + DELAY_BOUND
-    after = [a - network.gst for _ in range(20_000) for a in network.arrivals("a", "b", network.gst)]
+    after = [
+        a - network.gst for _ in range(20_000) for a in network.arrivals("a", "b", network.gst)
+    ]
     assert max(after) <= DELAY_BOUND

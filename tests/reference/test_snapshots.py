@@ -1,4 +1,6 @@
-"""Whole runs of the snapshot algorithms: correct ones keep every rule, and every mutant is caught by its check."""
+"""Whole runs of the snapshot algorithms: correct ones keep every rule, and every mutant is caught
+by its check.
+"""
 
 from __future__ import annotations
 
@@ -141,7 +143,11 @@ def test_a_white_process_records_before_it_takes_a_red_message() -> None:
     node = LaiYangNode("a", ("a", "b", "c"), Fixed(), 8)  # type: ignore[arg-type]  # all that it is asked for
     record, to_b, _ = node.on_message(0, "b", Transfer("b#2", 5, 1))
     assert isinstance(record, Note)
-    assert record.fields == {"snapshot.id": 1, "snapshot.value": OPENING, "snapshot.before_receive": True}
+    assert record.fields == {
+        "snapshot.id": 1,
+        "snapshot.value": OPENING,
+        "snapshot.before_receive": True,
+    }
     assert to_b == Send("b", Count(1, 0))
     assert node.balance == OPENING + 5
     assert node.on_message(1, "b", Count(1, 1)) == [], "a white message is still to come"

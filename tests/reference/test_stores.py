@@ -1,4 +1,6 @@
-"""The replicated stores: rules of their papers, runs that keep their rung and not the next, mutants that fall below."""
+"""The replicated stores: rules of their papers, runs that keep their rung and not the next, mutants
+that fall below.
+"""
 
 from __future__ import annotations
 
@@ -165,7 +167,9 @@ def updates_of(effects: Sequence[Effect]) -> Updates:
 
 
 @pytest.mark.parametrize("make", [CausalReplica, EventualReplica])
-def test_a_request_that_is_repeated_is_one_update_and_is_answered_twice(make: type[Replica]) -> None:
+def test_a_request_that_is_repeated_is_one_update_and_is_answered_twice(
+    make: type[Replica],
+) -> None:
     node = restarted(make, "n1")
     first = node.on_message(0, "c1", write("x", "5", 1))
     again = node.on_message(0, "c1", write("x", "5", 1))
@@ -183,7 +187,9 @@ def test_anti_entropy_brings_what_the_mail_lost(make: type[Replica]) -> None:
     two.on_message(0, "n1", updates_of(steps[0]))
     ask = next(e for e in two.on_timer(0, "anti-entropy") if isinstance(e, Send))
     if ask.to != "n1":
-        assert sent(restarted(make, "n3").on_message(0, "n2", ask.message)) == [], "it has nothing either"
+        assert sent(restarted(make, "n3").on_message(0, "n2", ask.message)) == [], (
+            "it has nothing either"
+        )
     (missing,) = sent(one.on_message(0, "n2", ask.message))
     assert ask.message == Lacking({"n1": 1})
     assert [update.number for update in missing.updates] == [2, 3]
@@ -235,7 +241,9 @@ def test_of_concurrent_writes_the_same_one_stays_everywhere() -> None:
     assert one.read("x") == two.read("x") == "2", "same time, greater name"
 
 
-def test_a_write_is_later_than_all_that_its_replica_had_seen_and_with_machine_clocks_it_need_not_be() -> None:
+def test_a_write_is_later_than_all_that_its_replica_had_seen_and_with_machine_clocks_it_need_not_be() -> (
+    None
+):
     for make, stays in ((CausalReplica, "2"), (SkewedLastWriter, "1")):
         one = restarted(make, "n1")
         two = restarted(make, "n2")
@@ -255,7 +263,9 @@ def test_a_backup_passes_a_write_on_and_answers_when_the_primary_has_it() -> Non
     step = primary.on_message(0, "n2", Forward(request.command))
     assert Written(request.command) in sent(step, "n2")
     assert sent(backup.on_message(0, "n1", Written(request.command)), "c1") == [Response(1)]
-    assert sent(backup.on_message(0, "c1", read("x", 2))) == [Response(2, None)], "its own write has not come yet"
+    assert sent(backup.on_message(0, "c1", read("x", 2))) == [Response(2, None)], (
+        "its own write has not come yet"
+    )
     backup.on_message(0, "n1", updates_of(step))
     assert sent(backup.on_message(0, "c1", read("x", 3))) == [Response(3, "5")]
 
@@ -300,13 +310,19 @@ def test_a_counter_counts_up_and_down() -> None:
     assert counter.value == "-2"
 
 
-def test_replicas_with_the_same_updates_are_in_the_same_state_in_whatever_order_these_came() -> None:
+def test_replicas_with_the_same_updates_are_in_the_same_state_in_whatever_order_these_came() -> (
+    None
+):
     random = Random(5)
     origin = restarted(EventualReplica, "n1")
     updates = []
     for number in range(1, 40):
-        f, key = random.choice([("write", "x"), ("add", "s"), ("remove", "s"), ("increment", "n"), ("decrement", "n")])
-        step = origin.on_message(0, "c1", Request(Command("c1", number, f, key, str(random.randint(1, 3)))))
+        f, key = random.choice(
+            [("write", "x"), ("add", "s"), ("remove", "s"), ("increment", "n"), ("decrement", "n")]
+        )
+        step = origin.on_message(
+            0, "c1", Request(Command("c1", number, f, key, str(random.randint(1, 3))))
+        )
         updates.append(updates_of(step).updates[0])
     state = {key: origin.read(key) for key in ("x", "s", "n")}
     for _ in range(20):
@@ -323,7 +339,9 @@ def test_replicas_with_the_same_updates_are_in_the_same_state_in_whatever_order_
 @cache
 def run(store: str, seed: int, mutant: str | None = None) -> Trace:
     network = "async" if mutant else NETWORKS[seed % 3]
-    return protocols()[store].simulate(Simulation(3, seed, network, mutant=mutant, operations=300), None)
+    return protocols()[store].simulate(
+        Simulation(3, seed, network, mutant=mutant, operations=300), None
+    )
 
 
 def converged(rows: list[dict[str, Any]]) -> bool:
@@ -335,7 +353,9 @@ def converged(rows: list[dict[str, Any]]) -> bool:
             found.setdefault(row["key"], set()).add(row.get("value", "nil"))
             readers.setdefault(row["key"], set()).add(row["process"].partition(".")[0])
     assert found
-    assert all(len(names) == 3 for names in readers.values()), "every server was asked for every key"
+    assert all(len(names) == 3 for names in readers.values()), (
+        "every server was asked for every key"
+    )
     return all(len(values) == 1 for values in found.values())
 
 
@@ -360,7 +380,9 @@ def same_updates_same_state(rows: list[dict[str, Any]]) -> bool:
 def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> None:
     trace = run(store, seed)
     result = analyze(trace)
-    assert result.verdict is Verdict.HOLDS, [(c.check, c.verdict, c.reasons) for c in result.required]
+    assert result.verdict is Verdict.HOLDS, [
+        (c.check, c.verdict, c.reasons) for c in result.required
+    ]
     rows = rows_of(trace)
     assert converged(rows)
     if store == "abd":
@@ -389,14 +411,20 @@ def test_other_numbers_of_servers(store: str, nodes: int) -> None:
 
 @pytest.mark.parametrize("store", STORES)
 def test_the_same_seed_makes_the_same_trace(store: str) -> None:
-    first, second = (protocols()[store].simulate(Simulation(3, 4, operations=60), None) for _ in range(2))
+    first, second = (
+        protocols()[store].simulate(Simulation(3, 4, operations=60), None) for _ in range(2)
+    )
     assert to_table(first).equals(to_table(second), check_metadata=True)
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 def test_written_values_are_unique(store: str) -> None:
-    writes = [row["value"] for row in rows_of(run(store, 0)) if row["kind"] == "invoke" and row["f"] == "write"]
+    writes = [
+        row["value"]
+        for row in rows_of(run(store, 0))
+        if row["kind"] == "invoke" and row["f"] == "write"
+    ]
     assert len(writes) == len(set(writes)) > 20
 
 
@@ -413,8 +441,8 @@ ABOVE = [
 ]
 """Each store, and the next rungs of the ladder, on which it is not.
 
-`session.writes-follow-reads`, judged alone, is missing: the order in which writes were invoked fulfils it in every run
-in which nobody reads a value before it is written, so no store can fail it.
+`session.writes-follow-reads`, judged alone, is missing: the order in which writes were invoked
+fulfils it in every run in which nobody reads a value before it is written, so no store can fail it.
 """
 
 
@@ -439,7 +467,9 @@ CAUGHT = {
 
 
 def test_every_mutant_has_its_seed() -> None:
-    assert set(CAUGHT) == {(store, mutant.name) for store in STORES for mutant in protocols()[store].mutants}
+    assert set(CAUGHT) == {
+        (store, mutant.name) for store in STORES for mutant in protocols()[store].mutants
+    }
 
 
 @pytest.mark.sweep(quick=2)

@@ -1,4 +1,6 @@
-"""Real processes over TCP: what they record is right, bugs are caught there, and nothing is left behind."""
+"""Real processes over TCP: what they record is right, bugs are caught there, and nothing is left
+behind.
+"""
 
 from __future__ import annotations
 
@@ -36,13 +38,20 @@ pytestmark = pytest.mark.slow
 
 RAFT = protocols()["raft"]
 SCHEDULES = Path(__file__).parent / "schedules"
-OTHERS = [name for name, protocol in protocols().items() if "tcp" in protocol.transports and name != "raft"]
+OTHERS = [
+    name
+    for name, protocol in protocols().items()
+    if "tcp" in protocol.transports and name != "raft"
+]
 TIMED = [name for name in OTHERS if "async" not in designs()[name].networks]
 """Those whose promises rest on a bound on delay, which a machine does not give."""
 REACHES = 20.0
-"""Seconds that something may take which usually takes a moment; reached only on a machine that does nothing."""
+"""Seconds that something may take which usually takes a moment; reached only on a machine that does
+nothing."""
 
-needs_proc = pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="finds processes in /proc")
+needs_proc = pytest.mark.skipif(
+    not Path("/proc/self/stat").exists(), reason="finds processes in /proc"
+)
 
 
 def over_tcp(nodes: int = 3, operations: int = 30, **more: object) -> Simulation:
@@ -71,7 +80,12 @@ class TestRaftUnderKillsAndPartitions:
         assert {c.check: c.verdict for c in result.required if c.verdict is not Verdict.HOLDS} == {}
         assert result.exit_code == 0
         judged = {c.check for c in result.required}
-        assert {"consistency.linearizable", "clock.vector", "channel.delivery", "raft.election-safety"} <= judged
+        assert {
+            "consistency.linearizable",
+            "clock.vector",
+            "channel.delivery",
+            "raft.election-safety",
+        } <= judged
         assert result.broken_assumptions == ()
 
     def test_no_rule_is_broken_row_by_row(self, trace: Trace) -> None:
@@ -83,7 +97,9 @@ class TestRaftUnderKillsAndPartitions:
     def test_the_faults_happened_and_are_recorded(self, trace: Trace) -> None:
         rows = in_time(trace)
         notification = [
-            (row["process"], row["kind"], row["name"]) for row in rows if row["kind"] in ("crash", "restart")
+            (row["process"], row["kind"], row["name"])
+            for row in rows
+            if row["kind"] in ("crash", "restart")
         ]
         for name in ("n1", "n4"):
             assert [t for t in notification if t[0] == name] == [
@@ -100,7 +116,10 @@ class TestRaftUnderKillsAndPartitions:
         assert trace.inferred == ()
         assert "true_time_ns" not in trace
         assert "line" not in trace
-        assert trace.run.coverage.items() >= {name: {"start": True, "end": True} for name in names}.items()
+        assert (
+            trace.run.coverage.items()
+            >= {name: {"start": True, "end": True} for name in names}.items()
+        )
         assert {trace.run.clocks[name] for name in names} == {run.CLOCK}
         assert trace.run.claims == RAFT.claims
         assert trace.run.bounds == {}
@@ -118,7 +137,9 @@ class TestRaftUnderKillsAndPartitions:
     ],
 )
 def test_mutants_are_caught_over_tcp(mutant: str, schedule: str, operations: int) -> None:
-    """A seed does not decide what happens when: one run in three may miss its bug, eight runs do not."""
+    """A seed does not decide what happens when: one run in three may miss its bug, eight runs do
+    not.
+    """
     caught_by = next(m.caught_by for m in RAFT.mutants if m.name == mutant)
     for seed in range(8):
         simulation = over_tcp(3, operations, seed=seed, mutant=mutant, faults=scripted(schedule))
@@ -143,13 +164,17 @@ def test_a_protocol_that_needs_a_bound_on_delay_is_told_that_there_is_none() -> 
     protocol = protocols()[TIMED[0]]
     trace = protocol.simulate(over_tcp(operations=4, network="sync", faults=()), None)
     (broken,) = trace.run.broken_assumptions
-    assert broken == f"The network of real processes has no bound on delays; {TIMED[0]} needs a synchronous one."
+    assert broken == (
+        f"The network of real processes has no bound on delays; {TIMED[0]} needs a synchronous one."
+    )
 
 
 def test_a_lost_disk() -> None:
     trace = RAFT.simulate(over_tcp(3, 100, faults=scripted("lost-disk")), None)
     assert trace.run.broken_assumptions == ("A node lost its disk, which raft does not tolerate.",)
-    assert any(row.get("name") == "raft.init" and row["kind"] == "restart" for row in rows_of(trace))
+    assert any(
+        row.get("name") == "raft.init" and row["kind"] == "restart" for row in rows_of(trace)
+    )
 
 
 @pytest.mark.parametrize("name", ["raft", "abd", "chandy-lamport"])
@@ -171,7 +196,11 @@ class Ticker:
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         self.count += 1
         again = SetTimer("tick", 10_000_000)
-        return [Persist({"count": self.count}), Note({"demo.count": self.count}, "demo.tick"), again]
+        return [
+            Persist({"count": self.count}),
+            Note({"demo.count": self.count}, "demo.tick"),
+            again,
+        ]
 
     def on_message(self, now_ns: int, sender: str, message: object) -> Sequence[Effect]:
         return []
@@ -217,7 +246,11 @@ def test_faults_strike_clients_that_are_at_risk(tmp_path: Path) -> None:
     trace = simulate(design, over_tcp(2, faults=(str(path),)))
     rows = [row for row in in_time(trace) if row["process"] == "t1"]
     turns = [(row["kind"], row["name"]) for row in rows if row["name"] != "demo.tick"]
-    assert turns == [("internal", "demo.start"), ("crash", "eventual-kv.crash"), ("restart", "demo.start")]
+    assert turns == [
+        ("internal", "demo.start"),
+        ("crash", "eventual-kv.crash"),
+        ("restart", "demo.start"),
+    ]
     counts = [row["demo.count"] for row in rows if "demo.count" in row]
     assert counts == sorted(counts), "what was stable is found again"
     gaps = [b["time_ns"] - a["time_ns"] for a, b in pairwise(rows)]  # type: ignore[operator]
@@ -239,7 +272,9 @@ class TestWhatCannotBeHad:
     @pytest.mark.parametrize("fault", ["clock-drift", "clock-step"])
     def test_clocks_of_their_own(self, fault: str, tmp_path: Path) -> None:
         path = tmp_path / "plan.toml"
-        path.write_text(f"[[fault]]\nat = '1s'\nfault = '{fault}'\nprocess = 'n1'\ntime = '1s'\nrate = 1.1\n")
+        path.write_text(
+            f"[[fault]]\nat = '1s'\nfault = '{fault}'\nprocess = 'n1'\ntime = '1s'\nrate = 1.1\n"
+        )
         if "rate" not in FAULTS[fault].needs:
             path.write_text(path.read_text().replace("rate = 1.1\n", ""))
         for faults in ((fault,), ("crash", fault), (str(path),)):
@@ -252,7 +287,9 @@ class TestWhatCannotBeHad:
 
     def test_not_even_by_chance_or_for_a_mutant(self) -> None:
         raft = designs()["raft"]
-        drawn = {kind for seed in range(60) for kind in plan_of(raft, over_tcp(seed=seed)).schedule.kinds}
+        drawn = {
+            kind for seed in range(60) for kind in plan_of(raft, over_tcp(seed=seed)).schedule.kinds
+        }
         assert drawn == {fault for fault in raft.tolerates if not FAULTS[fault].simulated}
         bug = Bug(Mutant("m", "", ""), raft.node, ("clock-drift",))
         with pytest.raises(TracekitError, match="only be simulated"):
@@ -279,7 +316,9 @@ class TestWhatCannotBeHad:
 
 
 def children_of(pid: int) -> dict[int, str]:
-    """Processes that a process has started, each with its state: R, S, T (stopped), Z (gone, not asked after)."""
+    """Processes that a process has started, each with its state: R, S, T (stopped), Z (gone, not
+    asked after).
+    """
     found = {}
     for folder in Path("/proc").iterdir():
         if folder.name.isdigit():
@@ -338,7 +377,9 @@ class TestNothingIsLeft:
         before = len(listening()), len(children_of(os.getpid()))
         protocols()["abd"].simulate(over_tcp(operations=10, faults=()), look)
         addresses, count = seen[-1]
-        assert (len(addresses), count) == (before[0] + 1, before[1] + 3), "one socket listens for three processes"
+        assert (len(addresses), count) == (before[0] + 1, before[1] + 3), (
+            "one socket listens for three processes"
+        )
         assert all(address.startswith("0100007F:") for address in addresses), "on 127.0.0.1 only"
 
     @pytest.mark.parametrize("function", ["on_timer", "on_message"])
@@ -352,7 +393,9 @@ class TestNothingIsLeft:
         assert str(caught.value.at).startswith("n")
 
     def test_after_a_node_that_cannot_start(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(processes, "COMMAND", (sys.executable, "-c", "raise SystemExit('no such thing')"))
+        monkeypatch.setattr(
+            processes, "COMMAND", (sys.executable, "-c", "raise SystemExit('no such thing')")
+        )
         with pytest.raises(TracekitError, match="exited unexpectedly") as caught:
             RAFT.simulate(over_tcp(faults=()), None)
         assert caught.value.found == "no such thing"
@@ -378,7 +421,18 @@ from tracekit.cli.main import main
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's job in the background ignores it
 main(sys.argv[1:])
 """
-ARGUMENTS = ["simulate", "raft", "--transport", "tcp", "--nodes", "3", "--operations", "1000000", "--faults", "none"]
+ARGUMENTS = [
+    "simulate",
+    "raft",
+    "--transport",
+    "tcp",
+    "--nodes",
+    "3",
+    "--operations",
+    "1000000",
+    "--faults",
+    "none",
+]
 
 
 @needs_proc
@@ -396,7 +450,9 @@ class TestInterruptions:
         assert not any(map(runs, nodes))
         assert list(tmp_path.iterdir()) == [], "neither logs nor a trace"
 
-    def test_a_parent_that_is_killed_takes_its_nodes_along_a_stopped_one_as_well(self, tmp_path: Path) -> None:
+    def test_a_parent_that_is_killed_takes_its_nodes_along_a_stopped_one_as_well(
+        self, tmp_path: Path
+    ) -> None:
         parent, nodes = self.started(tmp_path)
         os.kill(nodes[0], signal.SIGSTOP)
         parent.kill()
@@ -422,7 +478,10 @@ class TestInterruptions:
             env={**os.environ, "TMPDIR": str(folder)},
         )
         try:
-            wait_for("clients record", lambda: any(log.stat().st_size > 5000 for log in folder.glob("*/c1.jsonl")))
+            wait_for(
+                "clients record",
+                lambda: any(log.stat().st_size > 5000 for log in folder.glob("*/c1.jsonl")),
+            )
         except BaseException:
             parent.kill()
             raise

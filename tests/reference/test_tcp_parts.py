@@ -1,4 +1,6 @@
-"""What real processes are made of: frames, the journal, the host that carries out effects, the proxy, the leash."""
+"""What real processes are made of: frames, the journal, the host that carries out effects, the
+proxy, the leash.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +70,12 @@ class TestFrames:
             AppendEntries(3, 1, 1, (Entry(2, COMMAND_X), Entry(3, None)), 1),
             Updates((Update("n1", 1, Stamp(4, "n1"), {"n2": 3}, COMMAND_X, ("a", "b")),)),
             Envelope("n1", "n2", "{}", b"\0\xff"),
-            {"term": 3, "votes": frozenset({"n1"}), "set": {1, 2}, "none": [None, 1.5, (True, b"x")]},
+            {
+                "term": 3,
+                "votes": frozenset({"n1"}),
+                "set": {1, 2},
+                "none": [None, 1.5, (True, b"x")],
+            },
         ],
     )
     def test_values_come_back_as_they_were(self, value: Any) -> None:
@@ -111,7 +118,9 @@ class TestFrames:
 
         for harmful in (
             pickle.dumps(Evil()),
-            b"creference_impls.runtime.tcp.node\nos.system\n(S'true'\ntR.".decode("unicode_escape").encode(),
+            b"creference_impls.runtime.tcp.node\nos.system\n(S'true'\ntR.".decode(
+                "unicode_escape"
+            ).encode(),
             b"\x80\x04\x8c\x21reference_impls.runtime.tcp.node\x8c\x09os.system\x93.",
         ):
             with pytest.raises(InvalidFrame):
@@ -121,7 +130,9 @@ class TestFrames:
     @examples(100)
     @given(st.binary(max_size=60))
     def test_any_bytes_are_a_value_or_foreign(self, data: bytes) -> None:
-        """But for those that number a memo: they can ask for all memory, which is why strangers are not unpickled."""
+        """But for those that number a memo: they can ask for all memory, which is why strangers are
+        not unpickled.
+        """
         data = data.replace(b"r", b"").replace(b"p", b"")
         for candidate in (data, dumps(ClientRequest(COMMAND_X))[: len(data)] + data):
             with suppress(InvalidFrame):
@@ -129,7 +140,9 @@ class TestFrames:
 
 
 cells = st.dictionaries(st.sampled_from(["term", "vote"]), st.integers(0, 9), max_size=2)
-persists = st.lists(st.tuples(cells, st.integers(0, 4), st.lists(st.integers(0, 9), max_size=3)), max_size=8)
+persists = st.lists(
+    st.tuples(cells, st.integers(0, 4), st.lists(st.integers(0, 9), max_size=3)), max_size=8
+)
 
 
 def stable_at(path: Path) -> Stable:
@@ -143,7 +156,9 @@ class TestJournal:
     def path(self, folder: pytest.TempPathFactory) -> Path:
         return folder.mktemp("journal") / "n1.journal"
 
-    def written(self, path: Path, steps: Sequence[tuple[Mapping[str, int], int, list[int]]]) -> list[Stable]:
+    def written(
+        self, path: Path, steps: Sequence[tuple[Mapping[str, int], int, list[int]]]
+    ) -> list[Stable]:
         """Writes, each after one more event; what was stable after each."""
         count = 0
         storage = Storage(path, lambda: count)
@@ -203,9 +218,18 @@ class TestJournal:
             recorder = Recorder(tmp_path / "n1.jsonl", "n1")
             storage = Storage(tmp_path / "n1.journal", lambda: recorder.events)
             notification.clear()
-            step = [Persist({"term": 1}), Note({"raft.term": 1}, "raft.x"), *[Send("n2", ClientRequest(COMMAND_X))] * 2]
+            step = [
+                Persist({"term": 1}),
+                Note({"raft.term": 1}, "raft.x"),
+                *[Send("n2", ClientRequest(COMMAND_X))] * 2,
+            ]
             host = Host(
-                Scripted(step), recorder, storage, lambda frame: notification.append("sent"), lambda: 0, again=False
+                Scripted(step),
+                recorder,
+                storage,
+                lambda frame: notification.append("sent"),
+                lambda: 0,
+                again=False,
             )
             host.take(Start())
 
@@ -248,7 +272,10 @@ def rows_of(path: Path) -> list[dict[str, Any]]:
 
 
 def played(
-    folder: Path, process: Scripted, scene: Callable[[Host], Coroutine[Any, Any, None]], again: bool = False
+    folder: Path,
+    process: Scripted,
+    scene: Callable[[Host], Coroutine[Any, Any, None]],
+    again: bool = False,
 ) -> tuple[list[dict[str, Any]], list[Frame]]:
     """The rows that a host records in a scene, and the frames that it sends."""
     sent: list[Frame] = []
@@ -278,7 +305,9 @@ def message(folder: Path) -> Envelope:
 class TestHost:
     """Rows are those that `effects` promises, as in the simulator."""
 
-    def test_a_nameless_note_joins_the_receive_and_a_named_one_does_not(self, tmp_path: Path) -> None:
+    def test_a_nameless_note_joins_the_receive_and_a_named_one_does_not(
+        self, tmp_path: Path
+    ) -> None:
         for place, (step, rows) in enumerate(
             [
                 ([Note({"demo.a": 1})], [("receive", "raft.client_request", 1)]),
@@ -301,18 +330,29 @@ class TestHost:
 
     @pytest.mark.parametrize("again", [False, True])
     def test_the_first_note_of_a_start_names_it(self, tmp_path: Path, again: bool) -> None:
-        rows, _ = played(tmp_path, Scripted([SetTimer("t", 10**12), Note({"demo.a": 1}, "demo.start")]), begun, again)
+        rows, _ = played(
+            tmp_path,
+            Scripted([SetTimer("t", 10**12), Note({"demo.a": 1}, "demo.start")]),
+            begun,
+            again,
+        )
         kind = "restart" if again else "internal"
-        assert [(row["kind"], row["name"], row["demo.a"]) for row in rows] == [(kind, "demo.start", 1)]
+        assert [(row["kind"], row["name"], row["demo.a"]) for row in rows] == [
+            (kind, "demo.start", 1)
+        ]
 
-    def test_a_restart_that_notes_nothing_is_a_row_and_a_start_is_none(self, tmp_path: Path) -> None:
+    def test_a_restart_that_notes_nothing_is_a_row_and_a_start_is_none(
+        self, tmp_path: Path
+    ) -> None:
         rows, _ = played(tmp_path, Scripted([SetTimer("t", 10**12)]), begun)
         assert rows == []
         rows, _ = played(tmp_path, Scripted([SetTimer("t", 10**12)]), begun, again=True)
         assert [row["kind"] for row in rows] == ["restart"]
 
     def test_what_is_stable_is_followed_by_the_row_that_tells_it(self, tmp_path: Path) -> None:
-        """Killed after the receive and before the note, the process must not keep what the note would have told."""
+        """Killed after the receive and before the note, the process must not keep what the note
+        would have told.
+        """
         events: list[int] = []
 
         async def scene(host: Host) -> None:
@@ -325,7 +365,9 @@ class TestHost:
             host.storage.write = look  # type: ignore[method-assign]
             host.take(message(tmp_path))
 
-        rows, _ = played(tmp_path, Scripted([Persist({"a": 1}), Note({"demo.a": 1}, "demo.n")]), scene)
+        rows, _ = played(
+            tmp_path, Scripted([Persist({"a": 1}), Note({"demo.a": 1}, "demo.n")]), scene
+        )
         assert rows[events[0]]["name"] == "demo.n"
 
     def test_operations_have_json_values_and_the_recorders_numbers(self, tmp_path: Path) -> None:
@@ -337,7 +379,9 @@ class TestHost:
             Done(),
         ]
         rows, sent = played(tmp_path, Scripted(step), begun)
-        assert [(row["kind"], row["op"], row.get("value"), row.get("replica.server")) for row in rows] == [
+        assert [
+            (row["kind"], row["op"], row.get("value"), row.get("replica.server")) for row in rows
+        ] == [
             ("invoke", 0, [1, 2], None),
             ("ok", 0, [1, 2], "n3"),
             ("invoke", 2, None, None),
@@ -346,7 +390,13 @@ class TestHost:
         assert sent == [Notification("completed"), Notification("completed"), Notification("done")]
 
     def test_timers_replace_each_other_and_can_be_cancelled(self, tmp_path: Path) -> None:
-        step = [SetTimer("a", 10**12), SetTimer("a", 1_000), SetTimer("b", 1_000), CancelTimer("b"), CancelTimer("c")]
+        step = [
+            SetTimer("a", 10**12),
+            SetTimer("a", 1_000),
+            SetTimer("b", 1_000),
+            CancelTimer("b"),
+            CancelTimer("c"),
+        ]
 
         async def scene(host: Host) -> None:
             host.take(Start())
@@ -375,7 +425,9 @@ class TestHost:
             host.take(Start())
             await asyncio.sleep(0.02)
 
-        rows, _ = played(tmp_path, Scripted([SetTimer("a", 1_000), Note({}, "demo.n"), Done()]), scene)
+        rows, _ = played(
+            tmp_path, Scripted([SetTimer("a", 1_000), Note({}, "demo.n"), Done()]), scene
+        )
         assert [row["name"] for row in rows] == ["demo.n"]
 
     def test_watched_events_are_told(self, tmp_path: Path) -> None:
@@ -434,7 +486,9 @@ class TestProxy:
 
         self.run(scene)
 
-    def test_messages_pass_unless_the_link_is_cut_and_nobody_can_pretend_to_be_another(self, tmp_path: Path) -> None:
+    def test_messages_pass_unless_the_link_is_cut_and_nobody_can_pretend_to_be_another(
+        self, tmp_path: Path
+    ) -> None:
         async def scene(proxy: Proxy, port: int) -> None:
             readers = {}
             links = {}
@@ -486,8 +540,12 @@ def test_a_node_exits_when_its_standard_input_closes(tmp_path: Path) -> None:
 
         server = await asyncio.start_server(serve, LOOPBACK, 0)
         port = server.sockets[0].getsockname()[1]
-        job = node.Job(Simulation(1), "eventual-kv", 0, 1, str(tmp_path), port, "secret", 0, os.getpid())
-        process = subprocess.Popen(COMMAND, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+        job = node.Job(
+            Simulation(1), "eventual-kv", 0, 1, str(tmp_path), port, "secret", 0, os.getpid()
+        )
+        process = subprocess.Popen(
+            COMMAND, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0
+        )
         assert process.stdin is not None
         assert process.stderr is not None
         process.stdin.write(job.to_json().encode() + b"\n")

@@ -1,4 +1,6 @@
-"""The transactional store keeps its claims, and each mutant shows the anomaly that its page names."""
+"""The transactional store keeps its claims, and each mutant shows the anomaly that its page
+names.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,15 @@ from pathlib import Path
 import pytest
 
 from reference_impls.protocols.txn_store.disk import Disk
-from reference_impls.protocols.txn_store.messages import Answer, Certify, Finish, Prepare, Read, Refusal, Span
+from reference_impls.protocols.txn_store.messages import (
+    Answer,
+    Certify,
+    Finish,
+    Prepare,
+    Read,
+    Refusal,
+    Span,
+)
 from reference_impls.protocols.txn_store.node import CONTROLS
 from reference_impls.protocols.txn_store.oracle import Certifier
 from reference_impls.protocols.txn_store.protocol import DESIGN
@@ -31,18 +41,39 @@ Y = Span(1, 1)
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("control", CONTROLS)
-@pytest.mark.parametrize("faults", [("crash", "partition"), ("loss", "duplication", "reordering")], ids=",".join)
-def test_under_faults_claims_hold_commits_last_and_no_lock_is_left(control: str, faults: tuple[str, ...]) -> None:
-    plan = plan_of(DESIGN, Simulation(3, 2, faults=faults, operations=100, settings={"control": control}))
+@pytest.mark.parametrize(
+    "faults", [("crash", "partition"), ("loss", "duplication", "reordering")], ids=",".join
+)
+def test_under_faults_claims_hold_commits_last_and_no_lock_is_left(
+    control: str, faults: tuple[str, ...]
+) -> None:
+    plan = plan_of(
+        DESIGN, Simulation(3, 2, faults=faults, operations=100, settings={"control": control})
+    )
     cluster = Cluster(plan)
     trace = cluster.run().trace(declared(plan))
-    assert analyze(trace, expect="strong-snapshot" if control == "si" else "strict-serializable").exit_code == 0
+    assert (
+        analyze(
+            trace, expect="strong-snapshot" if control == "si" else "strict-serializable"
+        ).exit_code
+        == 0
+    )
     assert set(faults) <= set(cluster.nemesis.happened) and trace.is_kind(Kind.OK).sum() > 30
     disks = [Disk(cluster.simulator.hosts[node].stable, []) for node in plan.nodes]
     assert not any(disk.table("locks") or disk.table("unfinished") for disk in disks)
-    stored = {(key, value) for disk in disks for key, old in disk.table("versions").items() for _, value in old}
+    stored = {
+        (key, value)
+        for disk in disks
+        for key, old in disk.table("versions").items()
+        for _, value in old
+    }
     commits = [one for disk in disks for one in disk.table("decisions").values() if one.commit]
-    assert stored == {(key, value) for one in commits for f, key, value in json.loads(one.response.value) if f == "w"}
+    assert stored == {
+        (key, value)
+        for one in commits
+        for f, key, value in json.loads(one.response.value)
+        if f == "w"
+    }
 
 
 @pytest.mark.sweep(quick=3)
@@ -52,8 +83,13 @@ def test_a_mutant_shows_its_anomaly_and_keeps_a_weaker_level(name: str) -> None:
     control, broken, anomaly, kept = re.findall("`(.*?)`", row)
     bug = DESIGN.bugs[name]
     assert (bug.settings["control"], bug.mutant.caught_by) == (control, f"isolation.{broken}")
-    trace = simulate(DESIGN, Simulation(3, read_trace(f"txn-store-{name}").run.seed or 0, mutant=name, operations=16))
-    found = {c.check: c for c in analyze(trace, check=[bug.mutant.caught_by, f"isolation.{kept}"]).checks}
+    trace = simulate(
+        DESIGN,
+        Simulation(3, read_trace(f"txn-store-{name}").run.seed or 0, mutant=name, operations=16),
+    )
+    found = {
+        c.check: c for c in analyze(trace, check=[bug.mutant.caught_by, f"isolation.{kept}"]).checks
+    }
     assert anomaly in {violation.anomaly for violation in found[bug.mutant.caught_by].violations}
     assert found[f"isolation.{kept}"].verdict is Verdict.HOLDS
     assert_blamed(trace, name)
@@ -64,7 +100,11 @@ def test_the_older_waits_the_younger_dies_and_a_late_copy_takes_no_lock() -> Non
     scan = Read("reader", 2, Span(0, 9))
     older = Prepare("older", 1, ((5, 1),))
     younger = Prepare("younger", 3, ((5, 2),))
-    assert [shard.serve(call) for call in (scan, older, younger)] == [Answer(scan, ()), None, Refusal(younger)]
+    assert [shard.serve(call) for call in (scan, older, younger)] == [
+        Answer(scan, ()),
+        None,
+        Refusal(younger),
+    ]
     shard.serve(Finish("reader", 4))
     assert [shard.serve(call) for call in (scan, older)] == [Refusal(scan), Answer(older)]
 
@@ -76,10 +116,17 @@ def test_a_reader_may_not_commit_behind_a_pivot() -> None:
     withdrawal = Certify("withdrawal", 0, (X, Y), ((0, -11),))
     report = Certify("report", 1, (X, Y), ())
     answers = [oracle.serve(call) for call in (deposit, withdrawal, report, deposit)]
-    assert answers == [Answer(deposit, 1), Answer(withdrawal, 2), Refusal(report), Answer(deposit, 1)]
+    assert answers == [
+        Answer(deposit, 1),
+        Answer(withdrawal, 2),
+        Refusal(report),
+        Answer(deposit, 1),
+    ]
 
 
 def test_snapshot_isolation_keeps_its_promise_and_is_not_serializable() -> None:
-    trace = simulate(DESIGN, Simulation(3, 1, faults=(), operations=100, settings={"control": "si"}))
+    trace = simulate(
+        DESIGN, Simulation(3, 1, faults=(), operations=100, settings={"control": "si"})
+    )
     assert [analyze(trace, expect=level).exit_code for level in (None, "serializable")] == [0, 1]
     assert analyze("txn-store-phantom", expect="serializable").exit_code == 1

@@ -1,14 +1,16 @@
-"""The public surface of the installed tracekit: record it, or check that a recorded one is still there.
+"""The public surface of the installed tracekit: record it, or check that a recorded one is still
+there.
 
     python -m tests.released.surface record > tests/released/surface-COMMIT.json
     python -m tests.released.surface check tests/released/surface-COMMIT.json
 
-Run it with the Python in which tracekit is installed. `check` prints one line for each thing that is gone or
-narrowed, and exits with 1 if there is any. What was added is no break.
+Run it with the Python in which tracekit is installed. `check` prints one line for each thing that
+is gone or narrowed, and exits with 1 if there is any. What was added is no break.
 
-The surface is: the names in ``tracekit.__all__``; the import paths in docs/reference/compatibility.md; the
-signatures and public members of these; commands, options and their choices; the names of checks, models, formats,
-protocols, mutants, faults and samples; the keys and values that the JSON result may have.
+The surface is: the names in ``tracekit.__all__``; the import paths in
+docs/reference/compatibility.md; the signatures and public members of these; commands, options and
+their choices; the names of checks, models, formats, protocols, mutants, faults and samples; the
+keys and values that the JSON result may have.
 """
 
 from __future__ import annotations
@@ -35,7 +37,10 @@ def main() -> int:
     """Record or check."""
     match sys.argv[1:]:
         case ["record"]:
-            lines = [f" {json.dumps(name)}: {json.dumps(value)}" for name, value in sorted(surface().items())]
+            lines = [
+                f" {json.dumps(name)}: {json.dumps(value)}"
+                for name, value in sorted(surface().items())
+            ]
             print("{\n" + ",\n".join(lines) + "\n}")
             return 0
         case ["check", path]:
@@ -96,7 +101,9 @@ def members(cls: type) -> dict[str, Any]:
 
 
 def parameters(thing: Any) -> list[str] | None:
-    """``name``: required; ``name=``: optional; ``*name``: by keyword only; ``*`` and ``**``: any more."""
+    """``name``: required; ``name=``: optional; ``*name``: by keyword only; ``*`` and ``**``: any
+    more.
+    """
     if not (inspect.isroutine(thing) or inspect.isclass(thing)) or isinstance(thing, enum.EnumMeta):
         return None
     try:
@@ -113,7 +120,9 @@ def parameters(thing: Any) -> list[str] | None:
             found += keywords(thing, parameter)
         else:
             by_keyword = "*" if parameter.kind is parameter.KEYWORD_ONLY else ""
-            found.append(f"{by_keyword}{parameter.name}{'' if parameter.default is parameter.empty else '='}")
+            found.append(
+                f"{by_keyword}{parameter.name}{'' if parameter.default is parameter.empty else '='}"
+            )
     return found
 
 
@@ -181,7 +190,9 @@ def listed() -> Surface:
             name = entry["name"]
             found[f"{kind} {name}"] = None
             found |= {f"list-key {what} {key}": None for key in entry}
-            found |= {f"mutant {name} {mutant['name']}": None for mutant in entry.get("mutants", ())}
+            found |= {
+                f"mutant {name} {mutant['name']}": None for mutant in entry.get("mutants", ())
+            }
             found |= {f"fault {name} {fault}": None for fault in entry.get("faults", ())}
             found |= {f"model-call {name} {call}": None for call in entry.get("functions", ())}
             found |= {f"model-option {name} {option}": None for option in entry.get("options", ())}
@@ -192,8 +203,12 @@ def listed() -> Surface:
 
 
 def result_keys() -> Surface:
-    """The keys and the fixed values of result.schema.json, as paths; a key that is always there is marked."""
-    schema = json.loads(resources.files("tracekit").joinpath("result.schema.json").read_text("utf-8"))
+    """The keys and the fixed values of result.schema.json, as paths; a key that is always there is
+    marked.
+    """
+    schema = json.loads(
+        resources.files("tracekit").joinpath("result.schema.json").read_text("utf-8")
+    )
     found: Surface = {}
 
     def walk(node: Any, path: str, seen: tuple[str, ...]) -> None:
@@ -242,11 +257,17 @@ def narrowed_call(old: list[str], new: list[str] | None) -> typing.Iterator[str]
             yield f"the parameter {name} is gone"
         elif parameter.endswith("=") and not after.get(name, "=").endswith("="):
             yield f"{name} is now required"
-    moved = [name for place, name in enumerate(places) if name in after and now[place : place + 1] != [name]]
+    moved = [
+        name
+        for place, name in enumerate(places)
+        if name in after and now[place : place + 1] != [name]
+    ]
     if moved:
         yield f"no longer in their places: {', '.join(moved)}"
     for name, parameter in after.items():
-        renamed = name in now and now.index(name) < len(places) and places[now.index(name)] not in after
+        renamed = (
+            name in now and now.index(name) < len(places) and places[now.index(name)] not in after
+        )
         if name not in before and not parameter.endswith("=") and not renamed:
             yield f"the new parameter {name} is required"
     yield from (f"{rest} is gone" for rest in ("*", "**") if rest in old and rest not in new)

@@ -1,4 +1,6 @@
-"""Whatever was written against a release still works. tests/test_cases.py opens the files that the releases stored."""
+"""Whatever was written against a release still works. tests/test_cases.py opens the files that the
+releases stored.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +21,17 @@ from tracekit.base.pages import pages
 from tracekit.base.statements import Code
 
 HERE = Path(__file__).parent
-RELEASES = {path.stem.removeprefix("surface-"): json.loads(path.read_text()) for path in HERE.glob("surface-*.json")}
+RELEASES = {
+    path.stem.removeprefix("surface-"): json.loads(path.read_text())
+    for path in HERE.glob("surface-*.json")
+}
 LATEST = RELEASES["9c30a57"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
-VIOLATIONS = dict(ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json")))))
-"""By sample and check: the number of violations, then the names of their anomalies. Each release adds its new ones."""
+VIOLATIONS = dict(
+    ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json"))))
+)
+"""By sample and check: the number of violations, then the names of their anomalies. Each release
+adds its new ones."""
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +41,10 @@ def today():
 
 @pytest.mark.parametrize("release", sorted(RELEASES))
 def test_nothing_is_gone_or_narrowed(release, today):
-    breaks = [line.partition(": no longer in their places")[0] for line in surface.compare(RELEASES[release], today)]
+    breaks = [
+        line.partition(": no longer in their places")[0]
+        for line in surface.compare(RELEASES[release], today)
+    ]
     assert breaks == [f"narrowed: {name}" for name in REORDERED.get(release, [])]
 
 
@@ -66,8 +77,11 @@ def test_every_name_in_the_manual_can_be_imported():
 
 def test_analyze_keeps_its_keywords():
     """Its signature takes any keyword, so the comparison of signatures cannot tell."""
-    released = {name.strip("*=") for one in RELEASES.values() for name in one["python tracekit:analyze"]}
-    released |= {name.strip("*=") for name in LATEST["python tracekit:sql"][2:]}  # It takes the same keywords.
+    released = {
+        name.strip("*=") for one in RELEASES.values() for name in one["python tracekit:analyze"]
+    }
+    # It takes the same keywords.
+    released |= {name.strip("*=") for name in LATEST["python tracekit:sql"][2:]}
     assert released - {""} - set(api.Settings.__annotations__) == {"source", "trace"}
 
 
@@ -75,8 +89,14 @@ def test_analyze_as_the_first_release_called_it():
     trace = tracekit.read_trace("history-stale-read")
     seen = []
     arguments = {"check": ["consistency.linearizable"], "expect": None, "command": "my-script"}
-    result = tracekit.analyze(trace=trace, options=None, progress=lambda *step: seen.append(step), **arguments)
-    assert (result.verdict, result.command, seen) == ("violated", "my-script", [("consistency.linearizable", 0, 1)])
+    result = tracekit.analyze(
+        trace=trace, options=None, progress=lambda *step: seen.append(step), **arguments
+    )
+    assert (result.verdict, result.command, seen) == (
+        "violated",
+        "my-script",
+        [("consistency.linearizable", 0, 1)],
+    )
     lenient = Options(skew_ns=10**12)
     assert tracekit.analyze(trace=trace, options=lenient, **arguments).verdict == "holds"
     assert tracekit.analyze(Execution(trace), **arguments).verdict == "violated"
@@ -84,7 +104,9 @@ def test_analyze_as_the_first_release_called_it():
 
 
 def test_keywords_override_options():
-    execution = Execution(tracekit.read_trace("history-stale-read"), Options(skew_ns=10**12, listed=3))
+    execution = Execution(
+        tracekit.read_trace("history-stale-read"), Options(skew_ns=10**12, listed=3)
+    )
     result = tracekit.analyze(execution, skew=0)
     assert result.verdict == "violated"
     assert result.execution.options == Options(listed=3)
@@ -104,10 +126,19 @@ def test_the_old_order_of_fields_is_refused(call):
         call()
 
 
-@pytest.mark.parametrize("value", [Run(byzantine=("n1",), claims=("raft.*",), model="kv"), CheckResult({"votes": 1})])
+@pytest.mark.parametrize(
+    "value", [Run(byzantine=("n1",), claims=("raft.*",), model="kv"), CheckResult({"votes": 1})]
+)
 def test_todays_order_of_fields_works(value):
     assert (
-        type(value)(*(getattr(value, field.name) for field in dataclasses.fields(value) if not field.kw_only)) == value
+        type(value)(
+            *(
+                getattr(value, field.name)
+                for field in dataclasses.fields(value)
+                if not field.kw_only
+            )
+        )
+        == value
     )
     assert pickle.loads(pickle.dumps(value)) == value
 
@@ -120,10 +151,14 @@ def test_anomalies_keep_their_names():
 @pytest.mark.parametrize("sample", VIOLATIONS)
 def test_violations_are_named_and_counted_as_baselines_store_them(sample):
     violated = [check for check in result_of(sample).required if check.verdict == "violated"]
-    found = {c.check: [c.violations_total, *sorted({v.anomaly for v in c.violations})] for c in violated}
+    found = {
+        c.check: [c.violations_total, *sorted({v.anomaly for v in c.violations})] for c in violated
+    }
     assert found == VIOLATIONS[sample]
 
 
 def test_the_manual_lists_every_code():
     manual = surface.MANUAL.with_name("json.md").read_text("utf-8")
-    assert [code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in manual] == []
+    assert [
+        code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in manual
+    ] == []

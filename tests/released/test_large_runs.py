@@ -16,7 +16,10 @@ from tracekit.trace.packed import Packed
 
 
 def write_wide(path, rows):
-    """One client writes 1 and another reads it, again and again. A quarter of the rows or fewer have a `rare`."""
+    """One client writes 1 and another reads it, again and again.
+
+    A quarter of the rows or fewer have a `rare`.
+    """
     number = np.arange(rows)
     columns = {
         "process": np.array(["a", "a", "b", "b"])[number % 4],
@@ -48,12 +51,16 @@ def is_packed(trace, name):
 @pytest.mark.parametrize(("name", "expected"), [("time_ns", 17), ("rare", 8)])
 def test_a_change_in_place_shows_in_later_reads_and_files(trace, name, expected, tmp_path):
     trace.get(name).values[1] += 7
-    assert trace.get(name).values[1] == trace.fields(1)[name] == trace.to_pandas()[name][1] == expected
+    assert (
+        trace.get(name).values[1] == trace.fields(1)[name] == trace.to_pandas()[name][1] == expected
+    )
     assert trace.get(name).gather(np.array([1]), np.int64).tolist() == [expected]
 
     tracekit.write_parquet(trace, tmp_path / "changed.parquet")
     jsonl.write(trace, tmp_path / "changed.jsonl")
-    copies = [tracekit.read_trace(tmp_path / f"changed.{suffix}") for suffix in ("parquet", "jsonl")]
+    copies = [
+        tracekit.read_trace(tmp_path / f"changed.{suffix}") for suffix in ("parquet", "jsonl")
+    ]
     copies += [pickle.loads(pickle.dumps(trace)), trace.select(np.arange(4))]
     assert [copy.get(name).at(1) for copy in copies] == [expected] * 4
 
@@ -71,7 +78,12 @@ def test_every_way_to_reach_an_array_gives_a_writable_one(trace):
     np.negative.at(trace.get("extra0").values, 1)
     copy = replace(trace.get("extra1"), valid=None)
     copy.values[0] = 9
-    assert (part.get("time_ns").at(0), trace.get("rare").at(0), trace.get("extra0").at(1), copy.at(0)) == (5, 0, -1, 9)
+    assert (
+        part.get("time_ns").at(0),
+        trace.get("rare").at(0),
+        trace.get("extra0").at(1),
+        copy.at(0),
+    ) == (5, 0, -1, 9)
 
 
 def test_tracekits_own_work_leaves_the_columns_packed(trace, tmp_path):
@@ -97,6 +109,9 @@ def test_the_fact_rounds_is_there_at_every_size(check, is_stale, writes):
     operations = []
     for k in range(1, writes + 1):
         seen = max(1, k - is_stale)
-        operations += [("a", "write", "x", k, 10 * k, 10 * k + 1), ("b", "read", "x", seen, 10 * k + 2, 10 * k + 3)]
+        operations += [
+            ("a", "write", "x", k, 10 * k, 10 * k + 1),
+            ("b", "read", "x", seen, 10 * k + 2, 10 * k + 3),
+        ]
     result = tracekit.analyze(operations, checks=check)[check]
     assert result.verdict == "holds" and type(result.to_json()["facts"]["rounds"]) is int

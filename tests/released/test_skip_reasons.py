@@ -1,6 +1,7 @@
 """The keys of `set_aside_counts` are sentences that never change, and each has a stable code.
 
-skip-reasons.json pins them. Add a new sentence there and to `tracekit.trace.skip_codes`, and change none.
+skip-reasons.json pins them. Add a new sentence there and to `tracekit.trace.skip_codes`, and change
+none.
 """
 
 import ast
@@ -20,7 +21,8 @@ PINNED = json.loads(Path(__file__).with_name("skip-reasons.json").read_text("utf
 ENDINGS = ["if that means nil, add `nil = true` to `*` in *"]
 """What takes the place of the star at the end of two sentences."""
 RETIRED = {"not CSV"}
-"""Only stored traces have it. It stood for a cell of more than 128 KiB, which is no longer a limit."""
+"""Only stored traces have it. It stood for a cell of more than 128 KiB, which is no longer a
+limit."""
 READERS = ("analysis/follow", "base", "formats", "inputs", "mappings", "trace")
 REASON_POSITIONS = {
     "SetAside": 1, "rejects.add": 1, "rejects.add_many": 1, "ledger.add": 1, "rows.skip": 1, "log.rows": 1,
@@ -31,14 +33,24 @@ REASON_POSITIONS = {
 
 @cache
 def modules():
-    paths = [path for folder in READERS for path in (PACKAGE / folder).rglob("*.py") if path.name != "skip_codes.py"]
+    paths = [
+        path
+        for folder in READERS
+        for path in (PACKAGE / folder).rglob("*.py")
+        if path.name != "skip_codes.py"
+    ]
     return [ast.parse(path.read_text("utf-8")) for path in paths]
 
 
 def sentence(node):
-    """The text of a string in the source, with a star for each of its placeholders. None for any other node."""
+    """The text of a string in the source, with a star for each of its placeholders.
+
+    None for any other node.
+    """
     if isinstance(node, ast.JoinedStr):
-        return "".join(part.value if isinstance(part, ast.Constant) else "*" for part in node.values)
+        return "".join(
+            part.value if isinstance(part, ast.Constant) else "*" for part in node.values
+        )
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
         return node.value.replace("{}", "*")
     return None
@@ -46,7 +58,11 @@ def sentence(node):
 
 def literal_reasons(module):
     """The reasons that a module passes as strings, or as its own constants."""
-    constants = {ast.unparse(node.targets[0]): node.value for node in module.body if isinstance(node, ast.Assign)}
+    constants = {
+        ast.unparse(node.targets[0]): node.value
+        for node in module.body
+        if isinstance(node, ast.Assign)
+    }
     for call in ast.walk(module):
         if not isinstance(call, ast.Call):
             continue
@@ -81,7 +97,11 @@ def test_harmless_reasons_have_codes_of_their_own(kind):
 
 
 def test_a_plugins_reason_has_the_code_other():
-    entries = [SetAside("a:1", "not JSON"), SetAside("a:2", "not CSV"), SetAside("a:3", "no ticket number")]
+    entries = [
+        SetAside("a:1", "not JSON"),
+        SetAside("a:2", "not CSV"),
+        SetAside("a:3", "no ticket number"),
+    ]
     assert [entry.code for entry in entries] == ["malformed", "malformed", "other"]
     assert SetAsides.of(entries).codes == {"malformed": 2, "other": 1}
 
@@ -89,13 +109,18 @@ def test_a_plugins_reason_has_the_code_other():
 def test_a_result_has_the_codes_beside_the_sentences(tmp_path):
     path = tmp_path / "run.jsonl"
     rows = [{"process": "a", "kind": "internal"}] * 5 + [{"kind": "internal"}]
-    path.write_text("".join(f"{json.dumps(row | {'time_ns': time})}\n" for time, row in enumerate(rows)))
+    path.write_text(
+        "".join(f"{json.dumps(row | {'time_ns': time})}\n" for time, row in enumerate(rows))
+    )
     result = tracekit.analyze(path)
     assert result.trace.set_aside_counts == {"the row has no process": 1}
     assert result.trace.set_aside_codes == {"field-missing": 1}
 
     document = result.to_json()
     skipped = document["trace"]["set_aside"]
-    assert (skipped["reasons"], skipped["codes"]) == ({"the row has no process": 1}, {"field-missing": 1})
+    assert (skipped["reasons"], skipped["codes"]) == (
+        {"the row has no process": 1},
+        {"field-missing": 1},
+    )
     assert [entry["code"] for entry in skipped["first"]] == ["field-missing"]
     jsonschema.validate(document, json.loads((PACKAGE / "result.schema.json").read_text("utf-8")))

@@ -1,4 +1,6 @@
-"""`--follow` resumes from the states that releases saved, and never passes because of one that it cannot use."""
+"""`--follow` resumes from the states that releases saved, and never passes because of one that it
+cannot use.
+"""
 
 import gzip
 import hashlib
@@ -17,7 +19,10 @@ from tracekit.cli.main import main
 from tracekit.inputs.config import Config
 
 STATES = Path(__file__).with_name("state")
-CASES = {case["folder"]: case for case in tomllib.loads((STATES / "MANIFEST.toml").read_text("utf-8"))["case"]}
+CASES = {
+    case["folder"]: case
+    for case in tomllib.loads((STATES / "MANIFEST.toml").read_text("utf-8"))["case"]
+}
 STATE = Path("state")
 SLOW = ("9c30a57-inferred", "9c30a57-raft")
 
@@ -38,7 +43,9 @@ def _follow_only_what_is_there(tmp_path, monkeypatch):
 
 
 def unpack(name):
-    """Copies a case to the current folder, and gives its state the absolute paths of the logs there."""
+    """Copies a case to the current folder, and gives its state the absolute paths of the logs
+    there.
+    """
     for path in (STATES / name).iterdir():
         if path.suffix == ".gz":
             Path(path.stem).write_bytes(gzip.decompress(path.read_bytes()))
@@ -71,7 +78,9 @@ def edit_progress(old, new):
 def move_to_the_default_path_of_9c30a57():
     head, _ = read_state()
     task = {key: head[key] for key in ("schema", "tool", "logs", "settings")}
-    path = Path("home", "tracekit", f"follow-{hashlib.sha256(json.dumps(task).encode()).hexdigest()[:16]}")
+    path = Path(
+        "home", "tracekit", f"follow-{hashlib.sha256(json.dumps(task).encode()).hexdigest()[:16]}"
+    )
     path.parent.mkdir(parents=True)
     STATE.rename(path)
 
@@ -91,7 +100,9 @@ def assert_uninterrupted_result(case, code, result):
 
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("is_named", [True, False], ids=["named", "default"])
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in CASES])
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in CASES]
+)
 def test_a_released_state_resumes(name, is_named, capsys):
     case = unpack(name)
     if not is_named:
@@ -139,7 +150,13 @@ def test_todays_task_depends_on_the_settings_the_horizon_and_the_mapping():
         return describe_task(["run.log"], Config(given=given), horizon)[SCHEMA]["settings"]
 
     Path("run.toml").write_text("[text]")
-    digests = [digest(), digest(6), digest(skew=0.5), digest(assume={"n": 3}), digest(from_=("run.toml",))]
+    digests = [
+        digest(),
+        digest(6),
+        digest(skew=0.5),
+        digest(assume={"n": 3}),
+        digest(from_=("run.toml",)),
+    ]
     Path("run.toml").write_text("[csv]")
     assert len({*digests, digest(from_=("run.toml",))}) == 6
     assert digest(skew=0, all=False) == digest()
@@ -148,7 +165,10 @@ def test_todays_task_depends_on_the_settings_the_horizon_and_the_mapping():
 
 def test_todays_digest_of_the_settings_never_changes():
     task = describe_task(["run.log"], Config(given={"check": ("raft.*",), "skew": 0.005}), 5000)
-    assert task[SCHEMA]["settings"] == "48c93cc29a9241d7c1cf12b01cebf2549f862a47d18db20ea2b73ce8ad971aa2"
+    assert (
+        task[SCHEMA]["settings"]
+        == "48c93cc29a9241d7c1cf12b01cebf2549f862a47d18db20ea2b73ce8ad971aa2"
+    )
 
 
 UNUSABLE = {

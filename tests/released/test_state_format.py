@@ -1,7 +1,9 @@
-"""The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by accident.
+"""The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by
+accident.
 
-You may add a class, a code, a cut or a setting to that file. To change or remove one, or to change a class's fields,
-introduce a new format and convert the old one when it is loaded. The one exception is a field in ``ADDED_FIELDS``.
+You may add a class, a code, a cut or a setting to that file. To change or remove one, or to change
+a class's fields, introduce a new format and convert the old one when it is loaded. The one
+exception is a field in ``ADDED_FIELDS``.
 """
 
 import json
@@ -37,7 +39,9 @@ def members(kind):
 
 
 def reachable(annotation, seen):
-    """Adds the classes that a value with this annotation may contain, going by the annotations of their fields."""
+    """Adds the classes that a value with this annotation may contain, going by the annotations of
+    their fields.
+    """
     if typing.get_origin(annotation) is not Callable:
         for argument in typing.get_args(annotation):
             reachable(argument, seen)
@@ -48,7 +52,9 @@ def reachable(annotation, seen):
     elif is_dataclass(annotation) and annotation.__module__.startswith("tracekit."):
         seen.add(annotation)
         for name in stored_fields(annotation):
-            owner = next(base for base in annotation.__mro__ if name in vars(base).get("__annotations__", ()))
+            owner = next(
+                base for base in annotation.__mro__ if name in vars(base).get("__annotations__", ())
+            )
             names = {"Trace": Trace, **vars(sys.modules[owner.__module__])}
             reachable(eval(owner.__annotations__[name], names), seen)
         for subclass in annotation.__subclasses__():
@@ -96,7 +102,9 @@ def test_the_results_of_checks_can_be_stored(sample):
     """Annotations do not show what a check puts into its facts and statements."""
     checks = tracekit.analyze(sample).checks
     stored = json.loads(json.dumps(encode(checks, [])))
-    assert [check.to_json() for check in decode(stored, [])] == [check.to_json() for check in checks]
+    assert [check.to_json() for check in decode(stored, [])] == [
+        check.to_json() for check in checks
+    ]
 
 
 def test_every_class_of_the_first_format_is_in_the_table():

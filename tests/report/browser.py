@@ -1,4 +1,6 @@
-"""A real Chromium for the tests of the page; they are skipped, with the reason, where none is installed."""
+"""A real Chromium for the tests of the page; they are skipped, with the reason, where none is
+installed.
+"""
 
 from __future__ import annotations
 
@@ -33,11 +35,15 @@ DRAWN = f"""(article) => new Promise((resolve, reject) => {{
   observer.observe(root, {{ attributeFilter: ["data-read"] }});
   check();
 }})"""
-"""Resolves as soon as an article has its picture. Playwright's own waits poll, with pauses of up to 500 ms."""
+"""Resolves as soon as an article has its picture. Playwright's own waits poll, with pauses of up to
+500 ms."""
 
 
 class Tab:
-    """A tab, with everything that its pages said or asked for. Tests share one: a new one costs more than most do."""
+    """A tab, with everything that its pages said or asked for.
+
+    Tests share one: a new one costs more than most do.
+    """
 
     def __init__(self, browser: Any, scripts: bool = True) -> None:
         self.page = browser.new_page(java_script_enabled=scripts)
@@ -45,7 +51,9 @@ class Tab:
         self.requests: list[str] = []
         self.allowed = ""
         self.page.set_default_timeout(PATIENCE_MS)
-        self.page.on("console", lambda message: self.console.append(f"{message.type}: {message.text}"))
+        self.page.on(
+            "console", lambda message: self.console.append(f"{message.type}: {message.text}")
+        )
         self.page.on("pageerror", lambda error: self.console.append(f"error: {error}"))
         self.page.route(lambda url: not url.startswith(self.allowed), self._refuse)
 
@@ -53,8 +61,13 @@ class Tab:
         self.requests.append(route.request.url)
         route.abort()
 
-    def open(self, file: Path | str, place: str = "", width: int = 1280, theme: str = "light") -> None:
-        """Opens a file or an address. It may ask only for what begins like it: ``page/style.css`` for ``page.html``."""
+    def open(
+        self, file: Path | str, place: str = "", width: int = 1280, theme: str = "light"
+    ) -> None:
+        """Opens a file or an address.
+
+        It may ask only for what begins like it: ``page/style.css`` for ``page.html``.
+        """
         self.leave()
         address = file if isinstance(file, str) else file.resolve().as_uri()
         self.allowed = address.removesuffix(".html")
@@ -91,9 +104,13 @@ class Tab:
         """Where in the window each text of the lanes stands."""
         picture = self.picture()
         texts = [shape for shape in picture if shape.text]
-        above = float(picture.attrib["transform"].split()[1].rstrip(")")) - 4  # a text's middle is above its baseline
+        # a text's middle is above its baseline
+        above = float(picture.attrib["transform"].split()[1].rstrip(")")) - 4
         box = self.page.locator(".lanes canvas:visible").bounding_box()
-        return {str(t.text): (box["x"] + float(t.attrib["x"]), box["y"] + float(t.attrib["y"]) + above) for t in texts}
+        return {
+            str(t.text): (box["x"] + float(t.attrib["x"]), box["y"] + float(t.attrib["y"]) + above)
+            for t in texts
+        }
 
     def drag(self, x: float, y: float, to: float) -> None:
         """Sideways."""

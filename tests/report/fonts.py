@@ -1,4 +1,7 @@
-"""The fonts of the test browser. DejaVu Sans is the widest font that the page commonly gets, so it is the only one."""
+"""The fonts of the test browser.
+
+DejaVu Sans is the widest font that the page commonly gets, so it is the only one.
+"""
 
 from __future__ import annotations
 
@@ -26,17 +29,23 @@ USE_NARROW_FONT = """async () => {
   document.documentElement.style.setProperty("--sans", "Narrow");
   dispatchEvent(new Event("resize"));
 }"""
-"""Redraws the open page with DejaVu Sans scaled to about the width of Arial, which needs no other font installed."""
+"""Redraws the open page with DejaVu Sans scaled to about the width of Arial, which needs no other
+font installed."""
 
 
 def write_font_configuration(folder: Path) -> Path:
-    """Writes a fontconfig file that hides every font except DejaVu. Skips the test if DejaVu is not installed."""
+    """Writes a fontconfig file that hides every font except DejaVu.
+
+    Skips the test if DejaVu is not installed.
+    """
     if shutil.which("fc-list") is None:
         pytest.skip(f"cannot look for {WIDE_FONT}: install fontconfig")
     (folder / "fonts").mkdir()
     for face in FACES:
         command = ["fc-list", "--format", "%{file}\n", f":postscriptname={face}"]
-        files = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
+        files = subprocess.run(
+            command, capture_output=True, text=True, check=True
+        ).stdout.splitlines()
         if not files:
             pytest.skip(f"the font {face} is not installed: install fonts-dejavu-core")
         (folder / "fonts" / f"{face}.ttf").symlink_to(min(files))
@@ -46,7 +55,9 @@ def write_font_configuration(folder: Path) -> Path:
 
 
 def fonts_in_use(page: Any, selector: str) -> set[str]:
-    """The font families that Chromium really draws an element's text with, whatever its style asks for."""
+    """The font families that Chromium really draws an element's text with, whatever its style asks
+    for.
+    """
     session = page.context.new_cdp_session(page)
     session.send("DOM.enable")
     session.send("CSS.enable")

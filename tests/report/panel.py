@@ -34,10 +34,14 @@ def read_marked(tab):
 
 
 def read_terminal(execution, event):
-    text = format_state(execution, execution.derive(Numbering).position, execution.trace.find(event), width=10**6)
+    text = format_state(
+        execution, execution.derive(Numbering).position, execution.trace.find(event), width=10**6
+    )
     cells = {}
     for block in text.split("\n\n")[:-1]:
-        (table, *columns), *rows = (re.split("  +", line) for line in block.splitlines() if "--browser" not in line)
+        (table, *columns), *rows = (
+            re.split("  +", line) for line in block.splitlines() if "--browser" not in line
+        )
         for name, *texts in rows:
             for column, cell in zip(columns, texts, strict=True):
                 cells[table, name.removesuffix(" (down)"), column] = cell.removesuffix(" *")

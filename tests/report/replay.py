@@ -1,7 +1,8 @@
-"""An oracle for the state panel: replays each process's events one by one, with plain dictionaries and lists.
+"""An oracle for the state panel: replays each process's events one by one, with plain dictionaries
+and lists.
 
-It shares no code with `tracekit.report.state`, and does not read the vocabularies' declarations. A state maps
-(table, process, column) to a cell's text. Cells that are unknown or empty are left out.
+It shares no code with `tracekit.report.state`, and does not read the vocabularies' declarations. A
+state maps (table, process, column) to a cell's text. Cells that are unknown or empty are left out.
 """
 
 import json
@@ -15,7 +16,12 @@ def read_events(trace):
     lanes = {name: [] for name in trace.processes}
     for row in sorted(range(len(trace)), key=lambda row: trace.seq[row]):
         process = trace.processes[trace.process[row]]
-        event = {"name": "", **trace.fields(row), "kind": Kind(trace.kind[row]).label, "process": process}
+        event = {
+            "name": "",
+            **trace.fields(row),
+            "kind": Kind(trace.kind[row]).label,
+            "process": process,
+        }
         lanes[process].append(event)
     return lanes
 
@@ -48,7 +54,11 @@ def state_at(lanes, cut):
         tables["Locks"] = replay_locks(past, lanes)
         tables["Balances and channels"] = replay_bank(process, lanes, cut)
         for title, cells in tables.items():
-            state |= {(title, process, column): as_text(value) for column, value in cells.items() if value is not None}
+            state |= {
+                (title, process, column): as_text(value)
+                for column, value in cells.items()
+                if value is not None
+            }
     return state
 
 
@@ -63,7 +73,9 @@ def as_items(labels):
 
 
 def copy_fields(event, cells, columns, prefix=""):
-    cells.update({prefix + column: event[field] for field, column in columns.items() if field in event})
+    cells.update(
+        {prefix + column: event[field] for field, column in columns.items() if field in event}
+    )
 
 
 def replay_latest(columns):
@@ -94,7 +106,9 @@ def replay_raft(events, lanes):
         cells[f"entry {index}"] = f"t{term}"
         runs[term].append(index)
     ranges = {term: "-".join(map(str, sorted({run[0], run[-1]}))) for term, run in runs.items()}
-    return cells | {"log": ", ".join(f"{indexes} t{term}" for term, indexes in ranges.items()) or "empty"}
+    return cells | {
+        "log": ", ".join(f"{indexes} t{term}" for term, indexes in ranges.items()) or "empty"
+    }
 
 
 def replay_log(events, lanes):
@@ -112,7 +126,11 @@ def replay_log(events, lanes):
 
 def replay_paxos(events, lanes):
     instances = {event.get("paxos.instance") for lane in lanes.values() for event in lane} - {None}
-    columns = {"paxos.promised": "promised", "paxos.accepted_ballot": "accepted", "paxos.accepted_value": "value"}
+    columns = {
+        "paxos.promised": "promised",
+        "paxos.accepted_ballot": "accepted",
+        "paxos.accepted_value": "value",
+    }
     cells = {}
     for event in events:
         for instance in [event["paxos.instance"]] if "paxos.instance" in event else instances:
@@ -123,7 +141,12 @@ def replay_paxos(events, lanes):
 
 
 def replay_pbft(events):
-    reached = {"pre_prepare": "pre-prepared", "prepare": "pre-prepared", "commit": "prepared", "execute": "executed"}
+    reached = {
+        "pre_prepare": "pre-prepared",
+        "prepare": "pre-prepared",
+        "commit": "prepared",
+        "execute": "executed",
+    }
     phases = [None, "pre-prepared", "prepared", "executed"]
     cells = {}
     for event in events:
@@ -141,7 +164,9 @@ def replay_pbft(events):
             if "pbft.view" not in events[0]:  # A Byzantine replica records only its messages.
                 cells["view"] = event["pbft.view"]
             slot = f"sequence {event['pbft.sequence']}"
-            cells[f"{slot}: phase"] = max(reached[name], cells.get(f"{slot}: phase"), key=phases.index)
+            cells[f"{slot}: phase"] = max(
+                reached[name], cells.get(f"{slot}: phase"), key=phases.index
+            )
             cells[f"{slot}: request"] = event["pbft.digest"]
     return cells
 
@@ -201,7 +226,11 @@ def replay_bank(process, lanes, cut):
     in_flight = []
     for sender, events in lanes.items():
         for event in events[: cut[sender]]:
-            if event["kind"] == "send" and event["peer"] == process and event["message"] not in received:
+            if (
+                event["kind"] == "send"
+                and event["peer"] == process
+                and event["message"] not in received
+            ):
                 what = event.get("snapshot.value", f"marker #{event.get('snapshot.id')}")
                 in_flight.append(f"{what} from {sender}")
     return {"balance": balance if past else None, "in flight to it": as_items(in_flight)}
@@ -210,7 +239,9 @@ def replay_bank(process, lanes, cut):
 def replay_replica(events):
     cells = {}
     for event in events:
-        copy_fields(event, cells, {"replica.update": "last update", "replica.digest": "last digest"})
+        copy_fields(
+            event, cells, {"replica.update": "last update", "replica.digest": "last digest"}
+        )
         copy_fields(event, cells, {"replica.value": "value"}, f"{event.get('replica.key')}: ")
     return cells
 
@@ -227,7 +258,12 @@ def replay_calls(events):
 
 
 def replay_hash_table(events):
-    patterns = {"dht.node": "{}", "dht.status": "({})", "dht.predecessor": "after {}", "dht.successor": "before {}"}
+    patterns = {
+        "dht.node": "{}",
+        "dht.status": "({})",
+        "dht.predecessor": "after {}",
+        "dht.successor": "before {}",
+    }
     nodes = {}
     keys = []
     for event in events:
@@ -247,11 +283,15 @@ def replay_hash_table(events):
 
 REPLAYS = {
     "PBFT": replay_pbft,
-    "State machines": replay_latest({"smr.index": "index", "smr.command": "last command", "smr.state": "state"}),
+    "State machines": replay_latest(
+        {"smr.index": "index", "smr.command": "last command", "smr.state": "state"}
+    ),
     "Atomic commit": replay_commit,
     "Replicas": replay_replica,
     "Calls": replay_calls,
     "Hash table": replay_hash_table,
-    "Latest values": replay_latest({f"zab.{name}": f"zab.{name}" for name in ("epoch", "role", "zxid", "digest")}),
+    "Latest values": replay_latest(
+        {f"zab.{name}": f"zab.{name}" for name in ("epoch", "role", "zxid", "digest")}
+    ),
     "Clocks": replay_latest({"lamport": "Lamport", "vclock": "vector"}),
 }

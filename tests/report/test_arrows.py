@@ -1,4 +1,6 @@
-"""The lanes of a busy run: types of messages, their filter, the arrow that breaks a rule, and labels over bars."""
+"""The lanes of a busy run: types of messages, their filter, the arrow that breaks a rule, and
+labels over bars.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,9 @@ def list_types(script: Script) -> list[str]:
     by_number = gzip.decompress(base64.b64decode(packed["codes"]["data"]))
     codes = [by_number[number] for number in columns.number]
     assert codes[::2] == codes[1::2]
-    return [packed["names"][code // 2 - 1] + (" response" if code % 2 else "") for code in codes[::2]]
+    return [
+        packed["names"][code // 2 - 1] + (" response" if code % 2 else "") for code in codes[::2]
+    ]
 
 
 def replicate(*sizes: int | None, **response: Any) -> Script:
@@ -46,21 +50,38 @@ def replicate(*sizes: int | None, **response: Any) -> Script:
 
 def count_shapes(tab: Tab) -> Counter[str]:
     """Counts the dots of the saved picture, and its lines by their dashes."""
-    return Counter("dot" if "a" in one.get("d", "") else one.get("stroke-dasharray", "") for one in tab.picture())
+    return Counter(
+        "dot" if "a" in one.get("d", "") else one.get("stroke-dasharray", "")
+        for one in tab.picture()
+    )
 
 
 def test_only_an_append_that_is_known_to_be_empty_is_a_heartbeat() -> None:
     append = [APPEND, f"{APPEND} response"]
-    assert list_types(replicate(2, 0, None)) == [*append, "heartbeat", "heartbeat response", *append]
+    assert list_types(replicate(2, 0, None)) == [
+        *append,
+        "heartbeat",
+        "heartbeat response",
+        *append,
+    ]
 
 
 def test_a_refusal_is_not_hidden_with_its_heartbeat() -> None:
-    assert list_types(replicate(0, raft__message_reject=True)) == ["heartbeat", f"{APPEND} response"]
+    assert list_types(replicate(0, raft__message_reject=True)) == [
+        "heartbeat",
+        f"{APPEND} response",
+    ]
 
 
 def test_names_give_the_types_and_rare_ones_share_one() -> None:
     script = Script(("a", "b"))
-    names = ["paxos.heartbeat", "MsgHeartbeatResp", "snapshot.marker", "get_request", "get_response"]
+    names = [
+        "paxos.heartbeat",
+        "MsgHeartbeatResp",
+        "snapshot.marker",
+        "get_request",
+        "get_response",
+    ]
     for k, name in enumerate(names * 2 + [f"rare{k}" for k in range(20)]):
         script.message("a", "b", name, f"m{k}")
     types = list_types(script)
@@ -111,12 +132,18 @@ def test_a_story_keeps_its_arrows_and_marks_the_wrong_one(tab: Tab, tmp_path: Pa
         ("raft-vote-twice", []),
     ],
 )
-def test_the_arrow_into_the_blamed_step_breaks_the_rule(name: str, expected: list[tuple[str, str]]) -> None:
+def test_the_arrow_into_the_blamed_step_breaks_the_rule(
+    name: str, expected: list[tuple[str, str]]
+) -> None:
     result = result_of(name)
     report = Report(result, result.require_execution())
     columns = Columns(report.drawn)
     steps = report.data()["findings"][report.articles[0].id]["steps"]
-    wrong = [(step["arrow"]["from"], step["event"]) for step in steps if step.get("arrow", {}).get("wrong")]
+    wrong = [
+        (step["arrow"]["from"], step["event"])
+        for step in steps
+        if step.get("arrow", {}).get("wrong")
+    ]
     assert wrong == [(columns.of(start), columns.of(end)) for start, end in expected]
 
 

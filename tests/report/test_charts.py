@@ -15,7 +15,11 @@ from tracekit.trace.schema import Kind
 
 def points(figure: Any) -> dict[str, float]:
     """The height of each point by its event."""
-    return {event: y for trace in figure.data for event, y in zip(trace.customdata, trace.y, strict=True)}
+    return {
+        event: y
+        for trace in figure.data
+        for event, y in zip(trace.customdata, trace.y, strict=True)
+    }
 
 
 def test_latencies_are_those_of_the_operations() -> None:
@@ -56,7 +60,10 @@ def test_messages_are_counted_by_channel() -> None:
         trace = execution.trace
         messages = execution.messages
         wanted = Counter(
-            (trace.processes[trace.process[messages.send_of[row]]], trace.processes[trace.process[row]])
+            (
+                trace.processes[trace.process[messages.send_of[row]]],
+                trace.processes[trace.process[row]],
+            )
             for row in range(len(trace))
             if trace.kind[row] == Kind.RECEIVE and messages.send_of[row] >= 0
         )

@@ -1,4 +1,6 @@
-"""What a page carries: the order of all events, phases, faults, and values that come through unchanged."""
+"""What a page carries: the order of all events, phases, faults, and values that come through
+unchanged.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +48,14 @@ def headline(result: Result) -> str:
 
 
 def test_a_pass_names_what_holds() -> None:
-    names = ["channel.delivery", "clock.vector", "consistency.causal", "consistency.linearizable", "raft.a", "raft.b"]
+    names = [
+        "channel.delivery",
+        "clock.vector",
+        "consistency.causal",
+        "consistency.linearizable",
+        "raft.a",
+        "raft.b",
+    ]
     assert what_holds(names) == "linearizable, 2 Raft rules, message delivery, vector clocks"
 
 
@@ -84,14 +93,19 @@ def test_values_that_javascript_would_change_are_kept_as_text() -> None:
 
 @st.composite
 def executions(draw: st.DrawFn) -> Execution:
-    """Small runs of up to four processes with messages that may be lost, doubled or overtake each other."""
+    """Small runs of up to four processes with messages that may be lost, doubled or overtake each
+    other.
+    """
     processes = [f"n{i}" for i in range(draw(st.integers(1, 4)))]
     builder = TraceBuilder(processes)
     sent: list[int] = []
     for _ in range(draw(st.integers(0, 24))):
         process = draw(st.sampled_from(processes))
         kind = draw(st.sampled_from(["internal", "send", "receive", "fault", "crash"]))
-        fields: dict[str, Any] = {"process": process if kind != "fault" else "nemesis", "kind": kind}
+        fields: dict[str, Any] = {
+            "process": process if kind != "fault" else "nemesis",
+            "kind": kind,
+        }
         if kind == "send":
             fields["message"] = len(sent)
             sent.append(len(sent))
@@ -122,7 +136,11 @@ def test_where_clocks_agree_events_stand_in_time() -> None:
 
 
 def test_the_time_axis_is_named() -> None:
-    for column, label in (("true_time_ns", "simulator"), ("time_ns", "own clock"), ("index", "index")):
+    for column, label in (
+        ("true_time_ns", "simulator"),
+        ("time_ns", "own clock"),
+        ("index", "index"),
+    ):
         builder = TraceBuilder(["a"])
         builder.add({"process": "a", "kind": "internal", column: 100})
         builder.add({"process": "a", "kind": "internal", column: 350})
@@ -163,7 +181,9 @@ def test_what_does_not_fit_is_left_out_and_named() -> None:
     assert whole["omitted"] == []
     assert small["count"] == whole["count"] == len(execution.trace)
     assert small["omitted"]
-    assert {f["name"] for f in small["fields"]} | set(small["omitted"]) == {f["name"] for f in whole["fields"]}
+    assert {f["name"] for f in small["fields"]} | set(small["omitted"]) == {
+        f["name"] for f in whole["fields"]
+    }
 
 
 def test_a_finding_keeps_the_steps_whose_events_are_there() -> None:
@@ -184,7 +204,9 @@ def test_a_finding_keeps_the_steps_whose_events_are_there() -> None:
 def test_a_run_too_large_for_the_page_keeps_what_is_around_findings() -> None:
     result, execution = quiet(600)
     event = execution.trace.event(5000)
-    check = CheckResult(check="a.b", required=True, violations=(Violation("x", "s", execution.witness([5000])),))
+    check = CheckResult(
+        check="a.b", required=True, violations=(Violation("x", "s", execution.witness([5000])),)
+    )
     data = Report(replace(result, checks=(check,)), execution).data(size=10_000)
     events = data["events"]
     assert 1000 < events["count"] <= 2000
@@ -204,7 +226,9 @@ def test_a_leader_that_restarts_leads_no_more() -> None:
     assert changes.leads.tolist() == [True, False, False]
 
 
-def test_a_fault_whose_end_is_left_out_does_not_last_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_fault_whose_end_is_left_out_does_not_last_for_ever(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("tracekit.report.html.bands.MAX_FAULTS", 3)
     script = Script(("n1",))
     for kind in ("crash", "restart") * 2:

@@ -33,12 +33,19 @@ def test_the_first_difference_is_the_cause_and_not_its_effect() -> None:
 
 def test_runs_are_the_same_only_if_all_processes_are() -> None:
     assert "have the same 4 events" in Divergence((run(1), run(1)), ("x", "y")).headline
-    assert "is at c. In x: no more events." in Divergence((run(1), run(1, "c")), ("x", "y")).explanation
+    assert (
+        "is at c. In x: no more events."
+        in Divergence((run(1), run(1, "c")), ("x", "y")).explanation
+    )
 
 
-def test_the_page_opens_at_the_commit_that_only_the_broken_raft_makes(tab: Tab, tmp_path: Path) -> None:
+def test_the_page_opens_at_the_commit_that_only_the_broken_raft_makes(
+    tab: Tab, tmp_path: Path
+) -> None:
     page = tmp_path / "diff.html"
-    done = CliRunner().invoke(tracekit_command, ["diff", "raft-lost-entry", "raft-kept-entry", "--report", str(page)])
+    done = CliRunner().invoke(
+        tracekit_command, ["diff", "raft-lost-entry", "raft-kept-entry", "--report", str(page)]
+    )
     assert "The first difference is at n1. In raft-lost-entry: commits up to 2." in done.output
     tab.open(page)
     tab.drawn("1/diff")

@@ -51,7 +51,9 @@ def show(tab: Tab, tmp_path: Path) -> Opener:
     return show_
 
 
-def test_the_late_write_is_drawn_in_the_lanes_of_the_servers(tab: Tab, show: Opener, tmp_path: Path) -> None:
+def test_the_late_write_is_drawn_in_the_lanes_of_the_servers(
+    tab: Tab, show: Opener, tmp_path: Path
+) -> None:
     for name, lines in LOGS.items():
         (tmp_path / name).write_text("".join(f"2026-01-05 10:00:{line}\n" for line in lines))
     (violation,) = show(tracekit.analyze([tmp_path / name for name in LOGS])).violations
@@ -59,18 +61,33 @@ def test_the_late_write_is_drawn_in_the_lanes_of_the_servers(tab: Tab, show: Ope
     assert violation.cause.summary in tab.text(".head .cause")
     steps = tab.page.locator("article:visible .story li")
     assert steps.locator(".logged").all_inner_texts() == [step.logged for step in violation.story]
-    assert ["rule broken here" in text for text in steps.all_inner_texts()] == [False, False, False, True, False]
+    assert ["rule broken here" in text for text in steps.all_inner_texts()] == [
+        False,
+        False,
+        False,
+        True,
+        False,
+    ]
     places = tab.places()
-    assert [places[step][1] for step in "35"] == [places[lane][1] for lane in ("primary", "replica-2")]
+    assert [places[step][1] for step in "35"] == [
+        places[lane][1] for lane in ("primary", "replica-2")
+    ]
     assert places["3"][0] < places["4"][0] < places["5"][0]
     assert "served by replica-2" in places
 
 
 def test_a_logged_line_stays_text(tab: Tab, show: Opener) -> None:
-    result = tracekit.analyze(SAMPLES / "history-stale-read.parquet", checks=["consistency.linearizable"])
+    result = tracekit.analyze(
+        SAMPLES / "history-stale-read.parquet", checks=["consistency.linearizable"]
+    )
     (check,) = result.checks
     events = tuple(replace(event, logged=HOSTILE[0]) for event in check.violations[0].events)
-    show(replace(result, checks=(replace(check, violations=(replace(check.violations[0], events=events),)),)))
+    show(
+        replace(
+            result,
+            checks=(replace(check, violations=(replace(check.violations[0], events=events),)),),
+        )
+    )
     assert tab.text(".logged") == HOSTILE[0]
     assert tab.page.evaluate("window.hit") is None
 
@@ -78,8 +95,14 @@ def test_a_logged_line_stays_text(tab: Tab, show: Opener) -> None:
 def test_a_finding_has_its_broken_assumption_and_its_consequences(tab: Tab, show: Opener) -> None:
     show("pbft-too-many-byzantine", width=390)
     assert "2 of 4 replicas are Byzantine" in tab.text("article:visible .head")
-    assert tab.page.locator("nav .consequence .name").all_inner_texts() == ["slot-agreement", "state"]
-    assert tab.page.locator(".findings").bounding_box()["y"] < tab.page.locator("main").bounding_box()["y"]
+    assert tab.page.locator("nav .consequence .name").all_inner_texts() == [
+        "slot-agreement",
+        "state",
+    ]
+    assert (
+        tab.page.locator(".findings").bounding_box()["y"]
+        < tab.page.locator("main").bounding_box()["y"]
+    )
     tab.page.locator("article:visible .consequences a").first.click()
     tab.drawn("smr.slot-agreement/1")
     assert "pbft.agreement" in tab.text("article:visible .callout.cause")
@@ -99,7 +122,9 @@ def test_only_steps_are_labelled_and_other_events_on_hover(tab: Tab, show: Opene
     }""")
     tab.page.mouse.move(*places["2"])
     tab.page.mouse.move(places["3"][0], places["n3"][1], steps=12)
-    tab.page.wait_for_function("() => painted.some((text) => /^(sends|receives|has promised) /.test(text))")
+    tab.page.wait_for_function(
+        "() => painted.some((text) => /^(sends|receives|has promised) /.test(text))"
+    )
 
 
 def test_why_it_is_wrong_is_about_this_run(tab: Tab, show: Opener) -> None:
@@ -118,7 +143,8 @@ def test_why_it_is_wrong_is_about_this_run(tab: Tab, show: Opener) -> None:
 def test_an_unknown_verdict_claims_nothing(tab: Tab, show: Opener) -> None:
     suspected = show(end_times_only())["consistency.linearizable"].suspected[0]
     assert (
-        tab.text("article:visible h2") == "Unknown: tracekit could not decide whether consistency.linearizable holds."
+        tab.text("article:visible h2")
+        == "Unknown: tracekit could not decide whether consistency.linearizable holds."
     )
     assert tab.text(".doubt:visible").split()[:3] == ["Suspected,", "not", "proven"]
     assert suspected.summary in tab.text(".doubt:visible")
@@ -139,31 +165,48 @@ def test_a_healthy_run_opens_on_its_leaders_and_explains_a_read(tab: Tab, show: 
     assert all(sentence in tab.text(".allowed") for sentence in why.sentences)
 
 
-def test_the_page_says_when_it_lacks_an_explanation(tab: Tab, show: Opener, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_page_says_when_it_lacks_an_explanation(
+    tab: Tab, show: Opener, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(allowed, "MAX_OPERATIONS", 1)
     show("history-stale-read", "run?e=c1:1")
     assert "--why c1:1" in tab.text(".allowed")
 
 
-def test_the_suggested_command_reads_the_same_logs(tab: Tab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_suggested_command_reads_the_same_logs(
+    tab: Tab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(allowed, "MAX_OPERATIONS", 0)
     monkeypatch.chdir(tmp_path)
     for name, f in (("it's 0", "write"), ("b", "read")):
-        rows = ({"process": name, "kind": kind, "f": f, "value": 1, "time_ns": 1} for kind in ("invoke", "ok"))
+        rows = (
+            {"process": name, "kind": kind, "f": f, "value": 1, "time_ns": 1}
+            for kind in ("invoke", "ok")
+        )
         Path(f"{name}.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
     inputs = ["it's 0.jsonl", "b.jsonl", "--from", "tracekit-jsonl"]
     with pytest.raises(SystemExit):
         main(["analyze", *inputs, "--join", "--report", "page.html"])
     tab.open(tmp_path / "page.html", "run?e=it's 0:1")
     tab.drawn()
-    assert shlex.split(tab.text(".allowed code")) == ["tracekit", "show", *inputs, "--why", "it's 0:1"]
+    assert shlex.split(tab.text(".allowed code")) == [
+        "tracekit",
+        "show",
+        *inputs,
+        "--why",
+        "it's 0:1",
+    ]
 
 
 def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> None:
     facts = show("multi-paxos-ignore-reports")["timing.leaders"].facts
     tab.page.get_by_role("link", name="the run and its leaders").click()
     tab.drawn("run")
-    for kind, name in (("leader", "leaders"), ("vacant", "without leader"), ("election", "failed elections")):
+    for kind, name in (
+        ("leader", "leaders"),
+        ("vacant", "without leader"),
+        ("election", "failed elections"),
+    ):
         assert tab.page.locator(f".period.{kind}").count() == len(facts[name]) > 0
     tab.page.locator(".period.election text").first.click()
     tab.says(".record .id", facts["failed elections"][0]["from"])
@@ -173,7 +216,9 @@ def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> Non
 def test_the_picture_of_leaders_ends_where_their_list_does() -> None:
     result = result_of("multi-paxos-ignore-reports")
     facts = result["timing.leaders"].facts
-    picture = leaders_picture({**facts, "leaders": facts["leaders"][:2]}, result.require_execution())
+    picture = leaders_picture(
+        {**facts, "leaders": facts["leaders"][:2]}, result.require_execution()
+    )
     assert picture["until"] == picture["leaders"][1]["start"] < picture["last"]
     assert len(picture["gaps"]) == 1
 

@@ -1,4 +1,6 @@
-"""How findings are told and drawn: who is named, what is marked, how many are listed, and the bands behind them."""
+"""How findings are told and drawn: who is named, what is marked, how many are listed, and the bands
+behind them.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,11 @@ from tracekit.results import CheckResult
 
 
 def two_leaders(terms: int) -> Result:
-    lines = [f"{p} raft.become_leader raft.term={term + 1} raft.role=leader" for term in range(terms) for p in "45"]
+    lines = [
+        f"{p} raft.become_leader raft.term={term + 1} raft.role=leader"
+        for term in range(terms)
+        for p in "45"
+    ]
     return tracekit.analyze(recording("\n".join(lines)), checks=["raft.election-safety"])
 
 
@@ -34,16 +40,25 @@ def test_both_leaders_are_named_and_marked() -> None:
 def test_a_doubt_does_not_repeat_the_suspected_violation() -> None:
     result = two_leaders(1)
     (check,) = result.checks
-    why = Statement(Why.EVENTS_MISSING, "But a log is cut.").after_finding(check.violations[0].summary)
+    why = Statement(Why.EVENTS_MISSING, "But a log is cut.").after_finding(
+        check.violations[0].summary
+    )
     assert why == f"{check.violations[0].summary} But a log is cut."
-    unknown = replace(check, violations=(), violations_total=0, suspected=check.violations, reasons=(why,))
+    unknown = replace(
+        check, violations=(), violations_total=0, suspected=check.violations, reasons=(why,)
+    )
     page = render_report(replace(result, checks=(unknown,)), result.require_execution())
     assert "<li>But a log is cut.</li>" in page
 
 
 def test_only_numbers_that_name_a_process_get_a_noun() -> None:
-    told = with_subjects("5, leader of term 4, lacks it. 4's log has it. 7 entries took 1.5 s. 4:2 is late.", "45")
-    assert told == "Process 5, leader of term 4, lacks it. Process 4's log has it. 7 entries took 1.5 s. 4:2 is late."
+    told = with_subjects(
+        "5, leader of term 4, lacks it. 4's log has it. 7 entries took 1.5 s. 4:2 is late.", "45"
+    )
+    assert told == (
+        "Process 5, leader of term 4, lacks it. Process 4's log has it. 7 entries took 1.5 s. "
+        "4:2 is late."
+    )
 
 
 def test_long_names_of_rules_fit_the_terminal() -> None:
@@ -68,7 +83,11 @@ def test_terms_differ_in_colour_and_rivals_do_not(tab: Tab, tmp_path: Path) -> N
     tab.drawn()
     shapes = [shape.attrib for shape in tab.picture()]
     assert len({shape["fill"] for shape in shapes if shape["fill"].startswith("hsl")}) >= 14
-    first, second = (shape["fill"] for shape in shapes if "a9.5" in shape.get("d", "") and shape["fill"] != "none")
+    first, second = (
+        shape["fill"]
+        for shape in shapes
+        if "a9.5" in shape.get("d", "") and shape["fill"] != "none"
+    )
     assert first == second
 
 
@@ -82,14 +101,26 @@ LEASES = """
 """
 
 
-def test_a_band_lasts_until_the_lock_is_released_or_its_lease_is_over(tab: Tab, tmp_path: Path) -> None:
+def test_a_band_lasts_until_the_lock_is_released_or_its_lease_is_over(
+    tab: Tab, tmp_path: Path
+) -> None:
     result = tracekit.analyze(recording(LEASES))
     SCHEMA.validate({"window": 0, "runs": [Report(result, result.require_execution()).data()]})
     result.write_html(tmp_path / "page.html")
     tab.open(tmp_path / "page.html", "run?axis=time")
     tab.drawn()
     shapes = list(tab.picture())
-    assert {"holds expired", "holds released", "acquired kept, end unknown"} <= {shape.text for shape in shapes}
-    bands = [re.split("[Mhv ]", shape.attrib["d"]) for shape in shapes if shape.attrib["fill"].startswith("hsl")]
-    (zero, expired), (granted, released), _ = sorted((float(band[1]), float(band[3])) for band in bands)
-    assert [100 * width / (granted - zero) for width in (expired, released)] == pytest.approx([250, 200])
+    assert {"holds expired", "holds released", "acquired kept, end unknown"} <= {
+        shape.text for shape in shapes
+    }
+    bands = [
+        re.split("[Mhv ]", shape.attrib["d"])
+        for shape in shapes
+        if shape.attrib["fill"].startswith("hsl")
+    ]
+    (zero, expired), (granted, released), _ = sorted(
+        (float(band[1]), float(band[3])) for band in bands
+    )
+    assert [100 * width / (granted - zero) for width in (expired, released)] == pytest.approx(
+        [250, 200]
+    )

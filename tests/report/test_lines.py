@@ -1,4 +1,6 @@
-"""The original lines that a report holds: their order, their links to events, their size, and what stays private."""
+"""The original lines that a report holds: their order, their links to events, their size, and what
+stays private.
+"""
 
 from __future__ import annotations
 
@@ -36,13 +38,21 @@ def request_id(number: int) -> str:
 
 
 def calls(rounds: int, stale: int = -1) -> list[str]:
-    """A write and a read in each round of 100 ms. The read of round `stale` returns the value before."""
+    """A write and a read in each round of 100 ms.
+
+    The read of round `stale` returns the value before.
+    """
     lines = []
     for k in range(1, rounds + 1):
         read = k - 1 if k == stale else k
         end = "status=200 took=1.0ms"
-        lines.append(f"{stamp(100 * k)} INFO [worker-1] PUT key=cart:1 value={k} {end} req={request_id(-k)}")
-        lines.append(f"{stamp(100 * k + 50)} INFO [worker-2] GET key=cart:1 value={read} {end} req={request_id(k)}")
+        lines.append(
+            f"{stamp(100 * k)} INFO [worker-1] PUT key=cart:1 value={k} {end} req={request_id(-k)}"
+        )
+        lines.append(
+            f"{stamp(100 * k + 50)} INFO [worker-2] GET key=cart:1 value={read} {end} "
+            f"req={request_id(k)}"
+        )
     return lines
 
 
@@ -90,18 +100,36 @@ def sources(lines: Any) -> list[str]:
 
 def has_secret(page: Path) -> bool:
     text = page.read_text("utf-8")
-    return SECRET in text or any(SECRET.encode() in inflate(blob) for blob in re.findall(r"H4sI[\w+/=]+", text))
+    return SECRET in text or any(
+        SECRET.encode() in inflate(blob) for blob in re.findall(r"H4sI[\w+/=]+", text)
+    )
 
 
 @pytest.mark.parametrize("date", ["2026-03-01 ", "Mar  1 ", ""])
-def test_other_lines_are_placed_by_their_time_or_beside_their_neighbors(tmp_path: Path, date: str) -> None:
+def test_other_lines_are_placed_by_their_time_or_beside_their_neighbors(
+    tmp_path: Path, date: str
+) -> None:
     api = calls(3)
     write(tmp_path / "logs/api.log", ["starting", *api[:3], "  at Pool.take", *api[3:]])
-    disk = [f"{date}10:00:00.120 disk is slow", "  very slow", "", f"{date}10:00:00.260 truncating log"]
+    disk = [
+        f"{date}10:00:00.120 disk is slow",
+        "  very slow",
+        "",
+        f"{date}10:00:00.260 truncating log",
+    ]
     write(tmp_path / "logs/disk.log", disk)
     page = report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
     lines = lines_of(page)
-    assert texts(lines) == ["starting", api[0], *disk[:2], *api[1:3], "  at Pool.take", api[3], disk[3], *api[4:]]
+    assert texts(lines) == [
+        "starting",
+        api[0],
+        *disk[:2],
+        *api[1:3],
+        "  at Pool.take",
+        api[3],
+        disk[3],
+        *api[4:],
+    ]
     assert sources(lines)[7:9] == ["api.log:6", "disk.log:4"]
     assert unpack(lines["used"]) == [0, 1, 0, 0, 1, 1, 0, 1, 0, 1, 1]
     assert unpack(lines["owners"]) == [1, 1, 4, 4, 5, 5, 7, 7, 9, 9, 10, 10]
@@ -111,8 +139,13 @@ def test_other_lines_are_placed_by_their_time_or_beside_their_neighbors(tmp_path
 
 def test_one_late_date_does_not_delay_the_lines_below_it(tmp_path: Path) -> None:
     write(tmp_path / "logs/api.log", calls(3))
-    write(tmp_path / "logs/tls.log", [f"{stamp(110)} renewed", "  until 2027-01-01 00:00:00", f"{stamp(160)} idle"])
-    lines = lines_of(report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all"))
+    write(
+        tmp_path / "logs/tls.log",
+        [f"{stamp(110)} renewed", "  until 2027-01-01 00:00:00", f"{stamp(160)} idle"],
+    )
+    lines = lines_of(
+        report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
+    )
     assert sources(lines)[:5] == ["api.log:1", "tls.log:1", "tls.log:2", "api.log:2", "tls.log:3"]
 
 
@@ -122,7 +155,9 @@ def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_pa
     write(tmp_path / "logs/settings.txt", [f"password: {SECRET}"])
     page = report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
     assert sources(lines_of(page))[-1] == "disk.log:1"
-    assert lines_of(page)["notes"] == ["disk.log has no times that fit the run, so its lines come last."]
+    assert lines_of(page)["notes"] == [
+        "disk.log has no times that fit the run, so its lines come last."
+    ]
     assert not has_secret(page)
 
 
@@ -133,7 +168,10 @@ def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str
     if reader == "ignored":
         arguments += ["--line", "password {word} => ignore"]
     if reader in ("described", "ignored"):
-        write(tmp_path / "logs/api.log", [f"{stamp(1)} n1 leads term 1", private, f"{stamp(200)} n2 leads term 1"])
+        write(
+            tmp_path / "logs/api.log",
+            [f"{stamp(1)} n1 leads term 1", private, f"{stamp(200)} n2 leads term 1"],
+        )
         arguments += ["--line", LEADS]
     elif reader == "drafted":
         write(tmp_path / "logs/api.log", [private, *calls(5, stale=3)])
@@ -149,9 +187,13 @@ def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str
 
 
 @pytest.mark.parametrize("text", ["authorizing cart:1 with", "restarted with"])
-def test_one_known_word_does_not_put_a_servers_line_into_the_report(tmp_path: Path, text: str) -> None:
+def test_one_known_word_does_not_put_a_servers_line_into_the_report(
+    tmp_path: Path, text: str
+) -> None:
     applied = f"{stamp(101)} INFO [replica-1] applied key=cart:1 value=1"
-    write(tmp_path / "logs/replica-1.log", [applied, f"{stamp(120)} INFO [replica-1] {text} {SECRET}"])
+    write(
+        tmp_path / "logs/replica-1.log", [applied, f"{stamp(120)} INFO [replica-1] {text} {SECRET}"]
+    )
     page = report(tmp_path, write(tmp_path / "logs/api.log", calls(5)), tmp_path / "logs")
     assert applied in texts(lines_of(page))
     assert not has_secret(page)
@@ -168,7 +210,9 @@ def test_the_api_chooses_lines_too(tmp_path: Path) -> None:
 def test_only_given_files_are_opened(tmp_path: Path) -> None:
     private = write(tmp_path / "private.log", [SECRET])
     event = {"process": "n1", "kind": "internal", "lamport": 1, "source": str(private), "line": 1}
-    page = report(tmp_path, write(tmp_path / "run.jsonl", [json.dumps(event)]), "--report-lines", "all")
+    page = report(
+        tmp_path, write(tmp_path / "run.jsonl", [json.dumps(event)]), "--report-lines", "all"
+    )
     assert lines_of(page) is None
     assert not has_secret(page)
 
@@ -192,8 +236,18 @@ def test_wrapped_lines_are_shown_as_written(tmp_path: Path) -> None:
 
 
 def test_piped_lines_are_kept(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "tracekit", "analyze", "-", "--report", str(tmp_path / "report.html")]
-    subprocess.run(command, input="\n".join([*calls(3), ""]), text=True, capture_output=True, check=False)
+    command = [
+        sys.executable,
+        "-m",
+        "tracekit",
+        "analyze",
+        "-",
+        "--report",
+        str(tmp_path / "report.html"),
+    ]
+    subprocess.run(
+        command, input="\n".join([*calls(3), ""]), text=True, capture_output=True, check=False
+    )
     assert texts(lines_of(tmp_path / "report.html")) == calls(3)
 
 
@@ -202,18 +256,35 @@ def test_piped_lines_are_kept(tmp_path: Path) -> None:
     [
         ("run.csv", ["process,kind,lamport", "n1,internal,1", "n1,internal,2"]),
         ("run.jsonl", ['{"process": "n1", "kind": "internal", "lamport": 1}']),
-        ("run.edn", ["{:process 0, :type :invoke,", " :f :write, :value 1}", "{:process 0, :type :ok, :f :write}"]),
+        (
+            "run.edn",
+            [
+                "{:process 0, :type :invoke,",
+                " :f :write, :value 1}",
+                "{:process 0, :type :ok, :f :write}",
+            ],
+        ),
     ],
 )
-def test_headers_and_records_of_several_lines_count_as_used(tmp_path: Path, name: str, written: list[str]) -> None:
+def test_headers_and_records_of_several_lines_count_as_used(
+    tmp_path: Path, name: str, written: list[str]
+) -> None:
     lines = lines_of(report(tmp_path, write(tmp_path / name, written)))
     assert texts(lines) == written
     assert all(unpack(lines["used"]))
 
 
 def test_each_run_of_a_file_has_its_own_lines(tmp_path: Path) -> None:
-    log = ["=== RUN   TestA", "n1 leads term 1", "n2 leads term 2", "=== RUN   TestB", "n3 leads term 1"]
-    page = report(tmp_path, write(tmp_path / "test.log", log), "--line", LEADS, "--line", "=== RUN => new-run")
+    log = [
+        "=== RUN   TestA",
+        "n1 leads term 1",
+        "n2 leads term 2",
+        "=== RUN   TestB",
+        "n3 leads term 1",
+    ]
+    page = report(
+        tmp_path, write(tmp_path / "test.log", log), "--line", LEADS, "--line", "=== RUN => new-run"
+    )
     assert texts(lines_of(page, 0)) == log[1:3]
     assert texts(lines_of(page, 1)) == log[4:]
 
@@ -245,7 +316,9 @@ def test_a_file_that_changed_is_not_quoted_unless_it_only_grew(tmp_path: Path, c
         assert texts(lines) == calls(3)
     else:
         assert texts(lines) == []
-        assert lines["notes"] == ["api.log was changed or removed after it was read, so its lines are left out."]
+        assert lines["notes"] == [
+            "api.log was changed or removed after it was read, so its lines are left out."
+        ]
 
 
 def test_lines_near_a_finding_are_kept_first(tmp_path: Path) -> None:

@@ -80,13 +80,18 @@ def test_search_finds_any_text_and_keeps_its_syntax(page: Path, tab: Tab) -> Non
 def test_a_file_shows_its_gaps_and_a_server_fills_them(
     tmp_path: Path, tab: Tab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    result = tracekit.analyze(write(tmp_path / "api.log", [*calls(1000, stale=100), "shutting down"]))
+    result = tracekit.analyze(
+        write(tmp_path / "api.log", [*calls(1000, stale=100), "shutting down"])
+    )
     monkeypatch.setattr(lines, "MAX_LINES", 100)
     monkeypatch.setattr(lines, "MAX_SERVED", 100)
     result.write_html(tmp_path / "report.html")
     tab.open(tmp_path / "report.html")
     tab.drawn()
-    assert re.search("1 unused line. Use analyze --report-lines all.*1,900 lines.*--browser", tab.text(".lines-status"))
+    assert re.search(
+        "1 unused line. Use analyze --report-lines all.*1,900 lines.*--browser",
+        tab.text(".lines-status"),
+    )
     tab.page.locator(".lines-list").press("End")
     assert re.fullmatch(r"⋯ 1,7\d\d lines left out", tab.text(".lines-gap[aria-selected=true]"))
     assert tab.page.locator(".lines-row").count() < 40

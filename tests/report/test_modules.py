@@ -1,4 +1,6 @@
-"""The page's own arithmetic against its definitions: happens-before, cuts, phases and every recorded value."""
+"""The page's own arithmetic against its definitions: happens-before, cuts, phases and every
+recorded value.
+"""
 
 from __future__ import annotations
 
@@ -60,15 +62,25 @@ def drawn() -> list[Execution]:
 def answers(shared_tab: Tab) -> list[tuple[Execution, Columns, Any]]:
     runs = [(run, Columns(run)) for run in drawn()]
     asked = [
-        {"packed": c.pack([], 10**7), "processes": list(run.trace.processes), "phases": phases(c)} for run, c in runs
+        {"packed": c.pack([], 10**7), "processes": list(run.trace.processes), "phases": phases(c)}
+        for run, c in runs
     ]
-    return [(run, c, answer) for (run, c), answer in zip(runs, computed(shared_tab, ASK, asked), strict=True)]
+    return [
+        (run, c, answer)
+        for (run, c), answer in zip(runs, computed(shared_tab, ASK, asked), strict=True)
+    ]
 
 
 def computed(tab: Tab, function: str, argument: Any) -> Any:
-    """What a function returns that has the page's modules. As text: playwright is slow with many small values."""
+    """What a function returns that has the page's modules.
+
+    As text: playwright is slow with many small values.
+    """
     modules = bundle("cut", "search", "axis", "layout", "story", "labels")
-    script = f"async (text) => {{ {modules}\nreturn JSON.stringify(await ({function})(JSON.parse(text))); }}"
+    script = (
+        f"async (text) => {{ {modules}\nreturn JSON.stringify(await "
+        f"({function})(JSON.parse(text))); }}"
+    )
     return json.loads(tab.page.evaluate(script, json.dumps(argument)))
 
 
@@ -93,7 +105,11 @@ def test_relations_are_happens_before(answers: list[tuple[Execution, Columns, An
             inside = [r for r, out in zip(relations, outside, strict=True) if not out]
             assert [r == "past" for r in inside] == past[~outside].tolist()
             assert [r == "future" for r in inside] == future[~outside].tolist()
-            assert answer["counts"][a] == [int(past.sum()), int(future.sum()), inside.count("concurrent")]
+            assert answer["counts"][a] == [
+                int(past.sum()),
+                int(future.sum()),
+                inside.count("concurrent"),
+            ]
         assert not any(answer["cuts"])  # a first part of an order that has causes first
 
 
@@ -109,7 +125,9 @@ def test_paths_lead_from_event_to_event(answers: list[tuple[Execution, Columns, 
                 assert (path is not None) == related
                 ends = [a, *(end for message in path or [] for end in message), b]
                 for here, there in zip(ends[::2], ends[1::2], strict=True):
-                    assert path is None or (process[rows[here]] == process[rows[there]] and here <= there)
+                    assert path is None or (
+                        process[rows[here]] == process[rows[there]] and here <= there
+                    )
 
 
 def test_every_value_comes_through(answers: list[tuple[Execution, Columns, Any]]) -> None:
@@ -117,14 +135,19 @@ def test_every_value_comes_through(answers: list[tuple[Execution, Columns, Any]]
         for number, row in enumerate(columns.rows.tolist()):
             assert answer["names"][number] == run.trace.event(row)
             assert answer["found"][number] == number
-            shown = {name: text for name, text in answer["fields"][number].items() if text is not None}
+            shown = {
+                name: text for name, text in answer["fields"][number].items() if text is not None
+            }
             wanted = run.trace.fields(row).items()
             assert shown == {
-                name: v if isinstance(v, str) else json.dumps(v, separators=(",", ":")) for name, v in wanted
+                name: v if isinstance(v, str) else json.dumps(v, separators=(",", ":"))
+                for name, v in wanted
             }
 
 
-def test_a_lane_has_the_phase_that_was_recorded(answers: list[tuple[Execution, Columns, Any]]) -> None:
+def test_a_lane_has_the_phase_that_was_recorded(
+    answers: list[tuple[Execution, Columns, Any]],
+) -> None:
     for run, columns, answer in answers:
         terms = run.trace.get("raft.term")
         changes = answer["phases"]
@@ -155,9 +178,13 @@ def test_a_part_of_a_run_says_nothing_false(tab: Tab) -> None:
             cone.future, axis.before(events, events.process[event], axis.x[event])];
         })""",
     )
-    stretch = [next((k for k, (a, b) in enumerate(part.stretches) if a <= row <= b), -1) for row in rows]
+    stretch = [
+        next((k for k, (a, b) in enumerate(part.stretches) if a <= row <= b), -1) for row in rows
+    ]
     assert set(stretch) == {-1, 0, 1}
-    for row, own, (name, relations, past, future, before) in zip(rows.tolist(), stretch, found, strict=True):
+    for row, own, (name, relations, past, future, before) in zip(
+        rows.tolist(), stretch, found, strict=True
+    ):
         same = np.full_like(rows, row)
         cases = [rows == row, order.precedes(rows, same), order.precedes(same, rows)]
         truth = np.select(cases, ["self", "past", "future"], "concurrent")
@@ -183,7 +210,14 @@ def test_motifs_are_found_by_their_shape(tab: Tab) -> None:
 
 
 def test_lanes_are_ordered_hidden_and_grouped(tab: Tab) -> None:
-    wishes = {"": "0 1 2 3", "n2 *": "1 0 2 3", "-n*": "2 3", "[c*] n1": "2,3 0", "c(": "3", "n.": ""}
+    wishes = {
+        "": "0 1 2 3",
+        "n2 *": "1 0 2 3",
+        "-n*": "2 3",
+        "[c*] n1": "2,3 0",
+        "c(": "3",
+        "n.": "",
+    }
     arrange = """(wishes) => wishes.map((wish) =>
       modules.layout.arrangeLanes(wish, ["n1", "n2", "c1", "c("], [0, 1, 2, 3]).map((row) => row.members).join(" "))"""
     assert computed(tab, arrange, list(wishes)) == list(wishes.values())
@@ -191,9 +225,18 @@ def test_lanes_are_ordered_hidden_and_grouped(tab: Tab) -> None:
 
 def test_operations_overlap_on_the_axis_only_if_they_did(tab: Tab) -> None:
     s = Script(("a", "b"))
-    for process, kind in (("a", "invoke"), ("a", "ok"), ("b", "invoke"), ("a", "invoke"), ("b", "ok"), ("a", "ok")):
+    for process, kind in (
+        ("a", "invoke"),
+        ("a", "ok"),
+        ("b", "invoke"),
+        ("a", "invoke"),
+        ("b", "ok"),
+        ("a", "ok"),
+    ):
         s.event(process, kind, f="read")
-    x = of_events(tab, Columns(Execution(s.builder.build())), "[...modules.axis.orderAxis(events).x]")
+    x = of_events(
+        tab, Columns(Execution(s.builder.build())), "[...modules.axis.orderAxis(events).x]"
+    )
     assert x == sorted(set(x))
 
 
@@ -201,7 +244,10 @@ def test_a_message_that_a_step_receives_carries_the_story(tab: Tab) -> None:
     s = Script(("a", "b"))
     for identity in "123":
         s.message("a", "b", "ping", identity)
-    bold = "modules.story.storyMessages({ events, story: [{ event: 1, message: [0, 1] }, { event: 5 }] })"
+    bold = (
+        "modules.story.storyMessages({ events, story: [{ event: 1, message: [0, 1] }, { event: "
+        "5 }] })"
+    )
     assert of_events(tab, Columns(Execution(s.builder.build())), bold) == [[0, 1], [4, 5]]
 
 
@@ -217,15 +263,24 @@ PLACE_STEP = """({ label, taken }) => {
   }, new Set())();
   return painted;
 }"""
-"""Labels a step at the top of 300 by 600 pixels, whose upper part is taken. Returns each line and its right edge."""
-LONG_LABEL = "receives a vote request from n1, votes no on t7, because: k2 is locked by t7, message 4"
+"""Labels a step at the top of 300 by 600 pixels, whose upper part is taken. Returns each line and
+its right edge."""
+LONG_LABEL = (
+    "receives a vote request from n1, votes no on t7, because: k2 is locked by t7, message 4"
+)
 
 
 @pytest.mark.parametrize(
-    ("label", "taken"), [(LONG_LABEL, 500), (LONG_LABEL, 550), ("f" * 150, 30)], ids=["far", "flat", "one word"]
+    ("label", "taken"),
+    [(LONG_LABEL, 500), (LONG_LABEL, 550), ("f" * 150, 30)],
+    ids=["far", "flat", "one word"],
 )
-def test_a_step_has_its_whole_label_if_there_is_room_anywhere(tab: Tab, label: str, taken: int) -> None:
-    lines, right_edges = zip(*computed(tab, PLACE_STEP, {"label": label, "taken": taken}), strict=True)
+def test_a_step_has_its_whole_label_if_there_is_room_anywhere(
+    tab: Tab, label: str, taken: int
+) -> None:
+    lines, right_edges = zip(
+        *computed(tab, PLACE_STEP, {"label": label, "taken": taken}), strict=True
+    )
     assert "".join(lines).replace(" ", "") == label.replace(" ", "")
     assert max(right_edges) <= 300
 

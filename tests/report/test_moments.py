@@ -71,16 +71,22 @@ def test_tables_say_who_did_what(sample: str, check: str) -> None:
         ("sessions-eventual-replicas-differ", "consistency.eventual", [["2", "*1", "2"]]),
     ],
 )
-def test_a_wrong_value_is_shown_with_the_right_one(sample: str, check: str, rows: list[list[str]]) -> None:
+def test_a_wrong_value_is_shown_with_the_right_one(
+    sample: str, check: str, rows: list[list[str]]
+) -> None:
     shown = moment(sample, check)["rows"].values()
-    assert [["*" * cell["wrong"] + cell["text"] for cell in cells.values()] for cells in shown] == rows
+    assert [
+        ["*" * cell["wrong"] + cell["text"] for cell in cells.values()] for cells in shown
+    ] == rows
 
 
 def test_the_dark_parts_of_a_span_add_up_to_its_self_time() -> None:
     result = analyze(read_trace(SAMPLES / "spans-slow-checkout.parquet"))
     spans = result["request.time"].suspected[0].moment["spans"]
     assert (spans[0]["end"] - spans[0]["start"], spans[0]["own"]) == (316_000_000, 20_000_000)
-    assert [sum(end - start for start, end in span["working"]) for span in spans] == [span["own"] for span in spans]
+    assert [sum(end - start for start, end in span["working"]) for span in spans] == [
+        span["own"] for span in spans
+    ]
 
 
 def test_the_ring_shows_the_node_that_is_skipped() -> None:
@@ -94,15 +100,30 @@ def test_the_ring_shows_the_node_that_is_skipped() -> None:
 
 def test_the_ring_shows_who_holds_a_key_at_each_step() -> None:
     steps = moment("dht-acknowledged-key-lost", "dht.durability")["steps"]
-    assert [[node["host"] for node in step if node["holds"]] for step in steps] == [["n2"], ["n2"], []]
+    assert [[node["host"] for node in step if node["holds"]] for step in steps] == [
+        ["n2"],
+        ["n2"],
+        [],
+    ]
 
 
 def test_the_stale_read_is_marked_and_not_a_right_one_after_it() -> None:
     builder = TraceBuilder()
     for op, (f, value) in enumerate([("write", "1"), ("write", "2"), ("read", "1"), ("read", "2")]):
         for kind in ("invoke", "ok"):
-            builder.add({"process": f, "kind": kind, "op": op, "f": f, "value": value, "index": len(builder)})
-    shown = analyze(builder.build(), check="consistency.linearizable").checks[0].violations[0].moment
+            builder.add(
+                {
+                    "process": f,
+                    "kind": kind,
+                    "op": op,
+                    "f": f,
+                    "value": value,
+                    "index": len(builder),
+                }
+            )
+    shown = (
+        analyze(builder.build(), check="consistency.linearizable").checks[0].violations[0].moment
+    )
     assert shown and [one["text"] for one in shown["operations"] if one["wrong"]] == ["read → 1"]
 
 

@@ -1,4 +1,6 @@
-"""The page in a real Chromium: what it shows, how it is used, and that nothing in a trace can do anything there."""
+"""The page in a real Chromium: what it shows, how it is used, and that nothing in a trace can do
+anything there.
+"""
 
 from __future__ import annotations
 
@@ -110,7 +112,9 @@ def test_an_event_shows_its_past_and_future_over_the_whole_run(open_page: Any) -
     page.keyboard.press("Enter")
     row = execution.trace.find(result.checks[0].violations[0].events[4].event)
     order = execution.happens_before
-    counts = [int(re.sub(r"\D", "", text)) for text in page.locator(".relations").inner_text().split("·")]
+    counts = [
+        int(re.sub(r"\D", "", text)) for text in page.locator(".relations").inner_text().split("·")
+    ]
     assert counts[:2] == [len(order.past(row)), len(order.future(row))]
     assert sum(counts) == len(execution.trace) - 1 - 2  # faults are outside
     for name, value in execution.trace.fields(row).items():
@@ -119,7 +123,8 @@ def test_an_event_shows_its_past_and_future_over_the_whole_run(open_page: Any) -
     page.locator("article:visible .story li").first.focus()
     page.keyboard.press("Shift+Enter")
     assert "happens before" in seen.text(".between")
-    assert sum("a12 12" in shape.get("d", "") for shape in seen.picture()) == 2  # a ring around each
+    # a ring around each
+    assert sum("a12 12" in shape.get("d", "") for shape in seen.picture()) == 2
     page.keyboard.press("Escape")
     assert page.locator(".relations").count() == 0
 
@@ -129,7 +134,9 @@ def test_a_click_on_a_number_selects_its_event(open_page: Any) -> None:
     seen = open_page("figure8")
     seen.page.mouse.click(*seen.places()["4"])
     assert seen.page.locator(".relations").count() == 1
-    assert f"e={figure8()[0].checks[0].violations[0].events[3].event}&" in seen.page.evaluate("location.hash")
+    assert f"e={figure8()[0].checks[0].violations[0].events[3].event}&" in seen.page.evaluate(
+        "location.hash"
+    )
 
 
 @pytest.mark.slow
@@ -195,7 +202,9 @@ def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
     page = seen.page
     shown = page.content() and page.locator("body").inner_text()
     assert HOSTILE[0] in shown
-    for place in page.locator("article:not(.drawn)").evaluate_all("all => all.map((article) => article.id)"):
+    for place in page.locator("article:not(.drawn)").evaluate_all(
+        "all => all.map((article) => article.id)"
+    ):
         page.evaluate("(place) => { location.hash = encodeURIComponent(place); }", place)
         seen.drawn(place)
     assert {shape.tag.partition("}")[2] for shape in seen.picture()} == {"path", "text"}
@@ -211,14 +220,20 @@ def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("name", "width"), [("hostile", 1280), ("hostile", 390), ("figure8", 390), ("quiet", 950)])
+@pytest.mark.parametrize(
+    ("name", "width"), [("hostile", 1280), ("hostile", 390), ("figure8", 390), ("quiet", 950)]
+)
 def test_the_page_is_no_wider_than_its_window(open_page: Any, name: str, width: int) -> None:
     page = open_page(name, width=width, theme="dark").page
     assert page.evaluate("document.documentElement.scrollWidth") <= width
 
 
-def test_a_policy_forbids_what_the_page_does_not_need(tab: Tab, files: dict[str, Path], tmp_path: Path) -> None:
-    """The policy is no decoration: with markup forced into the page, nothing runs and nothing is fetched."""
+def test_a_policy_forbids_what_the_page_does_not_need(
+    tab: Tab, files: dict[str, Path], tmp_path: Path
+) -> None:
+    """The policy is no decoration: with markup forced into the page, nothing runs and nothing is
+    fetched.
+    """
     text = files["quiet"].read_text()
     policy = re.search(r'Content-Security-Policy" content="([^"]*)"', text)
     assert policy is not None
@@ -252,7 +267,8 @@ def test_the_same_run_gives_the_same_page(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_every_operation_has_its_label_also_on_paper(open_page: Any) -> None:
-    seen = open_page("stale", "100%?step=x&w=~&e=c1:-1", theme="dark")  # a damaged link is as good as none
+    # a damaged link is as good as none
+    seen = open_page("stale", "100%?step=x&w=~&e=c1:-1", theme="dark")
     corner = "(canvas) => [canvas.width, canvas.getContext('2d').getImageData(0, 0, 1, 1).data[0]]"
     seen.page.evaluate("dispatchEvent(new Event('beforeprint'))")
     assert seen.page.locator(".lanes canvas").evaluate(corner) == [680, 255]
@@ -278,7 +294,9 @@ def test_the_minimap_is_brushed_and_a_cut_is_dragged(open_page: Any) -> None:
 def test_a_mark_on_the_minimap_opens_its_violation(open_page: Any) -> None:
     result, execution = figure8()
     times = execution.derive(Times)
-    share = times.at(execution.trace.find(result.checks[0].violations[0].events[-1].event)) / (times.end - times.origin)
+    share = times.at(execution.trace.find(result.checks[0].violations[0].events[-1].event)) / (
+        times.end - times.origin
+    )
     seen = open_page("figure8", "run")
     box = seen.page.locator(".minimap canvas").bounding_box()
     seen.page.mouse.click(box["x"] + 4 + share * (box["width"] - 8), box["y"] + 10)
@@ -292,7 +310,10 @@ def test_a_notebook_shows_the_page_with_a_causal_cycle(tab: Tab, tmp_path: Path)
     tab.open(tmp_path / "notebook.html")
     frame = tab.page.frame_locator("iframe")
     frame.locator("html[data-read]").wait_for()
-    assert sorted(frame.locator(".tie.cyclic text").all_text_contents()) == ["as s1 saw it", "as s2 saw it"]
+    assert sorted(frame.locator(".tie.cyclic text").all_text_contents()) == [
+        "as s1 saw it",
+        "as s2 saw it",
+    ]
     frame.get_by_role("link", name="the run").dispatch_event("click")
     frame.locator("html[data-read=run]").wait_for()
     assert "causal-convergence violated" in " ".join(frame.locator(".ladder").inner_text().split())
@@ -302,7 +323,9 @@ def test_a_notebook_shows_the_page_with_a_causal_cycle(tab: Tab, tmp_path: Path)
 
 def test_a_lost_entry_shows_who_was_cut_off_and_leads_to_the_loss(tab: Tab, tmp_path: Path) -> None:
     execution = Execution(read_trace(SAMPLES / "raft-lost-entry.parquet"))
-    write_report(analyze(execution, check="raft.commit-current-term"), execution, tmp_path / "lost.html")
+    write_report(
+        analyze(execution, check="raft.commit-current-term"), execution, tmp_path / "lost.html"
+    )
     tab.open(tmp_path / "lost.html", width=1600)
     tab.drawn()
     assert any(re.fullmatch(r"partition: n1 n2.* \| n3 n4 n5.*", text) for text in tab.places())

@@ -1,4 +1,6 @@
-"""Every sample's report in a browser: no console error, a label for each step, and no text on top of another."""
+"""Every sample's report in a browser: no console error, a label for each step, and no text on top
+of another.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +22,13 @@ from tracekit.report.html.data import Report
 from tracekit.report.html.page import page
 from tracekit.trace.schema import Kind
 
-SAMPLES = {path.stem: path for path in sorted((Path(__file__).parents[2] / "sample_traces").glob("*.parquet"))}
+SAMPLES = {
+    path.stem: path
+    for path in sorted((Path(__file__).parents[2] / "sample_traces").glob("*.parquet"))
+}
 PAGES = 8
-"""Several reports share a page, because loading one costs far more than switching between its runs."""
+"""Several reports share a page, because loading one costs far more than switching between its
+runs."""
 PHONE_SAMPLES = (
     "raft-figure8", "raft-stale-reads", "paxos-ignore-accepted", "pbft-too-many-byzantine", "vector-missing-merge",
     "dht-acknowledged-key-lost", "spans-slow-checkout", "chandy-lamport", "multi-paxos-healthy", "lock-leases-overlap",
@@ -52,7 +58,8 @@ LOOK = """async (k, drawn) => {
   Object.assign(pen, { fillText, translate });
   return JSON.stringify(seen); // Playwright is slow with many small values
 }"""
-"""Opens a run's first article. Returns the box of each text in its picture, and of each one painted in its lanes."""
+"""Opens a run's first article. Returns the box of each text in its picture, and of each one painted
+in its lanes."""
 TEXT_WIDTH = """() => {
   const pen = document.querySelector(".run:not([hidden]) .lanes canvas").getContext("2d");
   pen.font = `12px ${getComputedStyle(document.body).fontFamily}`;
@@ -62,7 +69,10 @@ TEXT_WIDTH = """() => {
 
 def overlaps(texts: list[list[Any]]) -> Iterator[str]:
     for (a, left, top, right, bottom), (b, *other) in combinations(texts, 2):
-        if min(right, other[2]) - max(left, other[0]) > 1 and min(bottom, other[3]) - max(top, other[1]) > 1:
+        if (
+            min(right, other[2]) - max(left, other[0]) > 1
+            and min(bottom, other[3]) - max(top, other[1]) > 1
+        ):
             yield f"{a!r} overlaps {b!r}"
 
 
@@ -74,7 +84,8 @@ def flaws_of(report: Report, seen: Mapping[str, Any]) -> Iterator[str]:
     assert painted
     article = next((one for one in report.articles if one.id == seen["article"]), report.snapshot)
     for number, (step, _) in enumerate(article.steps if article else (), 1):
-        has_bar = Kind.INVOKE <= trace.kind[trace.find(step.event)] <= Kind.INFO  # A bar has a label of its own.
+        # A bar has a label of its own.
+        has_bar = Kind.INVOKE <= trace.kind[trace.find(step.event)] <= Kind.INFO
         if str(number) not in painted or not (has_bar or step.text in " ".join(painted)):
             yield f"step {number} lacks its number or its whole label"
 
@@ -107,21 +118,30 @@ def sample() -> Callable[[str], Report]:
 
 
 @pytest.mark.parametrize("first", range(PAGES))
-def test_every_sample_is_legible(tab: Tab, tmp_path: Path, sample: Callable[[str], Report], first: int) -> None:
+def test_every_sample_is_legible(
+    tab: Tab, tmp_path: Path, sample: Callable[[str], Report], first: int
+) -> None:
     reports = [sample(name) for name in list(SAMPLES)[first::PAGES]]
     open_reports(tab, tmp_path, reports, 1280)
     assert flaws(tab, reports) == []
 
 
-def test_samples_are_legible_on_a_phone(tab: Tab, tmp_path: Path, sample: Callable[[str], Report]) -> None:
+def test_samples_are_legible_on_a_phone(
+    tab: Tab, tmp_path: Path, sample: Callable[[str], Report]
+) -> None:
     reports = [sample(name) for name in PHONE_SAMPLES]
     open_reports(tab, tmp_path, reports, 390)
     assert fonts_in_use(tab.page, ".head h2") == {WIDE_FONT}
     assert flaws(tab, reports) == []
 
 
-def test_samples_are_legible_in_a_narrow_font(tab: Tab, tmp_path: Path, sample: Callable[[str], Report]) -> None:
-    reports = [sample(name) for name in ("pbft-trust-primary", "raft-stale-reads", "sessions-causal-memory-cyclichb")]
+def test_samples_are_legible_in_a_narrow_font(
+    tab: Tab, tmp_path: Path, sample: Callable[[str], Report]
+) -> None:
+    reports = [
+        sample(name)
+        for name in ("pbft-trust-primary", "raft-stale-reads", "sessions-causal-memory-cyclichb")
+    ]
     open_reports(tab, tmp_path, reports, 390)
     wide = tab.page.evaluate(TEXT_WIDTH)
     tab.page.evaluate(USE_NARROW_FONT)

@@ -41,7 +41,12 @@ def test_events_are_fetched_where_somebody_looks(server: ReportServer, tab: Tab)
 
 def test_only_who_knows_the_address_gets_anything(server: ReportServer) -> None:
     assert server.server_address[0] == "127.0.0.1"
-    answers = {"/": 404, "/events": 404, f"{server.root}../x": 404, f"{server.root}events?around=%ff&around=n1:-1": 200}
+    answers = {
+        "/": 404,
+        "/events": 404,
+        f"{server.root}../x": 404,
+        f"{server.root}events?around=%ff&around=n1:-1": 200,
+    }
     for path, status in answers.items():
         with closing(HTTPConnection("127.0.0.1", server.server_port)) as connection:
             connection.request("GET", path)
@@ -56,15 +61,24 @@ def test_only_who_knows_the_address_gets_anything(server: ReportServer) -> None:
         ({"Host": "localhost:8000", "Origin": "http://localhost:8000"}, 200),
     ],
 )
-def test_websites_are_refused_and_tunnels_are_not(server: ReportServer, headers: dict[str, str], status: int) -> None:
+def test_websites_are_refused_and_tunnels_are_not(
+    server: ReportServer, headers: dict[str, str], status: int
+) -> None:
     with closing(HTTPConnection("127.0.0.1", server.server_port)) as connection:
         connection.request("GET", server.root, headers=headers)
         assert connection.getresponse().status == status
 
 
-def test_a_file_says_what_it_lacks_and_how_to_get_it(server: ReportServer, tab: Tab, tmp_path: Path) -> None:
+def test_a_file_says_what_it_lacks_and_how_to_get_it(
+    server: ReportServer, tab: Tab, tmp_path: Path
+) -> None:
     write_report(server.report.result, server.report.execution, tmp_path / "part.html", size=1)
     tab.open(tmp_path / "part.html")
     tab.drawn()
-    tab.says(".note", re.compile("of 6,300 events.*because of --report-size.*tracekit show quiet.parquet --browser"))
+    tab.says(
+        ".note",
+        re.compile(
+            "of 6,300 events.*because of --report-size.*tracekit show quiet.parquet --browser"
+        ),
+    )
     assert "density only" in tab.places()

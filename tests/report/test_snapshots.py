@@ -1,4 +1,6 @@
-"""The list of snapshots: verdicts, ledgers and cuts, compared with a plain computation from the rows."""
+"""The list of snapshots: verdicts, ledgers and cuts, compared with a plain computation from the
+rows.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,11 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import SetAside, SetAsides
 
 SAMPLES = Path(__file__).parents[2] / "sample_traces"
-NAMES = ["chandy-lamport", "lai-yang", *sorted(file.stem for file in SAMPLES.glob("snapshot-*.parquet"))]
+NAMES = [
+    "chandy-lamport",
+    "lai-yang",
+    *sorted(file.stem for file in SAMPLES.glob("snapshot-*.parquet")),
+]
 Row = dict[str, Any]
 
 
@@ -31,7 +37,10 @@ def list_snapshots(result: Result) -> SnapshotList:
 
 def read_rows(name: str) -> list[Row]:
     rows = pq.read_table(SAMPLES / f"{name}.parquet").to_pylist()
-    return [{key: value for key, value in row.items() if value is not None and key != "vclock"} for row in rows]
+    return [
+        {key: value for key, value in row.items() if value is not None and key != "vclock"}
+        for row in rows
+    ]
 
 
 def analyze_rows(rows: list[Row], **more: Any) -> Result:
@@ -42,16 +51,27 @@ def analyze_rows(rows: list[Row], **more: Any) -> Result:
 
 
 def select(rows: list[Row], name: str, snapshot: str) -> list[Row]:
-    return [row for row in rows if row["name"] == f"snapshot.{name}" and str(row["snapshot.id"]) == snapshot]
+    return [
+        row
+        for row in rows
+        if row["name"] == f"snapshot.{name}" and str(row["snapshot.id"]) == snapshot
+    ]
 
 
 def list_flaws(snapshot: Snapshot) -> list[tuple[str, str]]:
-    return [(entry.name, entry.flaw) for channel in snapshot.ledger.channels for entry in channel.flawed]
+    return [
+        (entry.name, entry.flaw) for channel in snapshot.ledger.channels for entry in channel.flawed
+    ]
 
 
 def log_results(id: int | str, amount: int, total: int | None = 100) -> list[Row]:
     """The results of a snapshot that adds up to 90 + amount."""
-    state = {"kind": "internal", "name": "snapshot.record", "snapshot.id": id, "snapshot.total": total}
+    state = {
+        "kind": "internal",
+        "name": "snapshot.record",
+        "snapshot.id": id,
+        "snapshot.total": total,
+    }
     channel = state | {"name": "snapshot.channel_state"}
     return [
         state | {"process": "a", "snapshot.value": 20},
@@ -64,16 +84,25 @@ def log_results(id: int | str, amount: int, total: int | None = 100) -> list[Row
 def compute_cut(rows: list[Row], states: list[Row]) -> dict[str, int]:
     cut: dict[str, int] = {}
     for state in states:
-        earlier = [row for row in rows if row["process"] == state["process"] and row["seq"] < state["seq"]]
+        earlier = [
+            row for row in rows if row["process"] == state["process"] and row["seq"] < state["seq"]
+        ]
         receipts = [row["seq"] for row in earlier if row["kind"] == "receive"]
-        cut.setdefault(state["process"], receipts[-1] if state.get("snapshot.before_receive") else state["seq"])
+        cut.setdefault(
+            state["process"], receipts[-1] if state.get("snapshot.before_receive") else state["seq"]
+        )
     return cut
 
 
 def compute_miscounted(rows: list[Row], cut: dict[str, int], channels: list[Row]) -> set[str]:
-    """The transfers that are not in exactly one of the sender's state, the channel and the receiver's state."""
+    """The transfers that are not in exactly one of the sender's state, the channel and the
+    receiver's state.
+    """
     received = {row["message"]: row["seq"] for row in rows if row["kind"] == "receive"}
-    listed = {(row["snapshot.channel_from"], row["process"]): row.get("snapshot.messages", []) for row in channels}
+    listed = {
+        (row["snapshot.channel_from"], row["process"]): row.get("snapshot.messages", [])
+        for row in channels
+    }
     miscounted = set()
     for row in rows:
         ends = (row["process"], row.get("peer"))
@@ -94,16 +123,28 @@ def test_each_ledger_has_what_the_rows_say(name: str) -> None:
     result = result_of(name)
     listed = list_snapshots(result).listed
     violated = {str(violation.facts.get("snapshot")) for violation in result.violations}
-    assert [int(one.name) for one in listed] == sorted({row["snapshot.id"] for row in rows if "snapshot.id" in row})
+    assert [int(one.name) for one in listed] == sorted(
+        {row["snapshot.id"] for row in rows if "snapshot.id" in row}
+    )
     for snapshot in listed:
         states = select(rows, "record", snapshot.name)
         channels = select(rows, "channel_state", snapshot.name)
         assert snapshot.verdict == ("violated" if snapshot.name in violated else "holds")
-        amounts = [(row["process"], row["snapshot.value"]) for row in states if "snapshot.value" in row]
-        assert [(one.name, one.amount) for one in snapshot.ledger.states if one.amount] == sorted(amounts)
+        amounts = [
+            (row["process"], row["snapshot.value"]) for row in states if "snapshot.value" in row
+        ]
+        assert [(one.name, one.amount) for one in snapshot.ledger.states if one.amount] == sorted(
+            amounts
+        )
         shown = [one for one in snapshot.ledger.channels if one.is_logged]
-        assert [(one.sender, one.receiver, [entry.name for entry in one.messages]) for one in shown] == sorted(
-            (row["snapshot.channel_from"], row["process"], list(map(str, row.get("snapshot.messages", []))))
+        assert [
+            (one.sender, one.receiver, [entry.name for entry in one.messages]) for one in shown
+        ] == sorted(
+            (
+                row["snapshot.channel_from"],
+                row["process"],
+                list(map(str, row.get("snapshot.messages", []))),
+            )
             for row in channels
         )
         processes = len(result.trace.processes)
@@ -126,9 +167,13 @@ def test_each_ledger_has_what_the_rows_say(name: str) -> None:
         (["n2#3", "x"], 6, ("x", ledger.NEVER_SENT)),
     ],
 )
-def test_a_wrong_channel_violates_only_its_snapshot(messages: list[str], amount: int, flaw: tuple[str, str]) -> None:
+def test_a_wrong_channel_violates_only_its_snapshot(
+    messages: list[str], amount: int, flaw: tuple[str, str]
+) -> None:
     rows = read_rows("chandy-lamport")
-    state = next(row for row in select(rows, "channel_state", "3") if row["snapshot.messages"] == ["n2#3"])
+    state = next(
+        row for row in select(rows, "channel_state", "3") if row["snapshot.messages"] == ["n2#3"]
+    )
     state |= {"snapshot.messages": messages, "snapshot.value": amount}
     listed = list_snapshots(analyze_rows(rows)).listed
     assert [one.verdict for one in listed] == ["holds", "holds", "violated", "holds"]
@@ -162,10 +207,14 @@ def test_snapshots_with_one_id_have_their_own_verdicts() -> None:
 
 
 def test_of_thousands_of_snapshots_the_violated_ones_are_listed() -> None:
-    result = analyze_rows([row for id in range(3_000) for row in log_results(id, 10 if id % 20 else 5)])
+    result = analyze_rows(
+        [row for id in range(3_000) for row in log_results(id, 10 if id % 20 else 5)]
+    )
     snapshots = list_snapshots(result)
     assert len(snapshots.listed) == MAX_LISTED
-    assert [int(one.name) for one in snapshots.listed if one.verdict == "violated"] == list(range(0, 3_000, 20))
+    assert [int(one.name) for one in snapshots.listed if one.verdict == "violated"] == list(
+        range(0, 3_000, 20)
+    )
     assert "Violated: 150. Holds: 2,850." in render_report(result, result.require_execution())
 
 
@@ -174,7 +223,9 @@ def test_a_page_with_part_of_the_run_has_the_events_at_every_cut() -> None:
     result = analyze_rows([row for id in range(40) for row in chatter + log_results(id, 10)])
     data = Report(result, result.require_execution()).data(size=1_000)
     assert data["events"]["count"] < result.trace.events
-    assert [len(data["findings"][f"snapshot/{number}"]["steps"]) for number in range(1, 41)] == [2] * 40
+    assert [len(data["findings"][f"snapshot/{number}"]["steps"]) for number in range(1, 41)] == [
+        2
+    ] * 40
 
 
 def test_the_name_of_a_snapshot_stays_text() -> None:

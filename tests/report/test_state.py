@@ -15,17 +15,27 @@ from tracekit.trace.builder import TraceBuilder
 
 
 def run(domain, *events):
-    """Each event is a process, a name and fields. Those that the schema lacks belong to the domain."""
+    """Each event is a process, a name and fields.
+
+    Those that the schema lacks belong to the domain.
+    """
     builder = TraceBuilder()
     for time, (process, name, fields) in enumerate(events):
-        own = {key if key in ("kind", "message", "peer") else f"{domain}.{key}": fields[key] for key in fields}
+        own = {
+            key if key in ("kind", "message", "peer") else f"{domain}.{key}": fields[key]
+            for key in fields
+        }
         name = name if "." in name else f"{domain}.{name}"
         builder.add({"process": process, "kind": "internal", "name": name, "time_ns": time, **own})
     return Execution(builder.build())
 
 
 def row_of(execution, event, process):
-    return {column: text for (_, name, column), text in read_terminal(execution, event).items() if name == process}
+    return {
+        column: text
+        for (_, name, column), text in read_terminal(execution, event).items()
+        if name == process
+    }
 
 
 def stores(first, *terms, **more):
@@ -39,7 +49,12 @@ def test_a_new_term_and_a_crash_make_what_they_may_change_unknown():
         ("a", "state", {"term": 2}),
         ("a", "crash", {"kind": "crash"}),
     )
-    assert row_of(execution, "a:0", "a") == {"role": "leader", "term": "1", "vote": "a", "commit": "4"}
+    assert row_of(execution, "a:0", "a") == {
+        "role": "leader",
+        "term": "1",
+        "vote": "a",
+        "commit": "4",
+    }
     assert row_of(execution, "a:1", "a") == {"role": "?", "term": "2", "vote": "?", "commit": "4"}
     assert row_of(execution, "a:2", "a") == {"role": "?", "term": "2", "vote": "?", "commit": "?"}
 
@@ -74,7 +89,11 @@ def test_each_raft_group_has_its_own_state_and_a_crash_affects_all():
         ("a", "crash", {"kind": "crash"}),
     )
     assert list(row_of(execution, "a:1", "a").values()) == ["follower", "7", "1 t7"]
-    assert row_of(execution, "b:0", "a") == {"group x: role": "leader", "group x: term": "3", "group x: log": "1-2 t3"}
+    assert row_of(execution, "b:0", "a") == {
+        "group x: role": "leader",
+        "group x: term": "3",
+        "group x: log": "1-2 t3",
+    }
     assert row_of(execution, "a:2", "a")["group x: role"] == "?"
 
 
@@ -93,7 +112,10 @@ def test_a_message_that_is_received_or_sent_again_does_not_change_the_phase():
 
 def test_a_lock_that_is_granted_twice_shows_both_holders():
     execution = run(
-        "lock", ("s", "grant", {"holder": "a"}), ("s", "grant", {"holder": "b"}), ("s", "release", {"holder": "a"})
+        "lock",
+        ("s", "grant", {"holder": "a"}),
+        ("s", "grant", {"holder": "b"}),
+        ("s", "release", {"holder": "a"}),
     )
     assert row_of(execution, "s:1", "s") == {"granted": "the lock to a, the lock to b"}
     assert row_of(execution, "s:2", "s") == {"granted": "the lock to b"}
@@ -113,7 +135,9 @@ def test_balances_are_derived_only_if_the_transfers_explain_all_recorded_states(
 
 
 def test_any_other_field_shows_its_latest_value_as_text():
-    execution = run("shop", ("a", "sell", {"stock": 3, "note": "\x1b[2Jhi"}), ("a", "sell", {"stock": 2}))
+    execution = run(
+        "shop", ("a", "sell", {"stock": 3, "note": "\x1b[2Jhi"}), ("a", "sell", {"stock": 2})
+    )
     row = row_of(execution, "a:1", "a")
     assert row["shop.stock"] == "2"
     assert row["shop.note"].endswith("hi") and "\x1b" not in row["shop.note"]
@@ -142,11 +166,15 @@ def test_show_at(capsys, options, code, text):
     assert text in " ".join("".join(capsys.readouterr()).split())
 
 
-@pytest.mark.parametrize(("sample", "field"), [("raft-figure8", "raft.entry_terms"), ("raft-stale-reads", "value")])
+@pytest.mark.parametrize(
+    ("sample", "field"), [("raft-figure8", "raft.entry_terms"), ("raft-stale-reads", "value")]
+)
 def test_a_number_in_place_of_a_list_still_gives_a_report(tmp_path, sample, field):
     table = pq.read_table(FOLDER / f"{sample}.parquet")
     numbers = pa.array([None if cell is None else 1 for cell in table[field].to_pylist()])
-    pq.write_table(table.drop_columns(field).append_column(field, numbers), tmp_path / "run.parquet")
+    pq.write_table(
+        table.drop_columns(field).append_column(field, numbers), tmp_path / "run.parquet"
+    )
     result = tracekit.analyze(tmp_path / "run.parquet")
     assert result.verdict.upper() in render_report(result, result.require_execution())
 
@@ -159,4 +187,9 @@ def test_a_recorded_balance_is_unknown_after_a_transfer_without_an_amount():
         ("a", "bank.transfer", {"kind": "send", "message": 2, "peer": "b"}),
         ("a", "bank.transfer", {"kind": "send", "message": 3, "peer": "b", "balance": 4}),
     )
-    assert [row_of(execution, f"a:{seq}", "a")["balance"] for seq in range(4)] == ["10", "10", "?", "4"]
+    assert [row_of(execution, f"a:{seq}", "a")["balance"] for seq in range(4)] == [
+        "10",
+        "10",
+        "?",
+        "4",
+    ]

@@ -41,14 +41,18 @@ def open_report(tab, folder, result, place="", size=12_000_000, **window):
 def assert_shows(panel, expected):
     """Only keys and log entries may be out of view."""
     columns = {column for _, _, column in panel}
-    in_view = {place for place in expected if place[2] in columns or not re.search(": |^entry", place[2])}
+    in_view = {
+        place for place in expected if place[2] in columns or not re.search(": |^entry", place[2])
+    }
     assert known(panel) == {place: expected[place] for place in in_view}
 
 
 def cut_after(execution, event):
     position = execution.derive(Numbering).position
     included = execution.trace.process[position <= position[execution.trace.find(event)]]
-    return {name: int((included == code).sum()) for code, name in enumerate(execution.trace.processes)}
+    return {
+        name: int((included == code).sum()) for code, name in enumerate(execution.trace.processes)
+    }
 
 
 def cursor_of(tab):
@@ -77,7 +81,9 @@ def test_the_panel_and_the_terminal_agree_with_a_replay(tab, tmp_path, sample):
         navigate(tab, f"run?at={event}")
         panel = read_panel(tab)
         assert_shows(panel, state_at(lanes, cut_after(execution, event)))
-        assert read_terminal(execution, event) == {at: panel[at] for at in panel if not at[2].startswith("entry")}
+        assert read_terminal(execution, event) == {
+            at: panel[at] for at in panel if not at[2].startswith("entry")
+        }
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +102,9 @@ def go_to(tab, text):
 
 
 @pytest.mark.slow
-def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partition(tab, tmp_path, readme_run):
+def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partition(
+    tab, tmp_path, readme_run
+):
     result, lanes = readme_run
     open_report(tab, tmp_path, result)
     assert (tmp_path / "page.html").read_bytes().isascii()
@@ -104,10 +112,17 @@ def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partitio
     go_to(tab, "n5 leader")
     won = [event["name"] for event in lanes["n5"]].index("raft.become_leader")
     assert cursor_of(tab) == f"n5:{won}"
-    assert_shows(read_panel(tab), state_at(lanes, cut_after(result.require_execution(), f"n5:{won}")))
+    assert_shows(
+        read_panel(tab), state_at(lanes, cut_after(result.require_execution(), f"n5:{won}"))
+    )
 
     def committed_by(fault):
-        earlier = (one for lane in lanes.values() for one in lane if one["true_time_ns"] < fault["true_time_ns"])
+        earlier = (
+            one
+            for lane in lanes.values()
+            for one in lane
+            if one["true_time_ns"] < fault["true_time_ns"]
+        )
         return max(one.get("raft.commit", 0) for one in earlier)
 
     faults = [event for event in lanes["nemesis"] if event["name"].endswith(("partition", "heal"))]
@@ -115,11 +130,16 @@ def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partitio
     go_to(tab, "partition 2:")
     assert tab.text(".progress") == "No new commit is recorded in this period."
     go_to(tab, "partition 4:")
-    assert tab.text(".progress") == f"Newly committed: entries {committed_by(faults[6]) + 1}-{committed_by(faults[7])}"
+    assert (
+        tab.text(".progress")
+        == f"Newly committed: entries {committed_by(faults[6]) + 1}-{committed_by(faults[7])}"
+    )
 
 
 @pytest.mark.slow
-def test_a_page_with_part_of_a_run_has_the_exact_state_wherever_it_has_all_events(tab, tmp_path, readme_run):
+def test_a_page_with_part_of_a_run_has_the_exact_state_wherever_it_has_all_events(
+    tab, tmp_path, readme_run
+):
     result, lanes = readme_run
     open_report(tab, tmp_path, result, size=1)
     slider = tab.page.get_by_label("Cursor", exact=True)
@@ -128,7 +148,8 @@ def test_a_page_with_part_of_a_run_has_the_exact_state_wherever_it_has_all_event
         slider.fill(str(event))
         exact.append("lacks events" not in tab.text(".position"))
         expected = state_at(lanes, cut_after(result.require_execution(), cursor_of(tab)))
-        expected = {at: text for at, text in expected.items() if at[0] != "Clocks"}  # They do not fit.
+        # They do not fit.
+        expected = {at: text for at, text in expected.items() if at[0] != "Clocks"}
         panel = {at: text for at, text in read_panel(tab).items() if at[0] != "Clocks"}
         assert known(panel).items() <= expected.items()
         if exact[-1]:
@@ -140,7 +161,9 @@ def test_every_way_of_stepping_moves_the_same_cursor(tab, tmp_path):
     open_report(tab, tmp_path, result_of("raft-lost-entry"))
     page = tab.page
     assert cursor_of(tab) == "n1:109"
-    assert {at[1:]: text for at, text in read_marked(tab).items() if at[0] == "Raft"} == {("n1", "commit"): "2"}
+    assert {at[1:]: text for at, text in read_marked(tab).items() if at[0] == "Raft"} == {
+        ("n1", "commit"): "2"
+    }
     page.keyboard.press("ArrowRight")
     assert cursor_of(tab) == "n1:41"
     page.locator("article:visible .story li").nth(1).click()
@@ -184,7 +207,14 @@ def test_a_dragged_cut_is_in_the_url_and_says_if_it_is_impossible(tab, tmp_path)
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [1280, 390])
 def test_the_panel_is_visible_without_scrolling_and_finds_any_key(tab, tmp_path, width):
-    open_report(tab, tmp_path, result_of("multi-paxos-healthy"), "run?cut=1.x&at=n9:1", width=width, theme="dark")
+    open_report(
+        tab,
+        tmp_path,
+        result_of("multi-paxos-healthy"),
+        "run?cut=1.x&at=n9:1",
+        width=width,
+        theme="dark",
+    )
     box = tab.page.locator(".states table").first.bounding_box()
     assert 0 < box["y"] < box["y"] + box["height"] <= 800
     first = ("Paxos", "n1", "instance 1: learned")
@@ -208,7 +238,10 @@ def test_a_search_for_a_stale_key_keeps_the_replicas_at_the_read(tab, tmp_path):
     key = re.search(r"key=(\S+)", read)[1]
     open_report(tab, tmp_path, result)
     tab.page.keyboard.type(f"/{key}\n")
-    tab.says(".top output", f"{sum(key in line for lines in store.lines.values() for line in lines)} lines")
+    tab.says(
+        ".top output",
+        f"{sum(key in line for lines in store.lines.values() for line in lines)} lines",
+    )
     panel = read_panel(tab)
     for server, held in store.held.items():
         earlier = sum(line < read for line in store.lines[server])  # Lines begin with their time.

@@ -23,7 +23,12 @@ def test_lines_fit_the_terminal(name: str) -> None:
     for width in (60, 61, 80, 137, 200):
         shown = [render(result, verbose=verbose, width=width) for verbose in (False, True)]
         shown += [overview(execution, width), lanes(execution, range(3), width=width)]
-        lines = [line for text in shown for line in text.splitlines() if not line.startswith("RECORDED BY")]
+        lines = [
+            line
+            for text in shown
+            for line in text.splitlines()
+            if not line.startswith("RECORDED BY")
+        ]
         assert max(map(len, lines)) <= width
 
 

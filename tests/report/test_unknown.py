@@ -32,7 +32,8 @@ def read_first_screen(tab: Tab, report: Path) -> str:
 
 
 @pytest.mark.parametrize(
-    "log", ["fixed-word-taken-for-the-candidate/cluster.log", "clock-bug-passes-as-a-queue/post.log"]
+    "log",
+    ["fixed-word-taken-for-the-candidate/cluster.log", "clock-bug-passes-as-a-queue/post.log"],
 )
 def test_the_first_screen_has_every_step_that_the_terminal_suggests(
     tab: Tab, tmp_path: Path, capsys: pytest.CaptureFixture[str], log: str

@@ -1,4 +1,6 @@
-"""A page lists every violation that a check counts, and the elections and faults around a stale read."""
+"""A page lists every violation that a check counts, and the elections and faults around a stale
+read.
+"""
 
 import json
 import random
@@ -32,7 +34,9 @@ def write_history(path, calls):
     return path
 
 
-@pytest.mark.parametrize("sample", ["raft-stale-reads", "causal-kv-split", "txn-store-read-uncommitted"])
+@pytest.mark.parametrize(
+    "sample", ["raft-stale-reads", "causal-kv-split", "txn-store-read-uncommitted"]
+)
 def test_all_counted_violations_are_listed(sample):
     report = report_of(SAMPLES / f"{sample}.parquet")
     assert any(len(check.violations) < check.violations_total for check in report.result.checks)
@@ -61,8 +65,15 @@ def test_each_listed_witness_is_a_counterexample_on_its_own(tmp_path, seed):
 
 def test_separate_cycles_of_one_kind_are_all_listed(tmp_path):
     pairs = ["ab", "ba", "cd", "dc", "ef", "fe"]
-    calls = [(0, 10, {"f": "txn", "txn": [["r", read, None], ["w", written, 1]]}) for read, written in pairs]
-    report = report_of(write_history(tmp_path / "skews.jsonl", calls), complete=True, checks=["isolation.serializable"])
+    calls = [
+        (0, 10, {"f": "txn", "txn": [["r", read, None], ["w", written, 1]]})
+        for read, written in pairs
+    ]
+    report = report_of(
+        write_history(tmp_path / "skews.jsonl", calls),
+        complete=True,
+        checks=["isolation.serializable"],
+    )
     (check,) = (check for check in report.checks if check.required)
     clients = sorted(sorted({event.event[:2] for event in one.events}) for one in check.violations)
     assert clients == [["c0", "c1"], ["c2", "c3"], ["c4", "c5"]]
@@ -73,8 +84,19 @@ def test_a_limit_comes_with_advice_that_works(monkeypatch):
     sample = SAMPLES / "raft-stale-reads.parquet"
     result = tracekit.analyze(sample)
     page = render_report(result, result.execution)
-    assert page.count("List 4 of 7 violations") == page.count("Options(listed=7, list_repeats=True)") == 1
-    assert len(tracekit.analyze(sample, options=tracekit.Options(listed=7, list_repeats=True)).violations) == 7
+    assert (
+        page.count("List 4 of 7 violations")
+        == page.count("Options(listed=7, list_repeats=True)")
+        == 1
+    )
+    assert (
+        len(
+            tracekit.analyze(
+                sample, options=tracekit.Options(listed=7, list_repeats=True)
+            ).violations
+        )
+        == 7
+    )
 
 
 def test_recorded_faults_and_elections_surround_a_stale_read():
@@ -87,7 +109,9 @@ def test_recorded_faults_and_elections_surround_a_stale_read():
 
 
 def test_the_keyboard_steps_through_violations_and_reaches_the_election(tab: Tab, tmp_path):
-    tracekit.analyze(SplitStore(tmp_path, "prose").files, lines=CALLS).write_html(tmp_path / "page.html")
+    tracekit.analyze(SplitStore(tmp_path, "prose").files, lines=CALLS).write_html(
+        tmp_path / "page.html"
+    )
     tab.open(tmp_path / "page.html")
     tab.drawn()
     tab.page.locator(".violations summary:visible").press("Enter")

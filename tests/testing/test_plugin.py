@@ -1,4 +1,6 @@
-"""The pytest plugin, loaded by its entry point in a project of its own, with all examples of docs/guides/pytest.md."""
+"""The pytest plugin, loaded by its entry point in a project of its own, with all examples of
+docs/guides/pytest.md.
+"""
 
 from __future__ import annotations
 
@@ -82,8 +84,18 @@ def test_idle(recorder): pass
 def run_pytest(folder: Path, *options: str, **files: str) -> subprocess.CompletedProcess[str]:
     for name, code in files.items():
         (folder / f"{name}.py").write_text(code)
-    command = [sys.executable, "-m", "pytest", *options, "-p", "tracekit", "--junitxml=out/junit.xml"]
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        *options,
+        "-p",
+        "tracekit",
+        "--junitxml=out/junit.xml",
+    ]
+    environment = {
+        name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")
+    }
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
@@ -94,28 +106,44 @@ def test_a_project_that_does_not_use_it(tmp_path: Path) -> None:
 
 
 def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> None:
-    marks = 'import pytest\npytest.register_assert_rewrite("tracekit")'  # as pytest does for a package with a plugin
+    # as pytest does for a package with a plugin
+    marks = 'import pytest\npytest.register_assert_rewrite("tracekit")'
     done = run_pytest(tmp_path, "-p", "marks", marks=marks, test_unused=UNUSED)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path) -> None:
-    other = 'import pytest\n@pytest.fixture(name="recorder", scope="session")\ndef audio(): return "tape"'
-    done = run_pytest(tmp_path, "-p", "other", other=other, test_it='def test(recorder): assert recorder == "tape"')
+    other = (
+        'import pytest\n@pytest.fixture(name="recorder", scope="session")\n'
+        'def audio(): return "tape"'
+    )
+    done = run_pytest(
+        tmp_path,
+        "-p",
+        "other",
+        other=other,
+        test_it='def test(recorder): assert recorder == "tape"',
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.slow
 def test_a_conftest_can_extend_the_fixture(tmp_path: Path) -> None:
     conftest = "import pytest\n@pytest.fixture\ndef recorder(recorder): return recorder.wrap({})"
-    done = run_pytest(tmp_path, conftest=conftest, test_it='def test(recorder): recorder["x"] = 1; recorder.get("x")')
+    done = run_pytest(
+        tmp_path,
+        conftest=conftest,
+        test_it='def test(recorder): recorder["x"] = 1; recorder.get("x")',
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.slow
 def test_a_conftest_can_import_the_fixture(tmp_path: Path) -> None:
     test = 'def test(recorder): store = recorder.wrap({}); store["x"] = 1; store.get("x")'
-    done = run_pytest(tmp_path, conftest="from tracekit.pytest_plugin import recorder", test_it=test)
+    done = run_pytest(
+        tmp_path, conftest="from tracekit.pytest_plugin import recorder", test_it=test
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -135,11 +163,20 @@ def test_a_project_that_does(tmp_path: Path) -> None:
         assert re.sub(r"^ +\d +|\.\.\.", "", line) in done.stdout
     cases = ElementTree.parse(tmp_path / "out/junit.xml").iter("testcase")
     told = {(case.attrib["name"], end.tag): end.text or "" for case in cases for end in case}
-    assert re.findall(r"state\.(\w+)\(", told["runTest", "failure"]) == ["get", "put", "tick", "get", "teardown"]
+    assert re.findall(r"state\.(\w+)\(", told["runTest", "failure"]) == [
+        "get",
+        "put",
+        "tick",
+        "get",
+        "teardown",
+    ]
     assert "main read nil from x" in told["test_own_failure", "failure"]
     assert "nothing was recorded" in told["test_idle", "error"]
     for case in ("test_counter", "failure"), ("runTest", "failure"), ("test_late", "error"):
         report = Path(re.findall(r"HTML report: (.*)", told[case])[0])
-        assert report.parent == tmp_path / "out" and "consistency.linearizable" in report.read_text()
+        assert (
+            report.parent == tmp_path / "out" and "consistency.linearizable" in report.read_text()
+        )
         assert tracekit.analyze(report.with_suffix(".parquet")).verdict == "violated"
-    assert len(list(tmp_path.glob("out/*.html"))) == 3  # none of the examples on the way to the smallest
+    # none of the examples on the way to the smallest
+    assert len(list(tmp_path.glob("out/*.html"))) == 3

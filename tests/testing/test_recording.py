@@ -1,4 +1,6 @@
-"""Recording: silent on Python's own containers under real concurrency, loud on broken ones, and never guessing."""
+"""Recording: silent on Python's own containers under real concurrency, loud on broken ones, and
+never guessing.
+"""
 
 from __future__ import annotations
 
@@ -50,14 +52,17 @@ def use_lock(lock: Any, n: int) -> None:
         (threading.Lock, None, use_lock),
     ],
 )
-def test_correct_objects_hold(make: Callable[[], Any], model: str | None, use: Callable[..., None]) -> None:
+def test_correct_objects_hold(
+    make: Callable[[], Any], model: str | None, use: Callable[..., None]
+) -> None:
     with Recording(model=model) as recorder, ThreadPoolExecutor(3) as pool:
         list(pool.map(use, [recorder.wrap(make())] * 24, range(24)))
     assert not recorder.folder.exists()
 
 
 @pytest.mark.parametrize(
-    ("target", "model", "use"), [(queue.LifoQueue(), "queue", use_queue), (threading.Semaphore(9), "mutex", use_lock)]
+    ("target", "model", "use"),
+    [(queue.LifoQueue(), "queue", use_queue), (threading.Semaphore(9), "mutex", use_lock)],
 )
 def test_wrong_objects_do_not(target: Any, model: str, use: Callable[..., None]) -> None:
     with pytest.raises(CheckFailed, match="is violated"), Recording(model=model) as recorder:
@@ -103,8 +108,13 @@ def test_keywords_refusals_and_timeouts() -> None:
         (lambda store: (store.inc(7), store.get(7)), "seems to have none"),
     ],
 )
-def test_unclear_calls_are_errors_with_their_place(use: Callable[[Any], None], message: str) -> None:
-    with pytest.raises(TracekitError, match=rf"{message}.*\n  at: +test_recording.py:"), Recording() as recorder:
+def test_unclear_calls_are_errors_with_their_place(
+    use: Callable[[Any], None], message: str
+) -> None:
+    with (
+        pytest.raises(TracekitError, match=rf"{message}.*\n  at: +test_recording.py:"),
+        Recording() as recorder,
+    ):
         use(recorder.wrap(Store()))
 
 
@@ -138,9 +148,14 @@ def test_an_operation_lasts_until_its_future_or_awaitable_ends() -> None:
 @pytest.mark.filterwarnings("ignore:.*fork")
 @needs_unix
 def test_a_child_that_dies_has_been_recorded_and_logs_are_joined() -> None:
-    with pytest.raises(CheckFailed, match="process-1 had already written 1") as failure, Recording() as recorder:
+    with (
+        pytest.raises(CheckFailed, match="process-1 had already written 1") as failure,
+        Recording() as recorder,
+    ):
         store = recorder.wrap(Store())  # the child writes to its own copy
-        child = multiprocessing.get_context("fork").Process(target=lambda: (store.put("x", 1), os._exit(1)))
+        child = multiprocessing.get_context("fork").Process(
+            target=lambda: (store.put("x", 1), os._exit(1))
+        )
         child.start()
         child.join()
         store.get("x")

@@ -74,18 +74,35 @@ USES: list[tuple[type[Store], Callable[[Any, int], Any]]] = [
     (Redis, lambda store, n: store.set("lock", n, nx=True, ex=timedelta(hours=1))),
     (Redis, lambda store, n: (store.set("x", n), store.get("x"))),
     (Redis, lambda store, n: (store.set("x", n), store.incr("x"), store.get("x"))),
-    (Redis, lambda store, n: (store.set("x", n), store.delete("x"), store.delete("x"), store.setnx("y", n))),
+    (
+        Redis,
+        lambda store, n: (
+            store.set("x", n),
+            store.delete("x"),
+            store.delete("x"),
+            store.setnx("y", n),
+        ),
+    ),
     (Redis, lambda store, n: store.sadd("s", 1)),
     (Memcached, lambda store, n: store.add("lock", n, expire=3600)),
     (Memcached, lambda store, n: (store.incr("absent", 1), store.add("n", 0), store.incr("n", 1))),
-    (Memcached, lambda store, n: (store.set("x", n), store.cas("x", n + 10, store.gets("x")[1]), store.get("x"))),
+    (
+        Memcached,
+        lambda store, n: (
+            store.set("x", n),
+            store.cas("x", n + 10, store.gets("x")[1]),
+            store.get("x"),
+        ),
+    ),
 ]
 
 
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("kind", "use"), USES)
 @pytest.mark.parametrize("broken", [False, True])
-def test_responses_are_checked(kind: type[Store], use: Callable[[Any, int], Any], broken: bool) -> None:
+def test_responses_are_checked(
+    kind: type[Store], use: Callable[[Any, int], Any], broken: bool
+) -> None:
     recorder = Recording()
     store = recorder.wrap(kind(broken))
     for n in range(4):

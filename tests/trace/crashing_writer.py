@@ -1,4 +1,6 @@
-"""A process that records as fast as it can and tells, after each call has returned, what it recorded: to be killed."""
+"""A process that records as fast as it can and tells, after each call has returned, what it
+recorded: to be killed.
+"""
 
 from __future__ import annotations
 

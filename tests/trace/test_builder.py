@@ -39,7 +39,9 @@ def built(values: list[Any], name: str = "x.y") -> Trace:
         ("vclock", [3], 1, "3 (int)"),
     ],
 )
-def test_the_place_and_the_value_are_named(name: str, values: list[Any], at: int, found: str) -> None:
+def test_the_place_and_the_value_are_named(
+    name: str, values: list[Any], at: int, found: str
+) -> None:
     with pytest.raises(TracekitError) as caught:
         built(values, name)
     error = caught.value
@@ -63,13 +65,16 @@ def test_the_largest_numbers_are_held() -> None:
 
 SINGLE = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary(max_size=3)
 VALUES = st.recursive(
-    SINGLE, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner), max_leaves=5
+    SINGLE,
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner),
+    max_leaves=5,
 )
 
 
 @examples(120)
 @given(
-    st.lists(VALUES, max_size=5), st.sampled_from(["x.y", "paxos.ballot", "value", "txn", "commit.participants", "op"])
+    st.lists(VALUES, max_size=5),
+    st.sampled_from(["x.y", "paxos.ballot", "value", "txn", "commit.participants", "op"]),
 )
 def test_any_values_are_held_or_refused_in_our_own_words(values: list[Any], name: str) -> None:
     try:

@@ -18,7 +18,9 @@ from tracekit.trace.packed import MAX_EXPANSIONS, Packed, in_runs
 from tracekit.trace.parquet import read_parquet
 
 SAMPLES = Path(__file__).parents[2] / "sample_traces"
-EDGES = [sign * 2**bits + step for bits in (0, 7, 15, 31, 62) for sign in (1, -1) for step in (-1, 0)]
+EDGES = [
+    sign * 2**bits + step for bits in (0, 7, 15, 31, 62) for sign in (1, -1) for step in (-1, 0)
+]
 
 
 def treat_as_large(monkeypatch):
@@ -36,7 +38,9 @@ def random_columns(rng, rows):
         return [make() if rng.random() < share else None for _ in range(rows)]
 
     def lists(make):
-        return some(lambda: [make() if rng.random() < 0.99 else None for _ in range(rng.randint(0, 3))])
+        return some(
+            lambda: [make() if rng.random() < 0.99 else None for _ in range(rng.randint(0, 3))]
+        )
 
     return {
         "number": (some(lambda: rng.choice(numbers)), pa.int64()),
@@ -45,14 +49,19 @@ def random_columns(rng, rows):
         "text": (some(lambda: str(rng.randrange(300))), pa.string()),
         "numbers": (lists(lambda: rng.choice(numbers)), pa.list_(pa.int64())),
         "texts": (lists(lambda: rng.choice("abc")), pa.list_(pa.string())),
-        "vclock": (some(lambda: [abs(rng.choice(numbers)) for _ in range(rng.randint(0, 2))]), pa.list_(pa.int64())),
+        "vclock": (
+            some(lambda: [abs(rng.choice(numbers)) for _ in range(rng.randint(0, 2))]),
+            pa.list_(pa.int64()),
+        ),
     }
 
 
 def write(path, columns, rows, **options):
     arrays = {name: pa.array(*column) for name, column in columns.items()}
     table = pa.table({"process": ["a", "b"] * (rows // 2), "kind": ["send"] * rows, **arrays})
-    pq.write_table(table.replace_schema_metadata({"tracekit.processes": '["a", "b"]'}), path, **options)
+    pq.write_table(
+        table.replace_schema_metadata({"tracekit.processes": '["a", "b"]'}), path, **options
+    )
 
 
 @pytest.mark.sweep(quick=3)
@@ -91,7 +100,13 @@ def test_batches_may_come_in_any_order_and_with_gaps():
 
 def test_a_damaged_row_group_is_reported_from_its_thread(tmp_path, monkeypatch):
     path = tmp_path / "run.parquet"
-    write(path, random_columns(random.Random(1), 200), 200, row_group_size=50, write_page_checksum=True)
+    write(
+        path,
+        random_columns(random.Random(1), 200),
+        200,
+        row_group_size=50,
+        write_page_checksum=True,
+    )
     chunk = pq.read_metadata(path).row_group(2).column(3)
     data = bytearray(path.read_bytes())
     data[chunk.dictionary_page_offset + chunk.total_compressed_size - 1] ^= 1
@@ -110,7 +125,13 @@ def test_an_expansion_lives_as_long_as_its_users_unless_it_is_often_needed():
     column = pack(from_values([None] * 9 + [127]), narrow=True)
     stored = column.stored_values
     assert isinstance(stored, Packed)
-    assert (column.at(9), column.at(-1), column.at(0), len(column), stored._expansions) == (127, 127, None, 10, 0)
+    assert (column.at(9), column.at(-1), column.at(0), len(column), stored._expansions) == (
+        127,
+        127,
+        None,
+        10,
+        0,
+    )
     held = as_tracekit(column)
     assert held is as_tracekit(column) and (held + 1)[9] == 128
     del held

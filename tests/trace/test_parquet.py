@@ -32,7 +32,9 @@ GOOD = {
 
 def write(path: Path, columns: dict[str, Any], **metadata: Any) -> Path:
     table = pa.table(columns)
-    encoded = {f"tracekit.{k}": v if isinstance(v, str) else json.dumps(v) for k, v in metadata.items()}
+    encoded = {
+        f"tracekit.{k}": v if isinstance(v, str) else json.dumps(v) for k, v in metadata.items()
+    }
     pq.write_table(table.replace_schema_metadata(encoded), path)
     return path
 
@@ -68,7 +70,12 @@ class TestMalformed:
 
     @pytest.mark.parametrize(
         "column",
-        [{"lamport": ["x", "y", "z"]}, {"process": [[1], [2], [3]]}, {"vclock": [1, 2, 3]}, {"op": [0.5, 1.5, 2.5]}],
+        [
+            {"lamport": ["x", "y", "z"]},
+            {"process": [[1], [2], [3]]},
+            {"vclock": [1, 2, 3]},
+            {"op": [0.5, 1.5, 2.5]},
+        ],
     )
     def test_wrong_type(self, tmp_path: Path, column: dict[str, Any]) -> None:
         assert code_of(write(tmp_path / "t", {**GOOD, **column}, processes=["a", "b"])) == "TK104"
@@ -106,10 +113,14 @@ class TestMalformed:
 
     @pytest.mark.slow
     def test_damaged_data(self, tmp_path: Path) -> None:
-        """Whatever byte of the data is damaged, its page's checksum tells. (The footer has none: Arrow's matter.)"""
+        """Whatever byte of the data is damaged, its page's checksum tells. (The footer has none:
+        Arrow's matter.)
+        """
         builder = TraceBuilder(["a"])
         for i in range(50):
-            builder.add({"process": "a", "kind": "internal", "name": f"e{i}", "vclock": [i + 1], "x": i * i})
+            builder.add(
+                {"process": "a", "kind": "internal", "name": f"e{i}", "vclock": [i + 1], "x": i * i}
+            )
         write_parquet(builder.build(), tmp_path / "w")
         whole = (tmp_path / "w").read_bytes()
         footer = len(whole) - 8 - int.from_bytes(whole[-8:-4], "little")
@@ -129,7 +140,11 @@ class TestMalformed:
 
 class TestSetAside:
     def test_rows_without_process_or_kind(self, tmp_path: Path) -> None:
-        columns = {"process": ["a", None, "a", ""], "kind": ["send", "send", "sent", "send"], "line": [10, 11, 12, 13]}
+        columns = {
+            "process": ["a", None, "a", ""],
+            "kind": ["send", "send", "sent", "send"],
+            "line": [10, 11, 12, 13],
+        }
         trace = read_parquet(write(tmp_path / "t", columns))
         assert len(trace) == 1
         assert trace.set_aside.counts == {"the row has no process": 2, UNKNOWN_KIND: 1}
@@ -149,25 +164,36 @@ class TestSetAside:
         assert trace.set_aside.count == 4
 
     def test_places_are_those_of_the_file(self, tmp_path: Path) -> None:
-        trace = read_parquet(write(tmp_path / "t", {"process": ["a", None, "a", "", "b"], "kind": ["send"] * 5}))
+        trace = read_parquet(
+            write(tmp_path / "t", {"process": ["a", None, "a", "", "b"], "kind": ["send"] * 5})
+        )
         assert [trace.place(row) for row in range(3)] == ["row 0", "row 2", "row 4"]
         assert trace.select(trace.process == trace.process_code("b")).place(0) == "row 4"
         whole = read_parquet(write(tmp_path / "u", {"process": ["a", "b"], "kind": ["send"] * 2}))
         assert [whole.place(0), whole.select(np.array([1])).place(0)] == ["row 0", "row 1"]
 
     def test_written_and_read_again(self, tmp_path: Path) -> None:
-        trace = read_parquet(write(tmp_path / "t", {"process": ["a", None], "kind": ["send", "send"]}))
+        trace = read_parquet(
+            write(tmp_path / "t", {"process": ["a", None], "kind": ["send", "send"]})
+        )
         write_parquet(trace, tmp_path / "u")
         assert read_parquet(tmp_path / "u").set_aside == trace.set_aside
 
 
 class TestAccepted:
     def test_clocks_by_name(self, tmp_path: Path) -> None:
-        clock = pa.array([[("a", 1)], [("a", 1), ("b", 1)], [("b", 1), ("a", 2)]], pa.map_(pa.string(), pa.int64()))
-        trace = read_parquet(write(tmp_path / "t", {**{k: pa.array(v) for k, v in GOOD.items()}, "vclock": clock}))
+        clock = pa.array(
+            [[("a", 1)], [("a", 1), ("b", 1)], [("b", 1), ("a", 2)]],
+            pa.map_(pa.string(), pa.int64()),
+        )
+        trace = read_parquet(
+            write(tmp_path / "t", {**{k: pa.array(v) for k, v in GOOD.items()}, "vclock": clock})
+        )
         assert [trace.columns["vclock"].at(i) for i in range(3)] == [[1], [1, 1], [2, 1]]
         structs = pa.array([{"a": 1, "b": None}, {"a": 1, "b": 1}, {"a": 2, "b": 1}])
-        trace = read_parquet(write(tmp_path / "u", {**{k: pa.array(v) for k, v in GOOD.items()}, "vclock": structs}))
+        trace = read_parquet(
+            write(tmp_path / "u", {**{k: pa.array(v) for k, v in GOOD.items()}, "vclock": structs})
+        )
         assert [trace.columns["vclock"].at(i) for i in range(3)] == [[1, 0], [1, 1], [2, 1]]
 
     def test_unsigned_numbers_in_lists_keep_every_digit(self, tmp_path: Path) -> None:
@@ -179,17 +205,27 @@ class TestAccepted:
             "mine.small": pa.array([[1, 2**63 - 1], None, []], pa.large_list(pa.uint64())),
             "txn": pa.array([[{"f": "r", "key": 5, "value": large}], None, []], pa.list_(members)),
         }
-        trace = read_parquet(write(tmp_path / "t", {**{k: pa.array(v) for k, v in GOOD.items()}, **extra}))
+        trace = read_parquet(
+            write(tmp_path / "t", {**{k: pa.array(v) for k, v in GOOD.items()}, **extra})
+        )
         for _ in range(2):
             assert trace.fields(0)["mine.ids"] == ["1", str(large)]
-            assert [trace.columns["mine.fixed"].at(row) for row in range(3)] == [[str(2**63)], [None], ["7"]]
+            assert [trace.columns["mine.fixed"].at(row) for row in range(3)] == [
+                [str(2**63)],
+                [None],
+                ["7"],
+            ]
             assert trace.fields(0)["mine.small"] == [1, 2**63 - 1], "what can be a number stays one"
             assert trace.fields(0)["txn"] == [{"f": "r", "key": 5, "value": str(large)}]
             write_parquet(trace, tmp_path / "u")
             trace = read_parquet(tmp_path / "u")
 
     def test_unknown_columns_are_kept(self, tmp_path: Path) -> None:
-        extra = {"mine.note": ["x", None, "y"], "mine.list": [[1, 2], None, []], "mine.blob": [b"\0", None, b"x"]}
+        extra = {
+            "mine.note": ["x", None, "y"],
+            "mine.list": [[1, 2], None, []],
+            "mine.blob": [b"\0", None, b"x"],
+        }
         trace = read_parquet(write(tmp_path / "t", {**GOOD, **extra}))
         assert trace.fields(0)["mine.note"] == "x"
         assert trace.fields(0)["mine.list"] == [1, 2]
@@ -206,7 +242,9 @@ class TestAccepted:
         assert analyze(trace).exit_code == 3, "nothing examined is not a pass"
 
     def test_columns_without_any_value(self, tmp_path: Path) -> None:
-        trace = read_parquet(write(tmp_path / "t", {**GOOD, "lamport": pa.nulls(3), "peer": pa.nulls(3)}))
+        trace = read_parquet(
+            write(tmp_path / "t", {**GOOD, "lamport": pa.nulls(3), "peer": pa.nulls(3)})
+        )
         assert trace.fields(0) == {"message": 1}
 
 
@@ -236,7 +274,9 @@ def test_round_trip(tmp_path_factory: pytest.TempPathFactory, rows: list[dict[st
     for number, entry in enumerate(rows):
         assert again.processes[again.process[number]] == entry["process"]
         assert Kind(again.kind[number]).label == entry["kind"]
-        assert again.fields(number) == {k: v for k, v in entry.items() if k not in ("process", "kind")}
+        assert again.fields(number) == {
+            k: v for k, v in entry.items() if k not in ("process", "kind")
+        }
     first = path.read_bytes()
     write_parquet(again, path)
     assert path.read_bytes() == first, "same trace, same bytes"
@@ -287,7 +327,9 @@ class TestTrace:
         part = trace.window(10, 30)
         assert [part.event(i) for i in range(len(part))] == ["b:c:0", "a:1"]
         assert part.names == {part.fields(i)["name"] for i in range(len(part))}, "of its own events"
-        assert part.run.coverage["a"] == {"start": False, "end": False}, "a part is not the whole run"
+        assert part.run.coverage["a"] == {"start": False, "end": False}, (
+            "a part is not the whole run"
+        )
         frame = trace.to_pandas()
         assert list(frame["name"]) == [f"x.e{i}" for i in range(6)]
         assert list(frame["process"].astype(str)) == ["a", "b:c"] * 3
@@ -300,7 +342,9 @@ class TestTrace:
 class TestManyBatches:
     def test_dictionaries_that_differ_from_batch_to_batch(self, tmp_path: Path) -> None:
         names = [f"n{i // 700}" for i in range(5_000)] + ["n1", "n0"]
-        texts = [None if i % 97 == 0 else f"t{(i * 7) % 2_000 + i // 1_000}" for i in range(len(names))]
+        texts = [
+            None if i % 97 == 0 else f"t{(i * 7) % 2_000 + i // 1_000}" for i in range(len(names))
+        ]
         columns = {"process": names, "kind": ["internal"] * len(names), "name": texts}
         path = tmp_path / "t"
         pq.write_table(pa.table(columns), path, row_group_size=500)
@@ -312,7 +356,9 @@ class TestManyBatches:
         assert trace.seq[-1] == names[:-1].count("n0")
 
     @pytest.mark.parametrize("large", [2**31 - 1, 2**31, 2**62])
-    def test_vector_clocks_grow_beyond_what_they_are_held_in(self, tmp_path: Path, large: int) -> None:
+    def test_vector_clocks_grow_beyond_what_they_are_held_in(
+        self, tmp_path: Path, large: int
+    ) -> None:
         rows = 20_000
         clocks = [[i, large if i >= rows - 2 else 0] for i in range(rows)]
         path = tmp_path / "t"
@@ -320,6 +366,10 @@ class TestManyBatches:
         trace = read_parquet(write(path, columns, processes=["a", "b"]))
         column = trace.lists("vclock")
         assert column is not None
-        assert [column.at(row) for row in (0, 1, rows - 3, rows - 1)] == [clocks[r] for r in (0, 1, rows - 3, rows - 1)]
-        assert to_table(trace)["vclock"].type == pa.list_(pa.int64()), "the format says int64, however they are held"
+        assert [column.at(row) for row in (0, 1, rows - 3, rows - 1)] == [
+            clocks[r] for r in (0, 1, rows - 3, rows - 1)
+        ]
+        assert to_table(trace)["vclock"].type == pa.list_(pa.int64()), (
+            "the format says int64, however they are held"
+        )
         assert to_table(trace)["vclock"].to_pylist() == clocks

@@ -47,7 +47,11 @@ def replay(events: list[dict[str, Any]]) -> dict[int, list[int]]:
     log: dict[int, list[int]] = {}
     for event in events:
         if start := event.get("raft.log_from"):
-            log = {index: log[index] for index in log if event.get("raft.log_known_from", 1) <= index < start}
+            log = {
+                index: log[index]
+                for index in log
+                if event.get("raft.log_known_from", 1) <= index < start
+            }
             for offset, term in enumerate(event["raft.entry_terms"]):
                 log[start + offset] = [term, int(event["raft.entry_digests"][offset])]
     return log
@@ -74,7 +78,9 @@ def test_replay_rebuilds_a_log_that_changes_in_place(recorder: Recorder, seed: i
             log.append([draw.randrange(3), command])
         record(recorder, log=log, first_index=first_index)
         rebuilt = replay(read_events(recorder))
-        assert {index: rebuilt[index] for index in rebuilt if index >= first_index} == dict(enumerate(log, first_index))
+        assert {index: rebuilt[index] for index in rebuilt if index >= first_index} == dict(
+            enumerate(log, first_index)
+        )
 
 
 def test_each_change_is_one_event_with_only_the_new_entries(recorder: Recorder) -> None:
@@ -92,7 +98,9 @@ def test_each_change_is_one_event_with_only_the_new_entries(recorder: Recorder) 
     for change in changes:
         state |= change
         record(recorder, **state)
-    assert [(event["name"], event.get("raft.entry_digests")) for event in read_events(recorder)] == [
+    assert [
+        (event["name"], event.get("raft.entry_digests")) for event in read_events(recorder)
+    ] == [
         ("raft.init", []),
         ("raft.become_candidate", None),
         ("raft.become_leader", ["7"]),
@@ -109,7 +117,13 @@ def test_the_whole_state_follows_every_restart(recorder: Recorder) -> None:
     recorder.close(complete=False)
     with Recorder(recorder.path, "n1") as reopened:
         record(reopened, log=[(1, 7)])
-    assert [event.get("raft.entry_digests") for event in read_events(recorder)] == [["7"], None, ["7"], None, ["7"]]
+    assert [event.get("raft.entry_digests") for event in read_events(recorder)] == [
+        ["7"],
+        None,
+        ["7"],
+        None,
+        ["7"],
+    ]
 
 
 @pytest.mark.parametrize(
@@ -124,7 +138,9 @@ def test_the_whole_state_follows_every_restart(recorder: Recorder) -> None:
         ("voters", {2, 1}, ["1", "2"]),
     ],
 )
-def test_common_spellings_are_accepted(recorder: Recorder, argument: str, value: Any, recorded: Any) -> None:
+def test_common_spellings_are_accepted(
+    recorder: Recorder, argument: str, value: Any, recorded: Any
+) -> None:
     record(recorder, **{argument: value})
     assert read_events(recorder)[0][f"raft.{argument}"] == recorded
 
@@ -143,7 +159,9 @@ def test_common_spellings_are_accepted(recorder: Recorder, argument: str, value:
         ({"log": [(1, 7), (1, threading.Lock())]}, "cannot digest the command of entry 2"),
     ],
 )
-def test_a_bad_argument_records_nothing(recorder: Recorder, change: dict[str, Any], message: str) -> None:
+def test_a_bad_argument_records_nothing(
+    recorder: Recorder, change: dict[str, Any], message: str
+) -> None:
     record(recorder)
     with pytest.raises((TypeError, ValueError), match=message):
         record(recorder, **change)
@@ -170,7 +188,9 @@ def test_threads_record_each_entry_once(recorder: Recorder) -> None:
 
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(append, range(300)))
-    written = [int(digest) for event in read_events(recorder) for digest in event["raft.entry_digests"]]
+    written = [
+        int(digest) for event in read_events(recorder) for digest in event["raft.entry_digests"]
+    ]
     assert written == [command for _, command in log]
 
 
@@ -202,5 +222,7 @@ def test_processes_agree_on_a_digest() -> None:
         "print(digest_command(put))"
     )
     command = [sys.executable, "-c", program]
-    digests = {subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "12"}
+    digests = {
+        subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "12"
+    }
     assert len(digests) == 1

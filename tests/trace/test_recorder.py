@@ -1,4 +1,6 @@
-"""Recorder: the clocks are right whatever the program does, and nothing that was recorded is lost."""
+"""Recorder: the clocks are right whatever the program does, and nothing that was recorded is
+lost.
+"""
 
 from __future__ import annotations
 
@@ -43,12 +45,18 @@ def rows(path: Path) -> list[dict[str, Any]]:
 
 def judged(trace: Trace) -> Result:
     result = tracekit.analyze(trace, checks=CLOCKS)
-    assert [(c.check, c.verdict, c.violations) for c in result.checks if c.verdict is Verdict.VIOLATED] == []
+    assert [
+        (c.check, c.verdict, c.violations) for c in result.checks if c.verdict is Verdict.VIOLATED
+    ] == []
     return result
 
 
 steps = st.lists(
-    st.tuples(st.sampled_from("abc"), st.sampled_from(["event", "send", "receive", "reopen"]), st.integers(0, 5)),
+    st.tuples(
+        st.sampled_from("abc"),
+        st.sampled_from(["event", "send", "receive", "reopen"]),
+        st.integers(0, 5),
+    ),
     max_size=30,
 )
 
@@ -80,10 +88,17 @@ def test_clocks_are_the_ones_that_happens_before_gives(
     every = list(range(len(trace)))
     recorded = [trace.fields(row) for row in every]
     assert [f["lamport"] for f in recorded] == execution.happens_before.lamport(every).tolist()
-    wanted = [dict(zip(trace.processes, v, strict=True)) for v in execution.happens_before.frontiers(every).tolist()]
+    wanted = [
+        dict(zip(trace.processes, v, strict=True))
+        for v in execution.happens_before.frontiers(every).tolist()
+    ]
     found = [dict(zip(trace.processes, f["vclock"], strict=False)) for f in recorded]
-    assert found == [{p: n for p, n in v.items() if p in f} for v, f in zip(wanted, found, strict=True)]
-    assert not any(n for v, f in zip(wanted, found, strict=True) for p, n in v.items() if p not in f)
+    assert found == [
+        {p: n for p, n in v.items() if p in f} for v, f in zip(wanted, found, strict=True)
+    ]
+    assert not any(
+        n for v, f in zip(wanted, found, strict=True) for p, n in v.items() if p not in f
+    )
     if steps:
         assert judged(trace)["clock.vector"].verdict is Verdict.HOLDS
     if trace.is_kind(Kind.RECEIVE).any():
@@ -109,11 +124,15 @@ class TestFile:
         recorder = Recorder(tmp_path / "n1.jsonl", "n1")
         written: list[bytes] = []
         real = os.write
-        monkeypatch.setattr(os, "write", lambda file, data: written.append(data) or real(file, data))
+        monkeypatch.setattr(
+            os, "write", lambda file, data: written.append(data) or real(file, data)
+        )
         recorder.send("m", to="n2")
         assert len(written) == 1 and written[0].endswith(b"\n")
 
-    def test_closed_means_complete_unless_the_block_ends_with_an_error(self, tmp_path: Path) -> None:
+    def test_closed_means_complete_unless_the_block_ends_with_an_error(
+        self, tmp_path: Path
+    ) -> None:
         with Recorder(tmp_path / "a.jsonl", "a") as recorder:
             recorder.event("e")
         assert joined(tmp_path / "a.jsonl").complete
@@ -138,7 +157,12 @@ class TestFile:
         trace = joined(tmp_path / "c.jsonl")
         operations = tracekit.Execution(trace).operations
         assert len(operations) == 4
-        assert [trace.fields(r).get("value") for r in operations.row] == ['"text"', None, '["text",3]', '["no",3]']
+        assert [trace.fields(r).get("value") for r in operations.row] == [
+            '"text"',
+            None,
+            '["text",3]',
+            '["no",3]',
+        ]
         result = tracekit.analyze(trace, checks="consistency.linearizable", model="cas-register")
         assert result.exit_code == 0, result.checks
 
@@ -205,7 +229,9 @@ class TestRestart:
         assert judged(trace).checks
 
     @pytest.mark.parametrize("cut", [0, 1, 20])
-    def test_a_watcher_records_the_crash_and_the_program_its_own_restart(self, tmp_path: Path, cut: int) -> None:
+    def test_a_watcher_records_the_crash_and_the_program_its_own_restart(
+        self, tmp_path: Path, cut: int
+    ) -> None:
         path = tmp_path / "n1.jsonl"
         first = Recorder(path, "n1")
         first.event("one")
@@ -221,7 +247,10 @@ class TestRestart:
             assert again.events == seen + 2
         trace = joined(path)
         assert trace.complete
-        assert [trace.fields(row).get("name") for row in range(seen, seen + 2)] == ["demo.crash", "demo.restart"]
+        assert [trace.fields(row).get("name") for row in range(seen, seen + 2)] == [
+            "demo.crash",
+            "demo.restart",
+        ]
         assert trace.fields(seen + 1)["demo.items"] == 3
         assert trace.seq.tolist() == list(range(seen + 2))
         assert list(trace.set_aside.counts) == (
@@ -298,10 +327,19 @@ class TestRestart:
     def test_what_json_has_no_number_for_is_kept_as_text(self, tmp_path: Path) -> None:
         with Recorder(tmp_path / "n1.jsonl", "n1") as recorder:
             recorder.event(
-                "e", {"demo.load": float("nan"), "demo.all": [1.5, None, -float("inf")], "demo.big": 1 << 80}
+                "e",
+                {
+                    "demo.load": float("nan"),
+                    "demo.all": [1.5, None, -float("inf")],
+                    "demo.big": 1 << 80,
+                },
             )
         (row,) = (r for r in rows(tmp_path / "n1.jsonl") if r.get("name") == "e")
-        assert (row["demo.load"], row["demo.all"], row["demo.big"]) == ("NaN", [1.5, None, "-Infinity"], 1 << 80)
+        assert (row["demo.load"], row["demo.all"], row["demo.big"]) == (
+            "NaN",
+            [1.5, None, "-Infinity"],
+            1 << 80,
+        )
 
     def test_a_field_of_numbers_stays_one_where_some_are_not_finite(self, tmp_path: Path) -> None:
         with Recorder(tmp_path / "n1.jsonl", "n1") as recorder:
@@ -310,7 +348,9 @@ class TestRestart:
         load = read_trace(tmp_path / "n1.jsonl").get("demo.load")
         assert load is not None and str(load.values.tolist()) == "[1.5, nan, -inf]"
 
-    def test_an_interrupt_between_writing_and_counting(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_an_interrupt_between_writing_and_counting(
+        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         recorder = Recorder(tmp_path / "n1.jsonl", "n1")
         real = os.write
 
@@ -416,7 +456,9 @@ class TestContext:
             )
             value = data.draw(hostile)
             headers: Any = data.draw(
-                st.sampled_from([{HEADER: value}, [(HEADER, value)], value, [value], {None: 1}, object()])
+                st.sampled_from(
+                    [{HEADER: value}, [(HEADER, value)], value, [value], {None: 1}, object()]
+                )
             )
             sender = b.extract(headers, "m")
             b.event("after")
@@ -430,7 +472,10 @@ class TestContext:
             context = json.loads(a.send("m")) | {"vclock": {"a": 1, "b": 5}}
         with Recorder(tmp_path / "b.jsonl", "b") as b:
             assert b.receive(json.dumps(context)) is None
-        assert rows(tmp_path / "b.jsonl")[0]["recorder.context"] == "it knows more events of b than there are"
+        assert (
+            rows(tmp_path / "b.jsonl")[0]["recorder.context"]
+            == "it knows more events of b than there are"
+        )
 
 
 class TestConcurrency:
@@ -509,7 +554,9 @@ class TestChildren:
     def test_a_child_has_its_own_name_and_file(self, tmp_path: Path, method: str) -> None:
         parent = Recorder(tmp_path / "n1.jsonl", "n1")
         start = multiprocessing.get_context(method)
-        children = [start.Process(target=in_child, args=(parent, parent.send("start"))) for _ in range(3)]
+        children = [
+            start.Process(target=in_child, args=(parent, parent.send("start"))) for _ in range(3)
+        ]
         for child in children:
             child.start()
         for child in children:
@@ -525,14 +572,19 @@ class TestChildren:
         assert judged(trace).exit_code == 0
 
     @needs_unix
-    def test_a_child_that_records_nothing_leaves_nothing_and_holds_nothing(self, tmp_path: Path) -> None:
+    def test_a_child_that_records_nothing_leaves_nothing_and_holds_nothing(
+        self, tmp_path: Path
+    ) -> None:
         code = (
             "import os, sys, time\nfrom tracekit.trace.recorder import Recorder\n"
-            "recorder = Recorder(sys.argv[1], 'n1')\nif os.fork() == 0:\n    os.write(1, b'%d\\n' % os.getpid())\n"
+            "recorder = Recorder(sys.argv[1], 'n1')\nif os.fork() == 0:\n"
+            "    os.write(1, b'%d\\n' % os.getpid())\n"
             "time.sleep(100)"
         )
         path = tmp_path / "n1.jsonl"
-        parent = subprocess.Popen([sys.executable, "-c", code, str(path)], stdout=subprocess.PIPE, cwd=HERE.parents[1])
+        parent = subprocess.Popen(
+            [sys.executable, "-c", code, str(path)], stdout=subprocess.PIPE, cwd=HERE.parents[1]
+        )
         assert parent.stdout
         child = int(parent.stdout.readline())
         try:

@@ -1,4 +1,6 @@
-"""Equal lines: one line shipped twice where that is evident, and otherwise two events that prove no violation."""
+"""Equal lines: one line shipped twice where that is evident, and otherwise two events that prove no
+violation.
+"""
 
 import json
 
@@ -14,7 +16,10 @@ COARSE = 1772704800003000000
 
 def applied(indices, **columns):
     """A replica that applies commands. Applying one twice is a violation."""
-    rows = [{"process": "n1", "kind": "internal", "smr.index": k, "smr.command": f"c{k}"} for k in indices]
+    rows = [
+        {"process": "n1", "kind": "internal", "smr.index": k, "smr.command": f"c{k}"}
+        for k in indices
+    ]
     return pd.DataFrame(rows).assign(**columns)
 
 
@@ -65,26 +70,45 @@ def test_equal_lines_in_every_format(frame, expected, form, tmp_path):
 
 def test_the_options_that_the_question_names_settle_it():
     check = tracekit.analyze(applied(TWICE), check="smr.prefix")["smr.prefix"]
-    assert [step.rpartition(": ")[2] for step in check.tried] == ["--repeats keep", "--repeats drop"]
-    assert (verdict(applied(TWICE), repeats="keep"), verdict(applied(TWICE), repeats="drop")) == ("violated", "holds")
+    assert [step.rpartition(": ")[2] for step in check.tried] == [
+        "--repeats keep",
+        "--repeats drop",
+    ]
+    assert (verdict(applied(TWICE), repeats="keep"), verdict(applied(TWICE), repeats="drop")) == (
+        "violated",
+        "holds",
+    )
 
 
 def test_converting_numbers_the_rows_but_leaves_the_question_open(tmp_path):
     with pytest.raises(SystemExit):
-        main(["convert", str(stored(applied(TWICE), "jsonl", tmp_path)), "-o", str(tmp_path / "out.parquet")])
+        main(
+            [
+                "convert",
+                str(stored(applied(TWICE), "jsonl", tmp_path)),
+                "-o",
+                str(tmp_path / "out.parquet"),
+            ]
+        )
     assert verdict(tmp_path / "out.parquet") == "unknown"
     assert verdict(tmp_path / "out.parquet", repeats="keep") == "violated"
 
 
 @pytest.mark.parametrize(("fraction", "expected"), [(".000001", "holds"), ("", "unknown")])
 def test_a_repeated_line_with_a_call_and_its_response(fraction, expected, tmp_path):
-    rows = ["client,f,arg,result,start,end", *[f"a,add,1,,1{fraction},2{fraction}"] * 2, "a,read,,1,3,4"]
+    rows = [
+        "client,f,arg,result,start,end",
+        *[f"a,add,1,,1{fraction},2{fraction}"] * 2,
+        "a,read,,1,3,4",
+    ]
     (tmp_path / "calls.csv").write_text("\n".join(rows) + "\n")
     (tmp_path / "calls.toml").write_text(
         '[csv]\n[operation]\nprocess = "client"\nf = "f"\nargument = "arg"\nanswer = "result"\n'
         'start = { column = "start", unit = "s" }\nend = { column = "end", unit = "s" }\n'
     )
-    result = tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml"), model="counter")
+    result = tracekit.analyze(
+        tmp_path / "calls.csv", format=str(tmp_path / "calls.toml"), model="counter"
+    )
     assert result.verdict == expected
 
 
@@ -102,6 +126,10 @@ def test_a_repeat_that_leaves_a_history_undecided_is_named(tmp_path):
 
 
 @pytest.mark.parametrize("options", [{}, {"repeats": "keep"}, {"repeats": "drop"}])
-@pytest.mark.parametrize(("response", "expected"), [("ok read 1", "holds"), ("ok read nil", "violated")])
-def test_a_read_has_one_verdict_whether_it_was_retried_or_shipped_twice(options, response, expected, tmp_path):
+@pytest.mark.parametrize(
+    ("response", "expected"), [("ok read 1", "holds"), ("ok read nil", "violated")]
+)
+def test_a_read_has_one_verdict_whether_it_was_retried_or_shipped_twice(
+    options, response, expected, tmp_path
+):
     assert tracekit.analyze(with_repeated_read(tmp_path, response), **options).verdict == expected

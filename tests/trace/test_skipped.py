@@ -1,4 +1,7 @@
-"""Stored traces keep the reasons for skipped rows as sentences. Those must always be classified the same way."""
+"""Stored traces keep the reasons for skipped rows as sentences.
+
+Those must always be classified the same way.
+"""
 
 from __future__ import annotations
 

@@ -27,7 +27,10 @@ def test_a_window_knows_the_voters_that_were_last_declared():
         n1 raft.state raft.term=2 time_ns=11
     """)
     window = run.window(5, 20)
-    assert [window.fields(row).get("raft.voters") for row in range(len(window))] == [["n1", "n2"], None]
+    assert [window.fields(row).get("raft.voters") for row in range(len(window))] == [
+        ["n1", "n2"],
+        None,
+    ]
 
 
 @pytest.mark.sweep(quick=1)

@@ -13,7 +13,9 @@ def run(*rows):
     return tracekit.analyze(pd.DataFrame([*ticks, *({"kind": "internal", **row} for row in rows)]))
 
 
-@pytest.mark.parametrize("written", ["raft_term", "raft.trem", "Raft.Term", "raftTerm", "raft.terms", "rast.term"])
+@pytest.mark.parametrize(
+    "written", ["raft_term", "raft.trem", "Raft.Term", "raftTerm", "raft.terms", "rast.term"]
+)
 def test_near_misses(written):
     assert near_miss(written, domain_fields()) == "raft.term"
 
@@ -25,7 +27,9 @@ def test_other_names(written):
 
 def test_no_known_name_is_taken_for_another():
     events = {event for vocabulary in vocabularies().values() for event in vocabulary.events}
-    assert not [name for known in (events, domain_fields()) for name in known if near_miss(name, known)]
+    assert not [
+        name for known in (events, domain_fields()) for name in known if near_miss(name, known)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -44,7 +48,12 @@ def test_one_misspelled_line_does_not_hide_the_second_leader(second):
 
 
 def test_clocks_do_not_pass_for_a_protocol_whose_fields_are_all_misspelled():
-    assert run(*({"process": name, "raft_role": "leader", "raft_term": 1} for name in ("n1", "n2"))).exit_code == 3
+    assert (
+        run(
+            *({"process": name, "raft_role": "leader", "raft_term": 1} for name in ("n1", "n2"))
+        ).exit_code
+        == 3
+    )
 
 
 def test_a_column_beside_the_known_one_is_another_field():
@@ -54,6 +63,10 @@ def test_a_column_beside_the_known_one_is_another_field():
 
 
 def test_a_run_with_nothing_else_to_examine_asks_about_the_near_miss():
-    result = tracekit.analyze(pd.DataFrame([{"process": "n1", "kind": "internal", "lamprot": k} for k in (1, 2)]))
+    result = tracekit.analyze(
+        pd.DataFrame([{"process": "n1", "kind": "internal", "lamprot": k} for k in (1, 2)])
+    )
     assert result.exit_code == 3
-    assert result["clock.lamport"].tried[-1] == "if not: write lamport, in the log or in its mapping"
+    assert (
+        result["clock.lamport"].tried[-1] == "if not: write lamport, in the log or in its mapping"
+    )

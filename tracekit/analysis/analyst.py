@@ -1,4 +1,7 @@
-"""From files to results. A run that fits in memory is read and checked whole, and any other in parts."""
+"""From files to results.
+
+A run that fits in memory is read and checked whole, and any other in parts.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,8 @@ if TYPE_CHECKING:
     from tracekit.analysis.parts.large_input import LargeInput
 
 HORIZON = 5000
-"""By default, a window can hand on this many recent events to the next, whether they are known to matter or not."""
+"""By default, a window can hand on this many recent events to the next, whether they are known to
+matter or not."""
 MIN_CUT = 50_000
 """A run with fewer events is not worth cutting, whatever it is estimated to need."""
 
@@ -57,18 +61,30 @@ class Resources:
             found = size(self.max_memory)
             want = f"at least {size(MINIMUM)}"
             raise TracekitError(
-                "TK346", "the memory limit is too low for tracekit to run", at="--max-memory", found=found, want=want
+                "TK346",
+                "the memory limit is too low for tracekit to run",
+                at="--max-memory",
+                found=found,
+                want=want,
             )
-        if self.engine not in (None, "local") and not re.fullmatch(r"dask(:\d{1,4}|:\w+://.+)?", self.engine or ""):
+        if self.engine not in (None, "local") and not re.fullmatch(
+            r"dask(:\d{1,4}|:\w+://.+)?", self.engine or ""
+        ):
             want = "local, dask, dask:WORKERS or dask:tcp://HOST:PORT"
-            raise TracekitError("TK346", "unknown engine", at="--engine", found=self.engine, want=want)
+            raise TracekitError(
+                "TK346", "unknown engine", at="--engine", found=self.engine, want=want
+            )
         if self.horizon is not None and self.horizon < 0:
-            raise TracekitError("TK346", "the horizon is negative", at="--horizon", want="a number of events")
+            raise TracekitError(
+                "TK346", "the horizon is negative", at="--horizon", want="a number of events"
+            )
 
 
 @dataclass
 class Analyst:
-    """Reads and checks runs. Use it in a ``with`` block, at whose end scratch files and workers are gone.
+    """Reads and checks runs.
+
+    Use it in a ``with`` block, at whose end scratch files and workers are gone.
 
     Attributes
     ----------
@@ -95,28 +111,42 @@ class Analyst:
 
     @cached_property
     def _large(self) -> LargeInput:
-        from tracekit.analysis.parts.large_input import large_input  # A small run does not pay for these imports.
+        # A small run does not pay for these imports.
+        from tracekit.analysis.parts.large_input import large_input
 
         horizon = HORIZON if self.resources.horizon is None else self.resources.horizon
         given = self.resources
         place = large_input(
-            given.engine, given.memory, bool(given.max_memory), given.scratch, horizon, self.progress, self.for_report
+            given.engine,
+            given.memory,
+            bool(given.max_memory),
+            given.scratch,
+            horizon,
+            self.progress,
+            self.for_report,
         )
         return self._stack.enter_context(place)
 
     def read(self, files: Files, config: Config, read: Reader = read_traces, **more: Any) -> Inputs:
-        """Does what `read_runs` does. In place of a large run, it returns a sample that only `check` can use."""
+        """Does what `read_runs` does.
+
+        In place of a large run, it returns a sample that only `check` can use.
+        """
         self._files = files
         return self._read(files, config, read, **more)
 
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         is_local = self.resources.engine in (None, "local")
         estimates = [file_bytes(file, self._room) for file in files.paths.values()]
-        peak = sum(one.loaded for one in estimates) + max((one.extra for one in estimates), default=0)
+        peak = sum(one.loaded for one in estimates) + max(
+            (one.extra for one in estimates), default=0
+        )
         if more.get("loaded") or (is_local and peak <= self._room):
             with suppress(MemoryError):
                 inputs = read_runs(files, config, read, in_parallel=True, **more)
-                if more.get("loaded") or not any(error.code == "TK114" for error in inputs.errors.values()):
+                if more.get("loaded") or not any(
+                    error.code == "TK114" for error in inputs.errors.values()
+                ):
                     return inputs
             inputs = Inputs()  # Let go of what was read.
             gc.collect()
@@ -144,7 +174,9 @@ class Analyst:
 
         all_series = series_of_runs(runs, config)
         waiting = {member.path for series in all_series for member in series}
-        continuations = Continuations({}, config, partial(self._check_joined, config, command, is_stopped))
+        continuations = Continuations(
+            {}, config, partial(self._check_joined, config, command, is_stopped)
+        )
         for paths, result in results:
             if waiting.isdisjoint(paths):
                 yield paths, result
@@ -164,7 +196,9 @@ class Analyst:
             return None
         files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
         with suppress(TracekitError, MemoryError, KeyboardInterrupt):
-            inputs = self._read(files, replace(config, given={**config.given, "join": True}), read_traces)
+            inputs = self._read(
+                files, replace(config, given={**config.given, "join": True}), read_traces
+            )
             if len(inputs.runs) == 1 and not inputs.errors:
                 [(_, result)] = self._check_each(inputs.runs, config, command, None, is_stopped)
                 return result if isinstance(result, RunResult) else None
@@ -185,10 +219,16 @@ class Analyst:
         def check_here(number: int) -> RunResult:
             trace = traces[number]
             own = settings[number]
-            return spread[trace]() if trace in spread else self.check(trace, own, own.options, progress)
+            return (
+                spread[trace]()
+                if trace in spread
+                else self.check(trace, own, own.options, progress)
+            )
 
         def check_in_worker(number: int) -> RunResult:
-            result = check_whole(Execution(traces[number], settings[number].options), settings[number], None)
+            result = check_whole(
+                Execution(traces[number], settings[number].options), settings[number], None
+            )
             if any(map(ran_out_of_memory, result.checks)):
                 raise MemoryError  # The command as a whole may have enough.
             return replace(result, execution=None)
@@ -196,12 +236,16 @@ class Analyst:
         def show_waiting(number: int) -> None:
             self.progress(f"checking {len(traces):,} runs", number, len(traces))
 
-        with share(check_in_worker, len(traces), in_parallel=self._may_share(traces, settings)) as workers:
+        with share(
+            check_in_worker, len(traces), in_parallel=self._may_share(traces, settings)
+        ) as workers:
             for number, (trace, paths) in enumerate(runs.items()):
                 try:
                     if is_stopped():
                         raise KeyboardInterrupt
-                    result = workers.result(number, partial(check_here, number), partial(show_waiting, number))
+                    result = workers.result(
+                        number, partial(check_here, number), partial(show_waiting, number)
+                    )
                 except TracekitError as error:
                     yield paths, error
                 except KeyboardInterrupt:
@@ -214,13 +258,25 @@ class Analyst:
                     yield paths, replace(result, command=command, rests_on=rests_on)
 
     def _may_share(self, traces: Sequence[Trace], settings: Sequence[Settings]) -> bool:
-        """Whether other processes may check the runs. They return no execution, and must not run the user's code."""
-        if self.for_report or "_large" in vars(self) or any(len(trace) >= MIN_CUT for trace in traces):
+        """Whether other processes may check the runs.
+
+        They return no execution, and must not run the user's code.
+        """
+        if (
+            self.for_report
+            or "_large" in vars(self)
+            or any(len(trace) >= MIN_CUT for trace in traces)
+        ):
             return False
         return not any(own.monitor or names_file(str(own.model or "")) for own in settings)
 
-    def check(self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None) -> RunResult:
-        """Checks one of the runs that `read` has returned. Raises like `tracekit.analysis.whole.analyze`."""
+    def check(
+        self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None
+    ) -> RunResult:
+        """Checks one of the runs that `read` has returned.
+
+        Raises like `tracekit.analysis.whole.analyze`.
+        """
         if "_large" in vars(self) and self._large.stands_for_run(trace):
             loaded = self._large.read_if_small(trace)
             if loaded:
@@ -236,16 +292,25 @@ class Analyst:
 
 
 def _quoted(result: RunResult, trace: Trace) -> RunResult:
-    """Adds the original lines to the violations of a run in parts. No part has all that a cause needs."""
+    """Adds the original lines to the violations of a run in parts.
+
+    No part has all that a cause needs.
+    """
     from tracekit.analysis.causes import quote
 
     return replace(result, checks=quote(result.checks, trace))
 
 
-def check_whole(execution: Execution, settings: Settings, progress: whole.Progress | None) -> RunResult:
+def check_whole(
+    execution: Execution, settings: Settings, progress: whole.Progress | None
+) -> RunResult:
     """Checks a run as a whole. The result keeps the execution."""
     result = whole.analyze(
-        execution, check=settings.check, expect=settings.expect, everything=settings.all, progress=progress
+        execution,
+        check=settings.check,
+        expect=settings.expect,
+        everything=settings.all,
+        progress=progress,
     )
     if any(check.violations or check.suspected for check in result.checks):
         from tracekit.analysis.causes import explain

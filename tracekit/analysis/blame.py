@@ -1,8 +1,10 @@
-"""Decides which violation comes first, which ones follow from it, and which broken assumption bears on each.
+"""Decides which violation comes first, which ones follow from it, and which broken assumption bears
+on each.
 
-A violation is a consequence of another only if the protocol links them (`tracekit.analysis.links`) and the other came
-first. Otherwise it is at most later. A run in parts has no happens-before order. There the parts' clock orders the
-checks, and only a witness or a direct link shows that one violation led to another.
+A violation is a consequence of another only if the protocol links them (`tracekit.analysis.links`)
+and the other came first. Otherwise it is at most later. A run in parts has no happens-before order.
+There the parts' clock orders the checks, and only a witness or a direct link shows that one
+violation led to another.
 """
 
 from __future__ import annotations
@@ -22,47 +24,73 @@ from tracekit.checks.rules.witness import clock_at
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 
-AT_THE_END = ("atomic-commit.termination", "consistency.eventual", "dht.replication", "predicate.inevitable")
+AT_THE_END = (
+    "atomic-commit.termination",
+    "consistency.eventual",
+    "dht.replication",
+    "predicate.inevitable",
+)
 """These are broken by how the run ends, however early their witnesses are."""
 OMISSIONS = ("channel-not-recorded", "never-recorded", "never-delivered", "message-not-in-time")
-"""The same for anomalies of other checks: their witnesses show only what should have been followed by something."""
+"""The same for anomalies of other checks: their witnesses show only what should have been followed
+by something."""
 UNDATED = ("dht.ring",)
-"""The end of a run shows that these were broken, but not when. The family's other rules rest on them."""
+"""The end of a run shows that these were broken, but not when. The family's other rules rest on
+them."""
 OF_THE_RECORDING = ("clock", "channel")
 """Families that do not depend on what a protocol assumes."""
 MAX_SORTED = 200
 """Only this many violations of a check are compared with each other."""
 
 
-def assign_blame(results: Sequence[CheckResult], execution: Execution, declared: Sequence[str]) -> list[CheckResult]:
-    """Fills in `position`, `consequence_of`, `later_than` and `broken_assumption`, and sorts each check's violations.
+def assign_blame(
+    results: Sequence[CheckResult], execution: Execution, declared: Sequence[str]
+) -> list[CheckResult]:
+    """Fills in `position`, `consequence_of`, `later_than` and `broken_assumption`, and sorts each
+    check's violations.
 
     declared: the broken assumptions that the recorder knew of.
     """
     order = _Witnesses() if execution.trace.outline else _Recording(execution)
     found = [one for result in results for one in result.broken_assumptions]
     violated = [
-        _with_assumption(order.earliest_first(result), declared, found) for result in results if result.violations
+        _with_assumption(order.earliest_first(result), declared, found)
+        for result in results
+        if result.violations
     ]
     blamed: dict[str, CheckResult] = {}
-    for required in (True, False):  # A check that is only measured is not shown, so it cannot explain one that is.
-        for result in _with_causes([result for result in violated if result.required is required], order):
+    # A check that is only measured is not shown, so it cannot explain one that is.
+    for required in (True, False):
+        for result in _with_causes(
+            [result for result in violated if result.required is required], order
+        ):
             blamed[result.check] = replace(result, position=len(blamed))
     return [blamed.get(result.check, result) for result in results]
 
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
-    """Sorts checks for presentation: the violated ones in causal order, and then the others as they are."""
-    return sorted(checks, key=lambda check: (0, check.position) if check.verdict is Verdict.VIOLATED else (1, 0))
+    """Sorts checks for presentation: the violated ones in causal order, and then the others as they
+    are.
+    """
+    return sorted(
+        checks,
+        key=lambda check: (0, check.position) if check.verdict is Verdict.VIOLATED else (1, 0),
+    )
 
 
 def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
-    """Sorts the violations that a followed run has shown at once, as far as their witnesses order their checks."""
+    """Sorts the violations that a followed run has shown at once, as far as their witnesses order
+    their checks.
+    """
     by_check: dict[str, list[Violation]] = {}
     for violation in violations:
         by_check.setdefault(violation.check, []).append(violation)
     results = [CheckResult(violations=tuple(some), check=name) for name, some in by_check.items()]
-    return [violation for result in _with_causes(results, _Witnesses()) for violation in result.violations]
+    return [
+        violation
+        for result in _with_causes(results, _Witnesses())
+        for violation in result.violations
+    ]
 
 
 class _Witnesses:
@@ -70,11 +98,15 @@ class _Witnesses:
 
     @property
     def has_only_clocks(self) -> bool:
-        """Whether the run is known to record no messages, so that only times can order different processes."""
+        """Whether the run is known to record no messages, so that only times can order different
+        processes.
+        """
         return False
 
     def culprits_precede(self, violations: Sequence[Violation]) -> Bool:
-        """Shape (n, n): whether the culprit of one violation happens before that of another, or one of its rivals."""
+        """Shape (n, n): whether the culprit of one violation happens before that of another, or one
+        of its rivals.
+        """
         precedes = np.zeros((len(violations), len(violations)), np.bool_)
         culprits = [_split(violation.culprit or "") for violation in violations]
         for k, violation in enumerate(violations):
@@ -87,16 +119,26 @@ class _Witnesses:
         return result
 
     def times(self, results: Sequence[CheckResult]) -> list[int]:
-        """When each check was first violated. `tracekit.analysis.parts.merging` leaves that in `position`."""
+        """When each check was first violated.
+
+        `tracekit.analysis.parts.merging` leaves that in `position`.
+        """
         return [result.position for result in results]
 
     def leads_to(self, violations: Sequence[Violation]) -> Bool:
-        """Shape (n, n): whether the culprit of one violation is, or happens before, an event of another's witness."""
-        return np.array([[self._leads_to(first, second) for second in violations] for first in violations], np.bool_)
+        """Shape (n, n): whether the culprit of one violation is, or happens before, an event of
+        another's witness.
+        """
+        return np.array(
+            [[self._leads_to(first, second) for second in violations] for first in violations],
+            np.bool_,
+        )
 
     def _leads_to(self, first: Violation, second: Violation) -> bool:
         process, seq = _split(first.culprit or "")
-        return seq >= 0 and any(p == process and seq <= s for p, s in (_split(e.event) for e in second.events))
+        return seq >= 0 and any(
+            p == process and seq <= s for p, s in (_split(e.event) for e in second.events)
+        )
 
 
 class _Recording(_Witnesses):
@@ -116,17 +158,27 @@ class _Recording(_Witnesses):
         return self._precede_any(violations, [_suspects(violation) for violation in violations])
 
     def earliest_first(self, result: CheckResult) -> CheckResult:
-        """Sorts a check's violations by their culprits. Where nothing orders those, the check's own order stays."""
+        """Sorts a check's violations by their culprits.
+
+        Where nothing orders those, the check's own order stays.
+        """
         violations = result.violations[:MAX_SORTED]
-        if len(violations) < 2 or (rows := self._rows(violation.culprit for violation in violations)).min() < 0:
+        if (
+            len(violations) < 2
+            or (rows := self._rows(violation.culprit for violation in violations)).min() < 0
+        ):
             return result
         late = np.array([violation.anomaly in OMISSIONS for violation in violations])
         keys = list(zip(late.tolist(), clock_at(self.trace, rows).tolist(), strict=True))
         order = _in_order(self._precedes(rows[:, None], rows) & ~late[:, None], keys)
-        return replace(result, violations=(*(violations[k] for k in order), *result.violations[MAX_SORTED:]))
+        return replace(
+            result, violations=(*(violations[k] for k in order), *result.violations[MAX_SORTED:])
+        )
 
     def times(self, results: Sequence[CheckResult]) -> list[int]:
-        """When each check was first violated, which takes all the rivals; equal for all if no clock says."""
+        """When each check was first violated, which takes all the rivals; equal for all if no clock
+        says.
+        """
         suspects = [_suspects(result.violations[0]) for result in results]
         rows = self._rows(event for events in suspects for event in events)
         if rows.min() < 0:
@@ -139,13 +191,19 @@ class _Recording(_Witnesses):
         witnesses = [[event.event for event in violation.events] for violation in violations]
         return super().leads_to(violations) | self._precede_any(violations, witnesses)
 
-    def _precede_any(self, violations: Sequence[Violation], groups: Sequence[Sequence[str]]) -> Bool:
-        """Shape (violations, groups): whether each culprit happens before some event of each group."""
+    def _precede_any(
+        self, violations: Sequence[Violation], groups: Sequence[Sequence[str]]
+    ) -> Bool:
+        """Shape (violations, groups): whether each culprit happens before some event of each
+        group.
+        """
         precedes = np.zeros((len(violations), len(groups)), np.bool_)
         culprits = self._rows(violation.culprit for violation in violations)
         for k, events in enumerate(groups):
             rows = self._rows(events)
-            precedes[:, k] = (culprits >= 0) & self._precedes(culprits[:, None], rows[rows >= 0]).any(axis=1)
+            precedes[:, k] = (culprits >= 0) & self._precedes(
+                culprits[:, None], rows[rows >= 0]
+            ).any(axis=1)
         return precedes
 
     def _precedes(self, first: Int64, second: Int64) -> Bool:
@@ -182,7 +240,10 @@ def _split(event: str) -> tuple[str, int]:
 
 
 def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
-    """Sorts indexes by their keys, except that each waits for those that precede it. Equal ones keep their order."""
+    """Sorts indexes by their keys, except that each waits for those that precede it.
+
+    Equal ones keep their order.
+    """
     left = sorted(range(len(keys)), key=keys.__getitem__)
     order = []
     while left:
@@ -192,7 +253,9 @@ def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
 
 
 def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[CheckResult]:
-    """Sorts violated checks, causes first, and says which one each follows from or is later than."""
+    """Sorts violated checks, causes first, and says which one each follows from or is later
+    than.
+    """
     if len(results) < 2:
         return list(results)
     firsts = [result.violations[0] for result in results]
@@ -201,13 +264,17 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
     culprit_precedes = order.culprits_precede(firsts)
     can_explain = _for_pairs(_can_explain, results)
 
-    # A witness may go on after its culprit, so what precedes one of its events need not precede the violation.
+    # A witness may go on after its culprit, so what precedes one of its events need not precede the
+    # violation.
     leads = can_explain & order.leads_to(firsts) & (culprit_precedes | ~is_earlier.T)
     came_first = leads | (can_explain & is_earlier & order.has_only_clocks)
     explains = _find_explanations(results, came_first)
     precedes = explains | (leads & ~explains.T)
     turns = _put_losses_first(results, times.tolist())
-    keys = [(r.check not in UNDATED, _is_at_end(r), t, rank(r.check)) for r, t in zip(results, turns, strict=True)]
+    keys = [
+        (r.check not in UNDATED, _is_at_end(r), t, rank(r.check))
+        for r, t in zip(results, turns, strict=True)
+    ]
     first, *others = _in_order(precedes & ~precedes.T, keys)
 
     is_later = (culprit_precedes[first] | is_earlier[first]) & ~culprit_precedes[:, first]
@@ -222,7 +289,9 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
 
 
 def _put_losses_first(results: Sequence[CheckResult], times: Sequence[int]) -> list[int]:
-    """Only the end of a run proves that writes were lost, but that matters more than anything else that clients saw."""
+    """Only the end of a run proves that writes were lost, but that matters more than anything else
+    that clients saw.
+    """
     timed = list(zip(results, times, strict=True))
     earliest = min((time for result, time in timed if is_of_clients(result.check)), default=0)
     return [earliest if has_tally(result) else time for result, time in timed]
@@ -236,12 +305,18 @@ def _find_explanations(results: Sequence[CheckResult], came_first: Bool) -> Bool
     return explains
 
 
-def _for_pairs(relation: Callable[[CheckResult, CheckResult], bool], results: Sequence[CheckResult]) -> Bool:
-    return np.array([[relation(first, second) for second in results] for first in results], np.bool_)
+def _for_pairs(
+    relation: Callable[[CheckResult, CheckResult], bool], results: Sequence[CheckResult]
+) -> Bool:
+    return np.array(
+        [[relation(first, second) for second in results] for first in results], np.bool_
+    )
 
 
 def _link(cause: CheckResult, effect: CheckResult) -> Link:
-    """Like `link`, but two rules of one family that break at the same event describe one mistake."""
+    """Like `link`, but two rules of one family that break at the same event describe one
+    mistake.
+    """
     if cause is effect:
         return Link.NONE
     is_same_event = cause.violations[0].culprit == effect.violations[0].culprit
@@ -250,13 +325,24 @@ def _link(cause: CheckResult, effect: CheckResult) -> Link:
 
 
 def _implies(weaker: CheckResult, stronger: CheckResult) -> bool:
-    """Whether violating one model violates the other. Linearizability is on the ladder only in some runs."""
-    is_shown = stronger.implied_by == weaker.check or stronger.violations[0].culprit == weaker.violations[0].culprit
-    return weaker.check in ladder.implied(stronger.check) and (is_shown or stronger.check != ladder.LINEARIZABLE)
+    """Whether violating one model violates the other.
+
+    Linearizability is on the ladder only in some runs.
+    """
+    is_shown = (
+        stronger.implied_by == weaker.check
+        or stronger.violations[0].culprit == weaker.violations[0].culprit
+    )
+    return weaker.check in ladder.implied(stronger.check) and (
+        is_shown or stronger.check != ladder.LINEARIZABLE
+    )
 
 
 def _can_explain(cause: CheckResult, effect: CheckResult) -> bool:
-    """Whether one violation can lead to another at all. What a client saw, or a wrong timestamp, changes no server."""
+    """Whether one violation can lead to another at all.
+
+    What a client saw, or a wrong timestamp, changes no server.
+    """
     if cause is effect or effect.check in UNDATED:
         return False
     if cause.violations[0].culprit == effect.violations[0].culprit:
@@ -271,11 +357,14 @@ def _is_at_end(result: CheckResult) -> bool:
     return result.check in AT_THE_END or result.violations[0].anomaly in OMISSIONS
 
 
-def _with_assumption(result: CheckResult, declared: Sequence[str], found: Sequence[str]) -> CheckResult:
+def _with_assumption(
+    result: CheckResult, declared: Sequence[str], found: Sequence[str]
+) -> CheckResult:
     """Adds the broken assumptions that bear on a check.
 
-    A fault that the protocol does not tolerate can break any of its rules. What another check found, such as too many
-    Byzantine replicas, can break only the guarantees: each honest replica must still keep to the rules.
+    A fault that the protocol does not tolerate can break any of its rules. What another check
+    found, such as too many Byzantine replicas, can break only the guarantees: each honest replica
+    must still keep to the rules.
     """
     if family(result.check) in OF_THE_RECORDING:
         return result
@@ -283,4 +372,6 @@ def _with_assumption(result: CheckResult, declared: Sequence[str], found: Sequen
     if not relevant:
         return result
     text = " ".join(dict.fromkeys(map(as_sentence, relevant)))
-    return replace(result, violations=tuple(replace(one, broken_assumption=text) for one in result.violations))
+    return replace(
+        result, violations=tuple(replace(one, broken_assumption=text) for one in result.violations)
+    )

@@ -1,4 +1,5 @@
-"""Tries runs joined that follow each other in time, unless each passes from the empty initial state.
+"""Tries runs joined that follow each other in time, unless each passes from the empty initial
+state.
 
 Checked alone, the second file of a log would take a stale read for its initial value::
 
@@ -26,7 +27,14 @@ from tracekit.checks.consistency.initial import AS_FIRST_READ
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.grouping import MAX_TRIED
-from tracekit.inputs.series import Member, declared_run, find_series, has_long_pause, members_of, split_series
+from tracekit.inputs.series import (
+    Member,
+    declared_run,
+    find_series,
+    has_long_pause,
+    members_of,
+    split_series,
+)
 from tracekit.results import Verdict
 from tracekit.trace.guesses import Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
@@ -38,7 +46,9 @@ EPOCHS = ("raft.term", "smr.index", "lock.token")
 
 
 def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[list[Member]]:
-    """Returns the series among the runs of which the user has not said whether they belong together."""
+    """Returns the series among the runs of which the user has not said whether they belong
+    together.
+    """
     starts = Counter(paths[0] for paths in runs.values() if paths)
     undecided = {
         paths[0]: run
@@ -58,12 +68,16 @@ def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[
 
 
 def _is_part(member: Member) -> bool:
-    """Spark deals the rows of a table out to its parts in any order, so their times need not follow each other."""
+    """Spark deals the rows of a table out to its parts in any order, so their times need not follow
+    each other.
+    """
     return bool(re.match(r"part-\d{5}", Path(member.path).name))
 
 
 def _are_near(before: Member, after: Member) -> bool:
-    """A long pause separates two files only if they are also in unrelated folders, as nightly tests are."""
+    """A long pause separates two files only if they are also in unrelated folders, as nightly tests
+    are.
+    """
     if not has_long_pause([before.times, after.times]):
         return True
     return before.folder.is_relative_to(after.folder)
@@ -76,7 +90,8 @@ class Continuations:
     Attributes
     ----------
     checked: each run, by its first file. Runs that turn out to be one are replaced with that one.
-    check_joined: checks some files as one run. It returns None if it cannot. A result is true only if it holds.
+    check_joined: checks some files as one run. It returns None if it cannot. A result is true only
+        if it holds.
     """
 
     checked: dict[str, Checked]
@@ -84,7 +99,9 @@ class Continuations:
     check_joined: Callable[[Sequence[str]], RunResult | None]
 
     def settle(self, series: Sequence[Member]) -> None:
-        """Tries a series joined, and if that fails, each stretch from one independent run to the next."""
+        """Tries a series joined, and if that fails, each stretch from one independent run to the
+        next.
+        """
         inheriting = {after for before, after in pairwise(series) if self._inherits(before, after)}
         inheriting |= set(filter(_is_part, series))
         failing = set(filter(self._fails, series[1:]))
@@ -99,22 +116,36 @@ class Continuations:
             return
         stretches = list(split_series(series, lambda _, after: after in dependent))
         is_one_stretch = len(stretches[0]) == len(series)
-        whole = self._check(series) if inheriting or is_one_stretch or len(series) <= MAX_TRIED else None
+        whole = (
+            self._check(series)
+            if inheriting or is_one_stretch or len(series) <= MAX_TRIED
+            else None
+        )
         if whole or is_one_stretch:
             self._revise(series, dependent, whole)
             return
         for stretch in stretches:
             joined = self._check(stretch)
-            if joined and stretch[0] is not series[0] and self._assumes_initial_value(stretch[0], joined):
+            if (
+                joined
+                and stretch[0] is not series[0]
+                and self._assumes_initial_value(stretch[0], joined)
+            ):
                 joined = whole  # The value may come from a still earlier file.
             self._revise(stretch, dependent, joined)
 
     def _result_to_revise(self, member: Member) -> RunResult | None:
-        """Returns None for an error, and for a run that is UNKNOWN because it has been tried joined already."""
+        """Returns None for an error, and for a run that is UNKNOWN because it has been tried joined
+        already.
+        """
         result = self.checked[member.path][1]
         if isinstance(result, TracekitError):
             return None
-        return None if any("--join" in step for check in result.required for step in check.tried) else result
+        return (
+            None
+            if any("--join" in step for check in result.required for step in check.tried)
+            else result
+        )
 
     def _inherits(self, before: Member, after: Member) -> bool:
         """Whether a run starts from a state that it has not made."""
@@ -133,12 +164,17 @@ class Continuations:
         model = self.config.settings(member.path).model or member.log.run.model
         if "initial=any" in str(model):
             return True
-        guesses = (guess for guess in guesses_among(result.rests_on) if guess.code == Assumed.INITIAL_VALUE)
+        guesses = (
+            guess for guess in guesses_among(result.rests_on) if guess.code == Assumed.INITIAL_VALUE
+        )
         return any(guess.evidence.startswith(AS_FIRST_READ) for guess in guesses)
 
     def _is_violated(self, members: Sequence[Member]) -> bool:
         results = (self.checked[member.path][1] for member in members)
-        return any(isinstance(result, RunResult) and result.verdict is Verdict.VIOLATED for result in results)
+        return any(
+            isinstance(result, RunResult) and result.verdict is Verdict.VIOLATED
+            for result in results
+        )
 
     def _files(self, members: Sequence[Member]) -> list[str]:
         return [path for member in members for path in self.checked[member.path][0]]
@@ -146,23 +182,39 @@ class Continuations:
     def _check(self, members: Sequence[Member]) -> RunResult | None:
         return self.check_joined(self._files(members))
 
-    def _revise(self, members: Sequence[Member], dependent: set[Member], joined: RunResult | None) -> None:
+    def _revise(
+        self, members: Sequence[Member], dependent: set[Member], joined: RunResult | None
+    ) -> None:
         if joined and not self._is_violated(members):
-            guess = Guess(Assumed.READER, "the files are one run", "their events fit together", "--join")
-            self.checked[members[0].path] = self._files(members), replace(joined, rests_on=(*joined.rests_on, guess))
+            guess = Guess(
+                Assumed.READER, "the files are one run", "their events fit together", "--join"
+            )
+            self.checked[members[0].path] = (
+                self._files(members),
+                replace(joined, rests_on=(*joined.rests_on, guess)),
+            )
             for member in members[1:]:
                 del self.checked[member.path]
             return
-        for before, after in pairwise([members[-1], *members]):  # Only a table's first part can be dependent.
+        # Only a table's first part can be dependent.
+        for before, after in pairwise([members[-1], *members]):
             paths, result = self.checked[after.path]
-            if after in dependent and isinstance(result, RunResult) and (joined or not self._is_violated([after])):
+            if (
+                after in dependent
+                and isinstance(result, RunResult)
+                and (joined or not self._is_violated([after]))
+            ):
                 self.checked[after.path] = paths, _doubt(result, before, joined)
 
 
 def _goes_on(before: Trace, after: Trace, field: str) -> bool:
     """Whether a field has grown in one log, and is no lower in the next."""
     columns = [log.get(field) for log in (before, after)]
-    numbers = [column.values[column.present] for column in columns if column is not None and column.texts is None]
+    numbers = [
+        column.values[column.present]
+        for column in columns
+        if column is not None and column.texts is None
+    ]
     if len(numbers) < 2 or not all(map(len, numbers)):
         return False
     earlier, later = numbers
@@ -176,4 +228,9 @@ def _doubt(result: RunResult, before: Member, joined: RunResult | None) -> RunRe
     other = Alternative("they are one run", evidence, "--join")
     guess = Guess(Assumed.READER, "this log is a separate run", "assumed", "--separate", [other])
     checks = weigh_against(result.checks, None if joined is None else joined.checks, guess)
-    return replace(result, checks=tuple(checks), rests_on=(*result.rests_on, guess), ladder=ladder.summary(checks))
+    return replace(
+        result,
+        checks=tuple(checks),
+        rests_on=(*result.rests_on, guess),
+        ladder=ladder.summary(checks),
+    )

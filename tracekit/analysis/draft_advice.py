@@ -28,14 +28,24 @@ VERBS = {
 
 
 def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
-    """If a check is UNKNOWN because of a sentence that the draft did not understand, its first step is a ``--line``."""
+    """If a check is UNKNOWN because of a sentence that the draft did not understand, its first step
+    is a ``--line``.
+    """
     trace = execution.trace
     has_guessed_lines = any(account.templates for account in trace.accounts)
-    blamed = [shape for shape in _shapes(trace) if any(shape.example in reason for reason in result.reasons)]
+    blamed = [
+        shape
+        for shape in _shapes(trace)
+        if any(shape.example in reason for reason in result.reasons)
+    ]
     steps = list(result.tried)
     if blamed and (template := execution.derive(_templates).get(blamed[0].place)):
         verbs = listed(VERBS.get(result.check.partition(".")[0], ("a verb",)), "or")
-        others = "each line that READ shows as guessed" if has_guessed_lines else "the other lines that matter"
+        others = (
+            "each line that READ shows as guessed"
+            if has_guessed_lines
+            else "the other lines that matter"
+        )
         steps[:0] = [
             shell.quoted("--line", f"{template} => VERB{_process_setting(template, trace)}"),
             f"in that option, name the values and write {verbs} (tracekit explain lines)",
@@ -64,11 +74,16 @@ def _templates(execution: Execution) -> dict[str, str]:
 
 
 def _shapes(trace: Trace) -> list[Shape]:
-    return [shape for account in trace.accounts if account.reader == DRAFTED for shape in account.shapes]
+    return [
+        shape for account in trace.accounts if account.reader == DRAFTED for shape in account.shapes
+    ]
 
 
 def _mask_processes(line: str, trace: Trace) -> str:
-    """Makes each process one value, as in the guessed lines. ``S{}`` would give S1 a second name."""
+    """Makes each process one value, as in the guessed lines.
+
+    ``S{}`` would give S1 a second name.
+    """
     for name in trace.processes:
         written = f"[{name}]" if " " in name else name
         if written in line and not name.isdecimal():
@@ -77,7 +92,9 @@ def _mask_processes(line: str, trace: Trace) -> str:
 
 
 def _process_setting(template: str, trace: Trace) -> str:
-    """Returns the setting with which the guessed lines complete a name such as ``Node 1``, if the template needs it."""
+    """Returns the setting with which the guessed lines complete a name such as ``Node 1``, if the
+    template needs it.
+    """
     for use in joint_uses(trace.accounts):
         setting = re.search(r' process="?([^"{}]*)\{process\}\S*', use.line)
         if setting and f"{setting[1]}{{}}" in template:

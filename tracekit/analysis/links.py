@@ -1,6 +1,9 @@
-"""Which violations a protocol links, so that one can lead to the other. `tracekit.analysis.blame` adds their order.
+"""Which violations a protocol links, so that one can lead to the other.
 
-Happens-before alone links almost everything in a long run, so it cannot tell a consequence from an independent bug.
+`tracekit.analysis.blame` adds their order.
+
+Happens-before alone links almost everything in a long run, so it cannot tell a consequence from an
+independent bug.
 """
 
 from __future__ import annotations
@@ -13,13 +16,30 @@ from tracekit.checks.consistency import ladder
 from tracekit.results import CheckResult
 
 GUARANTEES = (
-    ("raft.commit-stability", "smr.exactly-once", "lock.mutual-exclusion", "paxos.promise-monotonic"),
-    ("raft.commit-index-monotonic", "raft.election-safety", "raft.log-matching", "raft.leader-completeness"),
-    ("atomic-commit.agreement", "consensus.agreement", "generals.agreement", "paxos.agreement", "pbft.agreement"),
+    (
+        "raft.commit-stability",
+        "smr.exactly-once",
+        "lock.mutual-exclusion",
+        "paxos.promise-monotonic",
+    ),
+    (
+        "raft.commit-index-monotonic",
+        "raft.election-safety",
+        "raft.log-matching",
+        "raft.leader-completeness",
+    ),
+    (
+        "atomic-commit.agreement",
+        "consensus.agreement",
+        "generals.agreement",
+        "paxos.agreement",
+        "pbft.agreement",
+    ),
     ("raft.state-machine-safety", "smr.prefix", "smr.slot-agreement", "pbft.validity"),
     ("smr.state", "pbft.checkpoint", "consistency.strong-eventual"),
 )
-"""What protocols achieve by their other rules, from the most direct. At one event, the rule comes before these."""
+"""What protocols achieve by their other rules, from the most direct. At one event, the rule comes
+before these."""
 LEVELS = (*list(ladder.FORBIDS)[:3], "isolation.causal", *list(ladder.FORBIDS)[3:])
 """The isolation levels, from the weakest."""
 FEEDS: Mapping[str, tuple[str, ...]] = {
@@ -40,11 +60,14 @@ FEEDS: Mapping[str, tuple[str, ...]] = {
     "zab.one-leader": ("zab.same-transaction", "zab.same-history"),
     "zab.same-transaction": ("zab.same-history",),
 }
-"""Outside Raft, a rule can break the guarantees of its family, and the further rules that are listed here."""
+"""Outside Raft, a rule can break the guarantees of its family, and the further rules that are
+listed here."""
 SUBJECTS = {"paxos": "slot", "atomic-commit": "transaction", "lock": "lock"}
-"""By family, the fact that names an instance of the protocol. Different instances do not affect each other."""
+"""By family, the fact that names an instance of the protocol. Different instances do not affect
+each other."""
 NEED_CHANNELS = ("snapshot", "lock", "broadcast")
-"""Families whose protocols rely on reliable, ordered channels. The others tolerate a faulty network."""
+"""Families whose protocols rely on reliable, ordered channels. The others tolerate a faulty
+network."""
 OF_STORAGE = ("dht", "partition", "zab")
 """Families of which any rule, if it is broken, can show in what clients see."""
 
@@ -56,7 +79,8 @@ class Link(IntEnum):
     IF_EARLIER = 1
     """The first can lead to the second if it came earlier."""
     DIRECT = 2
-    """The first is a step towards the second, such as a vote in the same election, whatever the clocks say."""
+    """The first is a step towards the second, such as a vote in the same election, whatever the
+    clocks say."""
 
 
 Facts = Mapping[str, Any]
@@ -80,7 +104,10 @@ def _forgotten_term(cause: Facts, effect: Facts) -> Link:
 
 
 def _same_election(cause: Facts, effect: Facts) -> Link:
-    is_same = cause["term"] == effect["term"] and cause.get("candidate", cause.get("leader")) == effect["leader"]
+    is_same = (
+        cause["term"] == effect["term"]
+        and cause.get("candidate", cause.get("leader")) == effect["leader"]
+    )
     return Link.DIRECT if is_same else Link.NONE
 
 
@@ -101,7 +128,9 @@ RAFT: Mapping[str, Mapping[str, Callable[[Facts, Facts], Link]]] = {
     "vote-up-to-date": {"leader-completeness": _same_election},
     "election-safety": {"log-matching": _same_term, **dict.fromkeys(LOSSES, _any)},
     "configuration-change": dict.fromkeys(("election-safety", *LOSSES), _any),
-    "configuration-in-use": dict.fromkeys(("leader-quorum", "commit-quorum", "election-safety", *LOSSES), _any),
+    "configuration-in-use": dict.fromkeys(
+        ("leader-quorum", "commit-quorum", "election-safety", *LOSSES), _any
+    ),
     "commit-quorum": dict.fromkeys(LOSSES, _committed_entry),
     "commit-current-term": dict.fromkeys(LOSSES, _committed_entry),
     "leader-append-only": dict.fromkeys(("log-matching", *LOSSES), _removed_entry),
@@ -111,7 +140,8 @@ RAFT: Mapping[str, Mapping[str, Callable[[Facts, Facts], Link]]] = {
     "leader-completeness": dict.fromkeys(LOSSES, _removed_entry),
     "commit-stability": {"commit-index-monotonic": _any, **dict.fromkeys(LOSSES, _removed_entry)},
 }
-"""For each rule of Raft, the rules whose proofs rest on it, and when two violations concern the same thing."""
+"""For each rule of Raft, the rules whose proofs rest on it, and when two violations concern the
+same thing."""
 
 
 def link(cause: CheckResult, effect: CheckResult) -> Link:
@@ -135,11 +165,15 @@ def _rests_on(effect: str, cause: str) -> bool:
     # Across families, a protocol's guarantees carry the state machine and what clients see.
     is_above = family(effect) == "smr" or is_of_clients(effect) or effect in GUARANTEES[-1]
     is_guarantee = rank(cause)[0] > 0 and cause != "raft.commit-index-monotonic"
-    return is_above and (family(cause) in OF_STORAGE or (is_guarantee and rank(cause) <= rank(effect)))
+    return is_above and (
+        family(cause) in OF_STORAGE or (is_guarantee and rank(cause) <= rank(effect))
+    )
 
 
 def _link_in_raft(cause: CheckResult, effect: CheckResult) -> Link:
-    compare = RAFT.get(cause.check.removeprefix("raft."), {}).get(effect.check.removeprefix("raft."))
+    compare = RAFT.get(cause.check.removeprefix("raft."), {}).get(
+        effect.check.removeprefix("raft.")
+    )
     if compare is None:
         return Link.NONE
     facts = effect.violations[0].facts
@@ -154,7 +188,9 @@ def _group_of(facts: Facts) -> tuple[object, object]:
 def _is_same_instance(cause: CheckResult, effect: CheckResult) -> bool:
     subject = SUBJECTS.get(family(cause.check), "")
     wanted = effect.violations[0].facts.get(subject)
-    return wanted is None or any(one.facts.get(subject) in (None, wanted) for one in cause.violations)
+    return wanted is None or any(
+        one.facts.get(subject) in (None, wanted) for one in cause.violations
+    )
 
 
 def family(check: str) -> str:
@@ -168,7 +204,11 @@ def is_of_clients(check: str) -> bool:
 
 
 def rank(check: str) -> tuple[int, int]:
-    """Orders checks from a protocol's rules to its guarantees, and then to what clients see, weakest model first."""
+    """Orders checks from a protocol's rules to its guarantees, and then to what clients see,
+    weakest model first.
+    """
     if is_of_clients(check):
-        return len(GUARANTEES) + 1, LEVELS.index(check) if check in LEVELS else len(ladder.implied(check))
+        return len(GUARANTEES) + 1, LEVELS.index(check) if check in LEVELS else len(
+            ladder.implied(check)
+        )
     return next((level for level, names in enumerate(GUARANTEES, 1) if check in names), 0), 0

@@ -1,4 +1,6 @@
-"""What the user and the run ask for: which checks apply, which of them decide, and which must examine something."""
+"""What the user and the run ask for: which checks apply, which of them decide, and which must
+examine something.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,14 @@ from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
-from tracekit.registry import check_names, checks, checks_about, find_check, monitor_checks, select_checks
+from tracekit.registry import (
+    check_names,
+    checks,
+    checks_about,
+    find_check,
+    monitor_checks,
+    select_checks,
+)
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.guesses import Guess
 from tracekit.trace.run import DEFAULTS, NAMED_ONLY, names_check
@@ -30,7 +39,8 @@ class Request:
     ----------
     patterns: the checks that each name or glob of ``--check`` selects.
     expect: the model that ``--expect`` names, if it is given.
-    expected: the checks of that model, or of the one that the run's workload promises. None if there is neither.
+    expected: the checks of that model, or of the one that the run's workload promises. None if
+        there is neither.
     everything: also run the other checks.
     monitors: the user's own checks.
     """
@@ -42,13 +52,22 @@ class Request:
     monitors: Mapping[str, Check]
 
     @classmethod
-    def of(cls, patterns: Sequence[str], expect: str | None, everything: bool, execution: Execution) -> Request:
-        """Resolves the names. Raises TracekitError TK301 for an unknown check or consistency model."""
+    def of(
+        cls, patterns: Sequence[str], expect: str | None, everything: bool, execution: Execution
+    ) -> Request:
+        """Resolves the names.
+
+        Raises TracekitError TK301 for an unknown check or consistency model.
+        """
         monitors = monitor_checks(execution.options)
         if execution.excerpt and execution.excerpt.check in (*check_names(), *monitors):
             patterns = (*patterns, execution.excerpt.check)
         selected = {pattern: frozenset(select_checks(pattern, monitors)) for pattern in patterns}
-        model = execution.workload.promises if execution.workload and not (patterns or expect) else expect
+        model = (
+            execution.workload.promises
+            if execution.workload and not (patterns or expect)
+            else expect
+        )
         expected = ladder.expected(model, check_names()) if model else None
         return cls(selected, expect and own_name(expect), expected, everything, monitors)
 
@@ -66,7 +85,9 @@ class Request:
         """The checks whose events occur in the run, by name."""
         known = checks_about(execution.topics)
         candidates = {name: c for name, c in known.items() if self._may_run(c, execution)}
-        applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(self.monitors)
+        applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(
+            self.monitors
+        )
         for asked in (*self.patterns.values(), self.expected or frozenset()):
             if asked.isdisjoint(applicable):
                 applicable |= on_request(asked, execution, lambda name: checks()[name])
@@ -79,27 +100,46 @@ class Request:
             return self.everything or self.requires(candidate, execution)
         return candidate.asked is None or candidate.asked(execution.options)
 
-    def choose(self, applicable: Mapping[str, Check], execution: Execution) -> tuple[dict[str, Check], set[str]]:
+    def choose(
+        self, applicable: Mapping[str, Check], execution: Execution
+    ) -> tuple[dict[str, Check], set[str]]:
         """The checks to run, and the names of those that decide."""
-        required = {name for name, candidate in applicable.items() if self.requires(candidate, execution)}
-        return {n: c for n, c in applicable.items() if self.everything or n in required or not self.asked}, required
+        required = {
+            name for name, candidate in applicable.items() if self.requires(candidate, execution)
+        }
+        return {
+            n: c
+            for n, c in applicable.items()
+            if self.everything or n in required or not self.asked
+        }, required
 
-    def label(self, results: Mapping[str, CheckResult], required: Set[str], execution: Execution) -> list[CheckResult]:
+    def label(
+        self, results: Mapping[str, CheckResult], required: Set[str], execution: Execution
+    ) -> list[CheckResult]:
         """Gives each result its name, and says whether it decides and what that rests on."""
         labelled = []
         for name, result in results.items():
-            decides = name in required and (name in self.named or not is_excused(name, result, execution))
+            decides = name in required and (
+                name in self.named or not is_excused(name, result, execution)
+            )
             guesses = self.guesses(name, execution) if decides else ()
-            labelled.append(amend(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
+            labelled.append(
+                amend(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses))
+            )
         return labelled
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
-        """What requiring a check rests on: an isolation level that nobody has named is a default."""
+        """What requiring a check rests on: an isolation level that nobody has named is a
+        default.
+        """
         unnamed = not self.asked and not execution.trace.run.is_claimed(name)
         return (default_level(name),) if unnamed and name.startswith("isolation.") else ()
 
     def requires(self, candidate: Check, execution: Execution) -> bool:
-        """Whether a check decides. The user's choice comes first, then the run's claims, then the check's default."""
+        """Whether a check decides.
+
+        The user's choice comes first, then the run's claims, then the check's default.
+        """
         if candidate.asked is not None or candidate.name in self.named:
             return True
         if self.expected is not None and candidate.family in ladder.FAMILIES:
@@ -120,14 +160,21 @@ def _keeps_default(claims: Sequence[str], name: str) -> bool:
     return DEFAULTS in claims and not is_replaced
 
 
-def require_examined(request: Request, results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
-    """Adds an UNKNOWN for whatever is asked for by name and examined nothing. Other checks must not pass for it."""
+def require_examined(
+    request: Request, results: Sequence[CheckResult], execution: Execution
+) -> list[CheckResult]:
+    """Adds an UNKNOWN for whatever is asked for by name and examined nothing.
+
+    Other checks must not pass for it.
+    """
     results = _withdraw_excuses(request, results, execution)
     ran = {result.check: result for result in results}
     answered = _answered(results)
     wishes = dict(request.patterns)
     if request.expect and request.expected:
-        own = {name for name in request.expected if request.expect in (name, name.partition(".")[2])}
+        own = {
+            name for name in request.expected if request.expect in (name, name.partition(".")[2])
+        }
         wishes[min(own & ran.keys() or own)] = frozenset(own)
     missed = [
         _nothing_examined(name, checks, ran, execution)
@@ -141,26 +188,43 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
     return list((ran | {result.check: result for result in missed}).values())
 
 
-def _withdraw_excuses(request: Request, results: Sequence[CheckResult], execution: Execution) -> Sequence[CheckResult]:
-    """Lets an excused check decide after all, if weighing has given it a reason that is not excused."""
+def _withdraw_excuses(
+    request: Request, results: Sequence[CheckResult], execution: Execution
+) -> Sequence[CheckResult]:
+    """Lets an excused check decide after all, if weighing has given it a reason that is not
+    excused.
+    """
     run = execution.trace.run
-    unknown = [result for result in results if result.verdict is Verdict.UNKNOWN and not result.required]
-    names = {r.check for r in unknown if may_lack_evidence(r.check, r, run) and not is_excused(r.check, r, execution)}
+    unknown = [
+        result for result in results if result.verdict is Verdict.UNKNOWN and not result.required
+    ]
+    names = {
+        r.check
+        for r in unknown
+        if may_lack_evidence(r.check, r, run) and not is_excused(r.check, r, execution)
+    }
     if not names:
         return results
     names &= request.choose(request.applicable(execution), execution)[1]
-    return [replace(result, required=True) if result.check in names else result for result in results]
+    return [
+        replace(result, required=True) if result.check in names else result for result in results
+    ]
 
 
 def _answered(results: Sequence[CheckResult]) -> set[str]:
     """The checks that examined or measured something, and the other rules of their protocols.
 
-    A rule may find no case of its own, such as a change of members, in a run whose protocol was examined. If no
-    required check holds, there is no pass to withhold, and every check that ran keeps its own result.
+    A rule may find no case of its own, such as a change of members, in a run whose protocol was
+    examined. If no required check holds, there is no pass to withhold, and every check that ran
+    keeps its own result.
     """
-    examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or _only_measures(r)}
+    examined = {
+        r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or _only_measures(r)
+    }
     passing = _any_holds(results)
-    protocols = {_family(r.check) for r in results if r.check in examined or not passing}.difference(ladder.FAMILIES)
+    protocols = {
+        _family(r.check) for r in results if r.check in examined or not passing
+    }.difference(ladder.FAMILIES)
     return examined | {result.check for result in results if _family(result.check) in protocols}
 
 
@@ -168,14 +232,23 @@ def _any_holds(results: Sequence[CheckResult]) -> bool:
     return any(result.required and result.verdict is Verdict.HOLDS for result in results)
 
 
-def _undeclared(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:
-    """The UNKNOWN for each name, glob or claim whose checks all lack something, such as the bound that they verify."""
+def _undeclared(
+    request: Request, ran: Mapping[str, CheckResult], execution: Execution
+) -> Iterator[CheckResult]:
+    """The UNKNOWN for each name, glob or claim whose checks all lack something, such as the bound
+    that they verify.
+    """
     claims = execution.trace.run.claims or ()
-    wishes = request.patterns.values() or [{name for name in ran if names_check(claim, name)} for claim in claims]
+    wishes = request.patterns.values() or [
+        {name for name in ran if names_check(claim, name)} for claim in claims
+    ]
     for names in wishes:
         results = [ran[name] for name in sorted(names) if name in ran and ran[name].required]
         if all(_cannot_decide(result, execution) for result in results):
-            yield from (_nothing_examined(result.check, {result.check}, ran, execution) for result in results)
+            yield from (
+                _nothing_examined(result.check, {result.check}, ran, execution)
+                for result in results
+            )
 
 
 def _cannot_decide(result: CheckResult, execution: Execution) -> bool:
@@ -185,12 +258,20 @@ def _cannot_decide(result: CheckResult, execution: Execution) -> bool:
 
 
 def _only_measures(result: CheckResult) -> bool:
-    """Whether a check without a verdict has measured something. The remark of a model says why it does not apply."""
+    """Whether a check without a verdict has measured something.
+
+    The remark of a model says why it does not apply.
+    """
     return bool(result.remark) and result.check not in ladder.RELATED
 
 
-def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:
-    """The claims that name no check, and those whose family has no events. A short run need not test every rule."""
+def _unmet_claims(
+    request: Request, ran: Mapping[str, CheckResult], execution: Execution
+) -> Iterator[CheckResult]:
+    """The claims that name no check, and those whose family has no events.
+
+    A short run need not test every rule.
+    """
     run = execution.trace.run
     if not run.claims:
         return
@@ -203,14 +284,17 @@ def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: E
             continue
         if not checks:
             why = Statement(
-                Why.UNKNOWN_CLAIM, "the run claims to pass this check, but this version of tracekit has no such check"
+                Why.UNKNOWN_CLAIM,
+                "the run claims to pass this check, but this version of tracekit has no such check",
             )
             yield CheckResult(check=claim, required=True, reasons=(why,))
         elif families.isdisjoint(map(_family, checks)) and not all(map(run.may_not_decide, checks)):
             yield _nothing_examined(claim, checks, ran, execution)
 
 
-def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult], execution: Execution) -> CheckResult:
+def _nothing_examined(
+    name: str, checks: Set[str], ran: Mapping[str, CheckResult], execution: Execution
+) -> CheckResult:
     """The UNKNOWN for a name or glob that selects these checks."""
     families = sorted({check.partition(".")[0] for check in checks})
     of_clients = set(families) <= set(ladder.FAMILIES)
@@ -225,15 +309,20 @@ def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult
         sentence = "the run's operations are not of a kind that this check examines"
     elif others := _applicable_in(families, execution):
         sentence = "the run has no events of the kind that this check examines"
-        steps = (*(f"use --check {other}" for other in others if NAMED_ONLY.issuperset(others)), *steps)
+        steps = (
+            *(f"use --check {other}" for other in others if NAMED_ONLY.issuperset(others)),
+            *steps,
+        )
     else:
         sentence = (
-            f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} for this check "
-            "to examine"
+            f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} "
+            "for this check to examine"
         )
         steps = ("add the logs that contain them, and use --join", *steps)
     why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
-    return replace(ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps)
+    return replace(
+        ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps
+    )
 
 
 def _applicable_in(families: Sequence[str], execution: Execution) -> list[str]:

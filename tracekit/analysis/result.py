@@ -1,6 +1,7 @@
 """What the analysis of one run found.
 
-The JSON form is a contract, ``tracekit.result/1``; its schema ships as ``tracekit/result.schema.json``.
+The JSON form is a contract, ``tracekit.result/1``; its schema ships as
+``tracekit/result.schema.json``.
 """
 
 from __future__ import annotations
@@ -58,7 +59,9 @@ class TraceSummary:
                 "count": self.set_aside,
                 "reasons": dict(self.set_aside_counts),
                 "codes": self.set_aside_codes,
-                "first": [{**entry, "code": skip_code(entry["reason"])} for entry in self.set_aside_first],
+                "first": [
+                    {**entry, "code": skip_code(entry["reason"])} for entry in self.set_aside_first
+                ],
             },
         }
 
@@ -101,13 +104,16 @@ class RunResult:
     ladder: str = ""
     """The strongest consistency models that hold and the weakest that fail, in one line."""
     execution: Execution | None = field(default=None, compare=False)
-    """The run, for pictures and queries. `tracekit.analyze` keeps it; sweeps over thousands of runs do not."""
+    """The run, for pictures and queries. `tracekit.analyze` keeps it; sweeps over thousands of runs
+    do not."""
     notes: tuple[str, ...] = field(default=(), kw_only=True)
-    """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
+    """What was left out beside the run's files: skipped files, and settings whose paths match
+    nothing."""
     cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
     """How the run was cut into parts. It is empty if the run was analyzed whole."""
     operation_count: OperationCount | None = field(default=None, kw_only=True)
-    """How many operations there were, and how many succeeded. None if there are none, or the run was cut into parts."""
+    """How many operations there were, and how many succeeded. None if there are none, or the run
+    was cut into parts."""
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:
@@ -121,7 +127,10 @@ class RunResult:
 
     @property
     def verdict(self) -> Verdict:
-        """VIOLATED if a required check is. UNKNOWN if one is undecided or nothing was examined. Otherwise HOLDS."""
+        """VIOLATED if a required check is.
+
+        UNKNOWN if one is undecided or nothing was examined. Otherwise HOLDS.
+        """
         verdicts = [c.verdict for c in self.required]
         if Verdict.VIOLATED in verdicts:
             return Verdict.VIOLATED
@@ -141,9 +150,14 @@ class RunResult:
 
     @property
     def violations(self) -> tuple[Violation, ...]:
-        """The first few violations of each required check, causes first. `CheckResult.violations_total` counts all."""
+        """The first few violations of each required check, causes first.
+
+        `CheckResult.violations_total` counts all.
+        """
         checks = sorted(self.required, key=lambda check: check.position)
-        return tuple(replace(violation, check=c.check) for c in checks for violation in c.violations)
+        return tuple(
+            replace(violation, check=c.check) for c in checks for violation in c.violations
+        )
 
     def __getitem__(self, name: str) -> CheckResult:
         """What one check found. Raises KeyError if it was not run."""
@@ -161,7 +175,9 @@ class RunResult:
         """Returns `execution`. Raises TracekitError TK320 if it was not kept."""
         if self.execution is None:
             raise TracekitError(
-                "TK320", "this result does not include its run", help="use a result that tracekit.analyze returns"
+                "TK320",
+                "this result does not include its run",
+                help="use a result that tracekit.analyze returns",
             )
         return self.execution
 
@@ -186,7 +202,9 @@ class RunResult:
             "ladder": self.ladder,
             "strength": {
                 "rules": [asdict(rules) for rules in self.rule_counts],
-                "operations": None if self.operation_count is None else asdict(self.operation_count),
+                "operations": None
+                if self.operation_count is None
+                else asdict(self.operation_count),
             },
             "checks": [c.to_json() for c in self.checks],
         }

@@ -1,4 +1,5 @@
-"""How much a pass is worth: how many of a protocol's rules it confirms, and what the clients got done.
+"""How much a pass is worth: how many of a protocol's rules it confirms, and what the clients got
+done.
 
 These numbers never change a verdict. `tracekit.report.headline` words them.
 """
@@ -22,12 +23,15 @@ PROTOCOLS = frozenset({
     "atomic-commit", "broadcast", "consensus", "dht", "generals", "lock", "partition", "paxos", "pbft", "raft", "smr",
     "watch", "zab",
 })  # fmt: skip
-"""The families whose rules add up to one specification. The checks of other families are alternatives."""
+"""The families whose rules add up to one specification. The checks of other families are
+alternatives."""
 
 
 @immutable_value
 class RuleCount:
-    """How many of a protocol's rules are required, examined something and hold, out of all that tracekit has."""
+    """How many of a protocol's rules are required, examined something and hold, out of all that
+    tracekit has.
+    """
 
     family: str
     held: int
@@ -41,7 +45,8 @@ class OperationCount:
     Attributes
     ----------
     succeeded: those that ended in ``ok``.
-    during_faults: those of them that began and ended while faults lasted. None if no fault is known to have lasted.
+    during_faults: those of them that began and ended while faults lasted. None if no fault is known
+        to have lasted.
     unchecked: those whose function no model knows.
     """
 
@@ -53,7 +58,9 @@ class OperationCount:
 
 def count_rules(results: Iterable[CheckResult]) -> tuple[RuleCount, ...]:
     """Counts the rules of each protocol that has a required check."""
-    required = [result for result in results if result.required and _family(result.check) in PROTOCOLS]
+    required = [
+        result for result in results if result.required and _family(result.check) in PROTOCOLS
+    ]
     if not required:
         return ()
     totals = Counter(map(_family, check_names()))
@@ -63,7 +70,9 @@ def count_rules(results: Iterable[CheckResult]) -> tuple[RuleCount, ...]:
 
 
 def count_operations(execution: Execution, results: Sequence[CheckResult]) -> OperationCount | None:
-    """Returns None if there are none, or if the execution is only an excerpt or the sample of a large run. O(n)."""
+    """Returns None if there are none, or if the execution is only an excerpt or the sample of a
+    large run. O(n).
+    """
     trace = execution.trace
     if trace.outline is not None or execution.excerpt is not None or not client_rows(trace).any():
         return None
@@ -77,7 +86,9 @@ def count_operations(execution: Execution, results: Sequence[CheckResult]) -> Op
     )
 
 
-def _count_during_faults(execution: Execution, operations: Operations, succeeded: Bool) -> int | None:
+def _count_during_faults(
+    execution: Execution, operations: Operations, succeeded: Bool
+) -> int | None:
     trace = execution.trace
     real_time = operations.real_time
     if real_time.skew_ns is None:
@@ -91,7 +102,9 @@ def _count_during_faults(execution: Execution, operations: Operations, succeeded
     return int(np.count_nonzero((period >= 0) & (operations.end[is_timed] <= ends[period])))
 
 
-def _count_unchecked(execution: Execution, operations: Operations, results: Sequence[CheckResult]) -> int:
+def _count_unchecked(
+    execution: Execution, operations: Operations, results: Sequence[CheckResult]
+) -> int:
     from tracekit.history.models.choice import unknown_functions
 
     # A model or a rule of the user's own may know any call.

@@ -1,8 +1,10 @@
-"""Weighs each verdict against what was guessed and what was not understood. No other code does that.
+"""Weighs each verdict against what was guessed and what was not understood.
 
-A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping has an open
-question about it, or if it is a pass and a line that was not understood could be an event that the check reads. An
-excerpt has no verdict but the violation that it was made for.
+No other code does that.
+
+A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping
+has an open question about it, or if it is a pass and a line that was not understood could be an
+event that the check reads. An excerpt has no verdict but the violation that it was made for.
 """
 
 from __future__ import annotations
@@ -32,12 +34,15 @@ MESSAGE_FAMILIES = ("clock", "channel", "timing", "broadcast", "snapshot")
 FAMILIES_READING = {
     **dict.fromkeys(("f", "key", "value", "op", "txn", "history", "replica"), HISTORY_FAMILIES),
     **dict.fromkeys(("message", "peer", "lamport", "vclock", "carried"), MESSAGE_FAMILIES),
-    **dict.fromkeys(("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")),
+    **dict.fromkeys(
+        ("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")
+    ),
     "commit": ("atomic-commit",),
     "hlc": ("clock",),
     "span": ("request",),
 }
-"""By field or domain, the families that read it, apart from the family that has the domain's name."""
+"""By field or domain, the families that read it, apart from the family that has the domain's
+name."""
 OPEN_FAMILIES = ("monitor", "predicate")
 """Their checks are the user's own, and may read anything."""
 
@@ -53,7 +58,8 @@ CHECK_READING = {
 }
 """By field, the check that is undecided if lines with that field were left out."""
 ALWAYS_MATTER = ("f", "smr.command", "raft.vote")
-"""A line with the words of a call, an applied entry or a vote matters, whatever else its log is about."""
+"""A line with the words of a call, an applied entry or a vote matters, whatever else its log is
+about."""
 
 MAX_EVENTS_TO_TRY = 100_000
 """A larger run is not checked a second time only to give advice."""
@@ -72,7 +78,8 @@ class Doubt:
 def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
     """Returns the results, with UNKNOWN in place of each verdict that does not stand.
 
-    If another reading shows a violation of a check that has no result yet, that check is added as UNKNOWN.
+    If another reading shows a violation of a check that has no result yet, that check is added as
+    UNKNOWN.
     """
     trace = execution.trace
     doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
@@ -82,10 +89,14 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
             if not other.can_be_tried:
                 doubts += _possible_reversals(affected, guess, other)
             elif guess.facts.get(RIVALS):
-                doubts += _disagreements(affected, judge(_under(other, execution), None), guess, other)
+                doubts += _disagreements(
+                    affected, judge(_under(other, execution), None), guess, other
+                )
             elif PASS in other.reverses:
                 doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
-            elif failing := [r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)]:
+            elif failing := [
+                r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)
+            ]:
                 names = {result.check for result in failing}
                 doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
     weighed = _apply(doubts, results)
@@ -98,10 +109,15 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
 def weigh_against(
     results: Sequence[CheckResult], otherwise: Sequence[CheckResult] | None, guess: Guess
 ) -> list[CheckResult]:
-    """Weighs results against those under a guess's only alternative. None means that it could not be tried."""
+    """Weighs results against those under a guess's only alternative.
+
+    None means that it could not be tried.
+    """
     (other,) = guess.alternatives
     if otherwise is None:
-        doubts = _possible_reversals([result for result in results if result.verdict in DECIDED], guess, other)
+        doubts = _possible_reversals(
+            [result for result in results if result.verdict in DECIDED], guess, other
+        )
     else:
         doubts = _reversals(results, otherwise, guess, other)
     return list(_apply(doubts, results).values())
@@ -110,20 +126,33 @@ def weigh_against(
 def _apply(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
     weighed = {result.check: result for result in results}
     for doubt in doubts:
-        weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+        weighed[doubt.result.check] = _withdraw(
+            weighed.get(doubt.result.check, doubt.result), doubt
+        )
     return weighed
 
 
 def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
     """Adds an UNKNOWN for each subject that a drafted log shows, if no required check reads it.
 
-    Otherwise whatever a draft cannot read would stop being required, and the rest of the run would pass for it.
+    Otherwise whatever a draft cannot read would stop being required, and the rest of the run would
+    pass for it.
     """
     by_name = {result.check: result for result in results}
-    deciding = [result.check for result in results if result.required and result.verdict is not Verdict.NOT_APPLICABLE]
+    deciding = [
+        result.check
+        for result in results
+        if result.required and result.verdict is not Verdict.NOT_APPLICABLE
+    ]
     for field, name in CHECK_READING.items():
-        result = amend(by_name[name] if name in by_name else CheckResult(check=name), required=True, applicable=True)
-        doubts = [] if name in deciding else list(_unreadable_clocks(result, field, execution.trace))
+        result = amend(
+            by_name[name] if name in by_name else CheckResult(check=name),
+            required=True,
+            applicable=True,
+        )
+        doubts = (
+            [] if name in deciding else list(_unreadable_clocks(result, field, execution.trace))
+        )
         if not any(reads(check, (field,)) for check in deciding):
             doubts += _left_out(result, field, execution.trace)
         for doubt in doubts:
@@ -136,15 +165,24 @@ def _unreadable_clocks(result: CheckResult, field: str, trace: Trace) -> Iterato
     skipped = next((entry for entry in trace.set_aside.first if entry.field == field), None)
     if skipped and field in ("lamport", "vclock") and field not in trace and not trace.run.claims:
         reason = Statement(
-            Why.INPUT_SKIPPED, f"no `{field}` could be read (first: {skipped.place_with_value}, {skipped.reason})"
+            Why.INPUT_SKIPPED,
+            f"no `{field}` could be read (first: {skipped.place_with_value}, {skipped.reason})",
         )
-        yield Doubt(result, reason, ("record the timestamps as integers, or choose other checks with --check",))
+        yield Doubt(
+            result,
+            reason,
+            ("record the timestamps as integers, or choose other checks with --check",),
+        )
 
 
 def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
     """Yields why a drafted log may have recorded a field in lines that were not understood."""
     for guess in guesses_among(trace.inferred):
-        others = [other for other in guess.alternatives if other.fields == (field,) and other.reverses == (PASS,)]
+        others = [
+            other
+            for other in guess.alternatives
+            if other.fields == (field,) and other.reverses == (PASS,)
+        ]
         yield from (_ambiguity(result, guess, other, "it may be violated.") for other in others)
     drafted = [account for account in trace.accounts if account.reader == DRAFTED]
     shapes = [shape for account in drafted for shape in account.shapes if field in shape.fields]
@@ -153,28 +191,65 @@ def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
 
 
 def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
-    """Keeps only the violation that an excerpt was made for. Removing events may have caused or hidden any other."""
+    """Keeps only the violation that an excerpt was made for.
+
+    Removing events may have caused or hidden any other.
+    """
     own = results.get(mark.check, CheckResult(check=mark.check))
-    shown = [one for one in own.violations if (one.anomaly, one.culprit or "") == (mark.anomaly, mark.event)]
-    why = Statement(Why.EVENTS_MISSING, f"this is an excerpt, which can show only one violation of {mark.check}")
+    shown = [
+        one
+        for one in own.violations
+        if (one.anomaly, one.culprit or "") == (mark.anomaly, mark.event)
+    ]
+    why = Statement(
+        Why.EVENTS_MISSING, f"this is an excerpt, which can show only one violation of {mark.check}"
+    )
     steps = (*mark.needs, "analyze the original run")
 
     def undecided(result: CheckResult) -> CheckResult:
-        return CheckResult(check=result.check, required=result.required, reasons=(why,), tried=steps)
+        return CheckResult(
+            check=result.check, required=result.required, reasons=(why,), tried=steps
+        )
 
     if shown:  # Its damage, and what else would explain it, depend on events that were left out.
         violation = replace(shown[0], damage="", unless="")
-        own = replace(own, violations=(violation,), violations_total=1, reasons=(), suspected=(), facts={}, remark="")
+        own = replace(
+            own,
+            violations=(violation,),
+            violations_total=1,
+            reasons=(),
+            suspected=(),
+            facts={},
+            remark="",
+        )
     else:
-        own = replace(undecided(own), reasons=(why.reworded(f"{why}, and it does not appear with these settings"),))
-    others = [undecided(result) for name, result in results.items() if name != mark.check and result.required]
+        own = replace(
+            undecided(own),
+            reasons=(why.reworded(f"{why}, and it does not appear with these settings"),),
+        )
+    others = [
+        undecided(result)
+        for name, result in results.items()
+        if name != mark.check and result.required
+    ]
     return [replace(own, required=True, broken_assumptions=()), *others]
 
 
-def _suggest_complete(results: list[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
-    """Names ``--complete`` for the required checks that it would settle. It is tried first, so the advice is true."""
-    unknown = [result for result in results if result.required and result.verdict is Verdict.UNKNOWN]
-    names = {result.check for result in unknown if has_code(result.reasons, Why.EVENTS_MISSING) and not result.tried}
+def _suggest_complete(
+    results: list[CheckResult], execution: Execution, judge: Judge
+) -> list[CheckResult]:
+    """Names ``--complete`` for the required checks that it would settle.
+
+    It is tried first, so the advice is true.
+    """
+    unknown = [
+        result for result in results if result.required and result.verdict is Verdict.UNKNOWN
+    ]
+    names = {
+        result.check
+        for result in unknown
+        if has_code(result.reasons, Why.EVENTS_MISSING) and not result.tried
+    }
     if not names or len(execution.trace) > MAX_EVENTS_TO_TRY or execution.derive(Gaps).declared_all:
         return results
     if _shows_losses(execution):
@@ -183,7 +258,9 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
     coverage = "templates describe" if execution.trace.run.is_described else "files contain"
     step = f"--complete, if the {coverage} every event of the run"
-    return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
+    return [
+        replace(result, tried=(step,)) if result.check in settled else result for result in results
+    ]
 
 
 def _suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
@@ -197,20 +274,35 @@ def _suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
 
 
 def _shows_losses(execution: Execution) -> bool:
-    """Whether the input itself says that the run is not complete. A draft may have missed events in any other line."""
+    """Whether the input itself says that the run is not complete.
+
+    A draft may have missed events in any other line.
+    """
     accounts = execution.trace.accounts
-    is_drafted_in_part = any(account.reader == DRAFTED and account.not_understood for account in accounts)
-    return is_drafted_in_part or any(shape.fields for account in accounts for shape in account.shapes)
+    is_drafted_in_part = any(
+        account.reader == DRAFTED and account.not_understood for account in accounts
+    )
+    return is_drafted_in_part or any(
+        shape.fields for account in accounts for shape in account.shapes
+    )
 
 
 def guesses_of_run(execution: Execution) -> list[Guess]:
-    """The guesses that all checks rest on: those of the readers, and that near misses of known names mean nothing."""
+    """The guesses that all checks rest on: those of the readers, and that near misses of known
+    names mean nothing.
+    """
     misspelled = execution.derive(_misspellings)
-    return [*guesses_among(execution.trace.inferred), *filter(None, [misspelled, execution.derive(_whole_lines)])]
+    return [
+        *guesses_among(execution.trace.inferred),
+        *filter(None, [misspelled, execution.derive(_whole_lines)]),
+    ]
 
 
 def _whole_lines(execution: Execution) -> Guess | None:
-    """In a large run, the part that has a torn line tries its completions. The run's sample cannot."""
+    """In a large run, the part that has a torn line tries its completions.
+
+    The run's sample cannot.
+    """
     trace = execution.trace
     is_sample = trace.outline is not None and trace.process is trace.outline.sample.process
     if is_sample or MAY_BE_TORN not in trace:
@@ -236,7 +328,10 @@ def reads(check: str, fields: Collection[str]) -> bool:
 
 def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
     """Makes a result UNKNOWN. Its violations become suspects."""
-    suspects = [doubt.reason.reworded(f"suspected: {violation.summary}") for violation in result.violations[:1]]
+    suspects = [
+        doubt.reason.reworded(f"suspected: {violation.summary}")
+        for violation in result.violations[:1]
+    ]
     return replace(
         result,
         required=result.required or doubt.result.required,
@@ -262,7 +357,10 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
             if not reads(result.check, facts_of(question).get(SUBJECTS, (ANY_FIELD,))):
                 continue
             if question.startswith(NOT_READ_BACK):
-                step = "record again, and let it finish; if the servers need longer to recover, raise --settle"
+                step = (
+                    "record again, and let it finish; if the servers need longer to recover, "
+                    "raise --settle"
+                )
                 yield Doubt(result, Statement(Why.NOT_SETTLED, question), (step,))
                 continue
             sentence = question if result.required else "the mapping has an open question"
@@ -270,7 +368,10 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
 
 
 def _is_shown(result: CheckResult) -> bool:
-    """Whether the output says much about this result. It says little about undecided measurements."""
+    """Whether the output says much about this result.
+
+    It says little about undecided measurements.
+    """
     return result.required or result.verdict in DECIDED
 
 
@@ -278,7 +379,9 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
     suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
-        if shapes and (result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))):
+        if shapes and (
+            result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))
+        ):
             yield _not_understood(result, shapes, trace)
 
 
@@ -286,34 +389,51 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
     first = shapes[0]
     total = sum(shape.count for shape in shapes)
     sentence = (
-        f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
-        f"such as {first.place}: {shorten(first.example)}"
+        f"{count(total, 'line')} that tracekit did not understand may record what this check "
+        f"reads, such as {first.place}: {shorten(first.example)}"
     )
     reason = Statement(Why.INPUT_SKIPPED, sentence)
     if first.dismiss:
-        return Doubt(result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",))
+        return Doubt(
+            result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)
+        )
     account = next(account for account in trace.accounts if first in account.shapes)
     reader = account.reader
     if account.is_described:
-        step = "repair such lines, or give them a template; if they do not matter, put it first, with => ignore"
+        step = (
+            "repair such lines, or give them a template; if they do not matter, put it first, "
+            "with => ignore"
+        )
         return Doubt(result, reason, (step,))
     is_mapped = reader == DRAFTED or reader.endswith(".toml")
-    return Doubt(result, reason, ("give such lines a meaning in the mapping, or repair them",) if is_mapped else ())
+    return Doubt(
+        result,
+        reason,
+        ("give such lines a meaning in the mapping, or repair them",) if is_mapped else (),
+    )
 
 
 def _waits_for_input(result: CheckResult) -> bool:
     return result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.INPUT_SKIPPED)
 
 
-def _guesses(results: Sequence[CheckResult], execution: Execution) -> list[tuple[Guess, set[str] | None]]:
-    """Each guess that has alternatives, with the checks that rest on it. None stands for all checks."""
+def _guesses(
+    results: Sequence[CheckResult], execution: Execution
+) -> list[tuple[Guess, set[str] | None]]:
+    """Each guess that has alternatives, with the checks that rest on it.
+
+    None stands for all checks.
+    """
     of_checks: dict[Guess, set[str]] = {}
     for result in results:
         dependents = {other.check for other in results if other.implied_by == result.check}
         for guess in guesses_among(result.rests_on):
             if guess.alternatives and result.verdict in DECIDED:
                 of_checks.setdefault(guess, set()).update({result.check}, dependents)
-    return [*((guess, None) for guess in guesses_of_run(execution) if guess.alternatives), *of_checks.items()]
+    return [
+        *((guess, None) for guess in guesses_of_run(execution) if guess.alternatives),
+        *of_checks.items(),
+    ]
 
 
 def _under(reading: Alternative, execution: Execution) -> Execution:
@@ -322,7 +442,10 @@ def _under(reading: Alternative, execution: Execution) -> Execution:
 
 
 def _reversals(
-    chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
+    chosen: Sequence[CheckResult],
+    otherwise: Sequence[CheckResult],
+    guess: Guess,
+    other: Alternative,
 ) -> Iterator[Doubt]:
     """Compares the results under two readings."""
     seconds = {result.check: result for result in otherwise}
@@ -332,27 +455,43 @@ def _reversals(
         settles = first.verdict is Verdict.UNKNOWN and first.required and second.verdict in DECIDED
         if settles or (first.verdict in other.reverses and _is_reversed(first, second)):
             yield _ambiguity(first, guess, other, _outcome(second))
-        elif first.verdict is Verdict.UNKNOWN and second.required and second.verdict is Verdict.VIOLATED:
+        elif (
+            first.verdict is Verdict.UNKNOWN
+            and second.required
+            and second.verdict is Verdict.VIOLATED
+        ):
             # It was excused for lack of evidence, but the other reading has the evidence.
             yield _ambiguity(replace(first, required=True), guess, other, _outcome(second))
     if PASS not in other.reverses:
         return
-    # The remaining checks have events only under the other reading. The worst of them speaks for all.
+    # The remaining checks have events only under the other reading. The worst of them speaks for
+    # all.
     at_stake = [Verdict.VIOLATED, Verdict.UNKNOWN]
     if not any(result.required for result in examined):
-        at_stake.append(Verdict.HOLDS)  # There is no pass to lose, but the user learns what would give one.
-    news = [second for second in seconds.values() if second.required and not _examined_nothing(second)]
+        # There is no pass to lose, but the user learns what would give one.
+        at_stake.append(Verdict.HOLDS)
+    news = [
+        second for second in seconds.values() if second.required and not _examined_nothing(second)
+    ]
     for verdict in at_stake:
         worst = next((second for second in news if second.verdict is verdict), None)
         if worst is not None:
-            yield _ambiguity(CheckResult(check=worst.check, required=True), guess, other, _outcome(worst))
+            yield _ambiguity(
+                CheckResult(check=worst.check, required=True), guess, other, _outcome(worst)
+            )
             return
 
 
 def _disagreements(
-    chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
+    chosen: Sequence[CheckResult],
+    otherwise: Sequence[CheckResult],
+    guess: Guess,
+    other: Alternative,
 ) -> Iterator[Doubt]:
-    """Compares the run's verdicts as two subjects. The checks of the run's other logs are the same under both."""
+    """Compares the run's verdicts as two subjects.
+
+    The checks of the run's other logs are the same under both.
+    """
     firsts = _only_in(chosen, otherwise)
     seconds = _only_in(otherwise, chosen)
     first = _worst(firsts)
@@ -361,40 +500,65 @@ def _disagreements(
         return
     if {first.verdict, second.verdict} == {*DECIDED}:
         outcome = f"{second.check} {_outcome(second).removeprefix('it ')}"
-        yield from (_ambiguity(result, guess, other, outcome) for result in firsts if result.verdict is first.verdict)
+        yield from (
+            _ambiguity(result, guess, other, outcome)
+            for result in firsts
+            if result.verdict is first.verdict
+        )
 
 
 def _only_in(results: Sequence[CheckResult], others: Sequence[CheckResult]) -> list[CheckResult]:
     """The required results that the other reading does not repeat."""
     repeated = {(other.check, other.verdict) for other in others}
-    return [result for result in results if result.required and (result.check, result.verdict) not in repeated]
+    return [
+        result
+        for result in results
+        if result.required and (result.check, result.verdict) not in repeated
+    ]
 
 
 def _worst(results: Sequence[CheckResult]) -> CheckResult | None:
     ranks = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
-    return next((result for verdict in ranks for result in results if result.verdict is verdict), None)
+    return next(
+        (result for verdict in ranks for result in results if result.verdict is verdict), None
+    )
 
 
 def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
-    """Whether the second result takes away the first one's verdict. A reading without events takes away no pass."""
+    """Whether the second result takes away the first one's verdict.
+
+    A reading without events takes away no pass.
+    """
     if second.verdict is first.verdict:
         return False
     return first.verdict is Verdict.VIOLATED or not _examined_nothing(second)
 
 
 def _examined_nothing(result: CheckResult) -> bool:
-    return result.verdict not in DECIDED and (not result.reasons or has_code(result.reasons, Why.NOTHING_EXAMINED))
+    return result.verdict not in DECIDED and (
+        not result.reasons or has_code(result.reasons, Why.NOTHING_EXAMINED)
+    )
 
 
 def _outcome(result: CheckResult) -> str:
     if result.verdict is Verdict.VIOLATED:
-        return f"it is violated: {result.violations[0].summary}" if result.violations else "it is violated."
+        return (
+            f"it is violated: {result.violations[0].summary}"
+            if result.violations
+            else "it is violated."
+        )
     return "it holds." if result.verdict is Verdict.HOLDS else "it cannot be decided."
 
 
-def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:
+def _possible_reversals(
+    results: Sequence[CheckResult], guess: Guess, other: Alternative
+) -> Iterator[Doubt]:
     for result in results:
-        if result.verdict is Verdict.UNKNOWN and result.required and len(other.reverses) == len(DECIDED):
+        if (
+            result.verdict is Verdict.UNKNOWN
+            and result.required
+            and len(other.reverses) == len(DECIDED)
+        ):
             outcome = "it may be decided."
         elif result.verdict in other.reverses:
             outcome = "it may be violated." if result.verdict is Verdict.HOLDS else "it may hold."
@@ -406,9 +570,14 @@ def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alt
 
 def _ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
     """Spells out both readings, and the option that chooses each."""
-    sentence = f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. If {other.reading}, {outcome}"
+    sentence = (
+        f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. "
+        f"If {other.reading}, {outcome}"
+    )
     otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
     steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
     return Doubt(
-        result, Statement(Why.AMBIGUOUS, sentence), (other.declare,) if other.declare == guess.declare else steps
+        result,
+        Statement(Why.AMBIGUOUS, sentence),
+        (other.declare,) if other.declare == guess.declare else steps,
     )

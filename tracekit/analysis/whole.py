@@ -55,14 +55,16 @@ def analyze(
     Parameters
     ----------
     trace: a trace, or the path of a file that holds one.
-    check: names or globs of the required checks. Default: those that the trace claims, or else the usual ones.
+    check: names or globs of the required checks. Default: those that the trace claims, or else the
+        usual ones.
     expect: a consistency model. It and all weaker ones are required, and no other model is.
     everything: also run the checks that `check` or `expect` leaves out, and the expensive ones.
     progress: called before each check with its name, the number of checks done, and their total.
 
     Raises
     ------
-    TracekitError: TK301 for an unknown check or consistency model, TK302 for an unknown specification.
+    TracekitError: TK301 for an unknown check or consistency model, TK302 for an unknown
+        specification.
 
     Ctrl-C makes the running check and all later ones unknown. The results so far are returned.
     """
@@ -70,25 +72,40 @@ def analyze(
     if isinstance(trace, str | os.PathLike):
         trace = read_trace(trace)
     execution = trace if isinstance(trace, Execution) else Execution(trace, options)
-    request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
-    hashing = Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
+    request = Request.of(
+        [check] if isinstance(check, str) else check, expect, everything, execution
+    )
+    hashing = (
+        Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
+    )
     results, not_checked = _judge(request, execution, progress)
-    results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
+    results = weigh(
+        results, execution, lambda other, only: _judge(request, other, progress, only)[0]
+    )
     digest = hashing.result() if hashing else execution.trace.digest
     result = conclude(request, execution, results, not_checked, digest)
     return replace(result, seconds=time.perf_counter() - started, command=command)
 
 
 def unchecked(trace: Trace) -> RunResult:
-    """The result of a run that was left out because of Ctrl-C. It is unknown, so that nothing takes it for a pass."""
+    """The result of a run that was left out because of Ctrl-C. It is unknown, so that nothing takes
+    it for a pass.
+    """
     why = Statement(Why.INTERRUPTED, "interrupted before this run was checked")
     return RunResult(
-        _summarize(trace, ""), (CheckResult(reasons=(why,), check=NOT_CHECKED, required=True),), (), tool=TOOL
+        _summarize(trace, ""),
+        (CheckResult(reasons=(why,), check=NOT_CHECKED, required=True),),
+        (),
+        tool=TOOL,
     )
 
 
 def conclude(
-    request: Request, execution: Execution, results: Sequence[CheckResult], not_checked: tuple[str, ...], digest: str
+    request: Request,
+    execution: Execution,
+    results: Sequence[CheckResult],
+    not_checked: tuple[str, ...],
+    digest: str,
 ) -> RunResult:
     """Collects the weighed results of the checks into that of the run."""
     if not request.patterns:
@@ -110,9 +127,14 @@ def conclude(
 
 
 def _judge(
-    request: Request, execution: Execution, progress: Progress | None, only: Collection[str] | None = None
+    request: Request,
+    execution: Execution,
+    progress: Progress | None,
+    only: Collection[str] | None = None,
 ) -> tuple[list[CheckResult], tuple[str, ...]]:
-    """Runs the checks on one reading of the run. Returns their results, and phrases for what was not checked.
+    """Runs the checks on one reading of the run.
+
+    Returns their results, and phrases for what was not checked.
 
     only: leave out all other checks.
     """
@@ -123,7 +145,9 @@ def _judge(
     spare_s = float("inf") if request.everything else effort.allowance(required, execution)
     by_name, skipped = run_checks(chosen, execution, required, request.asked, spare_s, progress)
     results = request.label(by_name, required, execution)
-    return results, describe_unchecked(applicable, execution, skipped, len(applicable) - len(chosen))
+    return results, describe_unchecked(
+        applicable, execution, skipped, len(applicable) - len(chosen)
+    )
 
 
 def run_checks(
@@ -136,7 +160,8 @@ def run_checks(
 ) -> tuple[dict[str, CheckResult], list[str]]:
     """Returns the results by name, and the optional checks that were skipped as too expensive.
 
-    Required checks run first. A check whose result follows from the ladder is not run, unless it is `asked` for.
+    Required checks run first. A check whose result follows from the ladder is not run, unless it is
+    `asked` for.
     spare_s: what the optional checks may cost together, as `effort` estimates it.
     """
     results_by_name: dict[str, CheckResult] = {}
@@ -145,7 +170,9 @@ def run_checks(
     models = ladder.comparable(execution) if several else frozenset()
     interrupted = False
     family = ""
-    for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
+    for done, name in enumerate(
+        sorted(ladder.in_turn(applicable), key=lambda name: name not in required)
+    ):
         if progress:
             progress(name, done, len(applicable))
         answer = None if name in asked else ladder.follows(name, results_by_name, models)
@@ -170,17 +197,25 @@ def run_checks(
                 results_by_name[name] = stopped.result
             except KeyboardInterrupt:
                 interrupted = True
-                results_by_name[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted"),))
+                results_by_name[name] = CheckResult(
+                    reasons=(Statement(Why.INTERRUPTED, "interrupted"),)
+                )
     for name in models & applicable.keys():
-        # A violation of a weaker model violates all stronger ones, however hard those are to decide.
+        # A violation of a weaker model violates all stronger ones, however hard those are to
+        # decide.
         if name not in results_by_name or results_by_name[name].verdict is Verdict.UNKNOWN:
-            # A model that was asked for and examined nothing passes only as part of a required one that did.
+            # A model that was asked for and examined nothing passes only as part of a required one
+            # that did.
             vacuous = (
                 name in asked
                 and name in results_by_name
                 and has_code(results_by_name[name].reasons, Why.NOTHING_EXAMINED)
             )
-            evidence = {other: result for other, result in results_by_name.items() if other in required or not vacuous}
+            evidence = {
+                other: result
+                for other, result in results_by_name.items()
+                if other in required or not vacuous
+            }
             answer = ladder.follows(name, evidence, models)
             results_by_name |= {name: answer} if answer is not None else {}
     return results_by_name, [name for name in skipped if name not in results_by_name]
@@ -204,12 +239,17 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
 
 def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:
     """Why the check cannot read what it needs."""
-    return tuple(Statement(Why.FIELD_MISSING, why) for name in candidate.columns if (why := execution.unusable(name)))
+    return tuple(
+        Statement(Why.FIELD_MISSING, why)
+        for name in candidate.columns
+        if (why := execution.unusable(name))
+    )
 
 
 def _summarize(trace: Trace, digest: str) -> TraceSummary:
     first = tuple(
-        {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
+        {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field}
+        for s in trace.set_aside.first
     )
     return TraceSummary(
         path=trace.path or "",
@@ -227,10 +267,20 @@ def _summarize(trace: Trace, digest: str) -> TraceSummary:
 def title(trace: Trace) -> str:
     """Describes the run in one line: ``raft: 5 nodes, 4 clients, seed 7, async network``."""
     run = trace.run
-    invoking = {trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))}
-    # A client that continues under a new name (c1.2) after an unanswered operation is still client c1.
-    clients = len({name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0] for name in invoking})
-    number, what = (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
+    invoking = {
+        trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))
+    }
+    # A client that continues under a new name (c1.2) after an unanswered operation is still client
+    # c1.
+    clients = len(
+        {
+            name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0]
+            for name in invoking
+        }
+    )
+    number, what = (
+        (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
+    )
     parts = [f"1 {what}" if number == 1 else f"{number} {what}{'es' if what == 'process' else 's'}"]
     if clients:
         parts.append(f"{clients} clients" if clients > 1 else "1 client")
@@ -245,7 +295,10 @@ def title(trace: Trace) -> str:
 
 def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str, ...]:
     """What the verdicts assume, each said once."""
-    assumptions = [*_assumed_of_recording(execution), *(one for result in results for one in result.rests_on)]
+    assumptions = [
+        *_assumed_of_recording(execution),
+        *(one for result in results for one in result.rests_on),
+    ]
     return tuple(dict.fromkeys(assumptions))
 
 
@@ -259,11 +312,15 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     if execution.excerpt is not None:
         yield execution.excerpt.statement
         return
-    if trace.outline is None and ("vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())):
+    if trace.outline is None and (
+        "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
+    ):
         yield Statement(Assumed.ORDER, execution.happens_before.words)
     gaps = execution.derive(Gaps)
     if jumps := len(gaps.rows_after_gap):
-        yield Statement(Assumed.COVERAGE, f"some events were not recorded ({count(jumps, 'gap')} in seq)")
+        yield Statement(
+            Assumed.COVERAGE, f"some events were not recorded ({count(jumps, 'gap')} in seq)"
+        )
     elif trace.outline and (jumps := sum(trace.outline.missing.values())):
         yield Statement(Assumed.COVERAGE, f"{count(jumps, 'event')} not recorded (gaps in seq)")
     if gaps.in_transport:
@@ -272,10 +329,15 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
         whole = f"the recording is {'otherwise ' if jumps or gaps.in_transport else ''}complete"
         yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
     if not gaps.marked_complete:
-        yield Statement(Assumed.COVERAGE, "the file is not marked complete, so its end may be missing")
+        yield Statement(
+            Assumed.COVERAGE, "the file is not marked complete, so its end may be missing"
+        )
     if repeated := len(execution.program_order.repeated(trace)):
         events = "1 event has" if repeated == 1 else f"{repeated:,} events have"
-        yield Statement(Assumed.ORDER, f"{events} the same process and seq as another event, so file order is used")
+        yield Statement(
+            Assumed.ORDER,
+            f"{events} the same process and seq as another event, so file order is used",
+        )
     for phrase in trace.inferred:
         yield phrase if isinstance(phrase, Statement) else Statement(Assumed.READER, phrase)
     yield from guesses_of_run(execution)
@@ -284,14 +346,23 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
 def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, ...]:
     """Those that the recorder knew of, and those that the checks found."""
     declared = [Statement(Assumed.FAULTS, phrase) for phrase in run.broken_assumptions]
-    return tuple(dict.fromkeys([*declared, *(one for result in results for one in result.broken_assumptions)]))
+    return tuple(
+        dict.fromkeys(
+            [*declared, *(one for result in results for one in result.broken_assumptions)]
+        )
+    )
 
 
 def describe_unchecked(
     applicable: Mapping[str, Check], execution: Execution, skipped: Sequence[str], unasked: int
 ) -> tuple[str, ...]:
-    """Phrases for what was not checked. skipped: too expensive. unasked: how many checks nobody asked for."""
-    families = {c.family for c in applicable.values()} | {"predicate"}  # predicates need no events of their own
+    """Phrases for what was not checked.
+
+    skipped: too expensive.
+    unasked: how many checks nobody asked for.
+    """
+    # predicates need no events of their own
+    families = {c.family for c in applicable.values()} | {"predicate"}
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     if execution.trace.run.is_described:
@@ -308,5 +379,7 @@ def describe_unchecked(
     for searches, why in ((True, "NP-hard search"), (False, "expensive")):
         names = [name for name in skipped if applicable[name].search is searches]
         if names:
-            phrases.append(f"{', '.join(names)} ({why}, so not run without --check, --expect or --all)")
+            phrases.append(
+                f"{', '.join(names)} ({why}, so not run without --check, --expect or --all)"
+            )
     return tuple(phrases)

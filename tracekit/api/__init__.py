@@ -35,8 +35,14 @@ Duration = str | float | timedelta
 Causality = Literal["sessions", "messages", "both"]
 Repeats = Literal["keep", "drop"]
 
-KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--line": "lines="} | {
-    f"--{name}": f"{name.replace('-', '_')}=" for name in ("model", "max-memory", "engine", "horizon")
+KEYWORDS = {
+    "--check": "checks=",
+    "--expect": "expect=",
+    "--from": "format=",
+    "--line": "lines=",
+} | {
+    f"--{name}": f"{name.replace('-', '_')}="
+    for name in ("model", "max-memory", "engine", "horizon")
 }
 """How errors spell an option of the command line in Python."""
 OPTION_FIELDS = {
@@ -88,21 +94,29 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
 
     Parameters
     ----------
-    source: a path or the name of a sample; the logs of one run, as paths, a folder or a glob; a `Trace` or an
-        `Execution`; a pandas or Arrow table of events or of operations; or a list of operations
+    source: a path or the name of a sample; the logs of one run, as paths, a folder or a glob; a
+        `Trace` or an `Execution`; a pandas or Arrow table of events or of operations; or a list of
+        operations
         ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
-    model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
-        and `step` (docs/reference/models.md). Default: what the run declares, or else inferred from the operations.
-    checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the defaults.
+    model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or
+        object with `init` and `step` (docs/reference/models.md). Default: what the run declares, or
+        else inferred from the operations.
+    checks: one or more names or globs. These checks decide. Default: those that the run claims, or
+        else the defaults.
     check: the same, as the command line spells it.
     expect: a consistency model or an isolation level to require: ``"causal"``, ``"serializable"``.
     everything: also run optional and expensive checks, like ``--all``.
-    never, inevitable: predicates that must be false in every global state, or become true in every ordering.
-    monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
-    format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default: detected.
-    lines: what the lines of a log mean, like ``--line``: ``"{process} leads term {term} => leader"``, a list of such
-        strings, or a dictionary from templates to meanings.
-    causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
+    never, inevitable: predicates that must be false in every global state, or become true in every
+        ordering.
+    monitors: your own rules and specifications, or the files that define them
+        (docs/guides/monitors.md).
+    format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default:
+        detected.
+    lines: what the lines of a log mean, like ``--line``:
+        ``"{process} leads term {term} => leader"``, a list of such strings, or a dictionary from
+        templates to meanings.
+    causality: what orders operations for the causal checks: ``"sessions"`` (default),
+        ``"messages"`` or ``"both"``.
     skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
     complete: declares that no event is missing.
@@ -111,16 +125,18 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     options: several of these settings as one `Options` value. Keywords override it.
     command: stored in the result, as the command that produced it.
     progress: called before each check with its name, the number of checks done, and their total.
-    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts.
-        Default: what the machine allows. The result's `execution` is then one of the parts.
-    engine: ``"dask"`` shares the parts of such a run among workers. It takes the same values as ``--engine``.
+    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is
+        checked in parts. Default: what the machine allows. The result's `execution` is then one of
+        the parts.
+    engine: ``"dask"`` shares the parts of such a run among workers. It takes the same values as
+        ``--engine``.
     scratch: the folder in which parts are stored.
     horizon: how many events a split by time looks back.
 
     Raises
     ------
-    TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320 for any other wrong
-        argument; TK321 for an operation that cannot be read.
+    TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320
+        for any other wrong argument; TK321 for an operation that cannot be read.
     """
     if source is None and "trace" in settings:
         source = settings.pop("trace")
@@ -132,7 +148,9 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         raise
     # A new execution keeps the events alive, but not everything that the checks derived from them.
     kept = result.require_execution()
-    result = replace(result, command=keywords.get("command", ""), execution=Execution(kept.trace, kept.options))
+    result = replace(
+        result, command=keywords.get("command", ""), execution=Execution(kept.trace, kept.options)
+    )
     return Result(**vars(result))
 
 
@@ -142,7 +160,9 @@ def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
     progress = keywords.get("progress")
     if isinstance(source, Execution):
         return check_whole(execution_of(source, keywords), settings, progress)
-    with Analyst(_resources(keywords), for_report=True, progress=progress or Analyst.progress) as analyst:
+    with Analyst(
+        _resources(keywords), for_report=True, progress=progress or Analyst.progress
+    ) as analyst:
         trace = trace_of(source, settings, analyst.read)
         return analyst.check(trace, settings, _options(Options(), settings, keywords), progress)
 
@@ -161,21 +181,36 @@ def _resources(keywords: Settings) -> Resources:
     except ValueError as error:
         raise TracekitError("TK320", str(error), at="max_memory=") from None
     return Resources(
-        memory, keywords.get("engine"), None if scratch is None else os.fspath(scratch), keywords.get("horizon")
+        memory,
+        keywords.get("engine"),
+        None if scratch is None else os.fspath(scratch),
+        keywords.get("horizon"),
     )
 
 
 def _options(base: Options, settings: RunSettings, keywords: Settings) -> Options:
-    given = {field: getattr(settings.options, field) for name, field in OPTION_FIELDS.items() if name in keywords}
+    given = {
+        field: getattr(settings.options, field)
+        for name, field in OPTION_FIELDS.items()
+        if name in keywords
+    }
     return replace(keywords.get("options") or base, **given)
 
 
 def result_of(source: Result | Source | Execution, keywords: Settings) -> Result:
-    """A result as it is, or else `analyze`. Raises TracekitError TK320 for keywords that come too late to count."""
+    """A result as it is, or else `analyze`.
+
+    Raises TracekitError TK320 for keywords that come too late to count.
+    """
     if not isinstance(source, Result):
         return analyze(source, **keywords)
     for name in keywords:
-        raise TracekitError("TK320", "a result takes no keywords", at=f"{name}=", help="give them to tracekit.analyze")
+        raise TracekitError(
+            "TK320",
+            "a result takes no keywords",
+            at=f"{name}=",
+            help="give them to tracekit.analyze",
+        )
     return source
 
 
@@ -183,33 +218,54 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
     """The run as the keywords describe it, not yet checked. Raises as `analyze` does."""
     _reject_result(source)
     settings = settings_of(keywords)
-    options = _options(source.options if isinstance(source, Execution) else Options(), settings, keywords)
+    options = _options(
+        source.options if isinstance(source, Execution) else Options(), settings, keywords
+    )
     if not isinstance(source, Execution):
         return Execution(trace_of(source, settings), options)
-    if options == source.options and not (settings.complete or settings.repeats) and settings.settle is None:
+    if (
+        options == source.options
+        and not (settings.complete or settings.repeats)
+        and settings.settle is None
+    ):
         return source  # with all that the caller has already derived from it
     return Execution(trace_of(source.trace, settings), options)
 
 
 def settings_of(keywords: Settings) -> RunSettings:
-    """Python's keywords as the settings that the command line has too. Raises TracekitError for a wrong keyword."""
+    """Python's keywords as the settings that the command line has too.
+
+    Raises TracekitError for a wrong keyword.
+    """
     known = list(Settings.__annotations__)
     for name in sorted(keywords.keys() - known):
-        raise TracekitError("TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known))
+        raise TracekitError(
+            "TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known)
+        )
     causality = keywords.get("causality", Options.causality)
     if causality not in get_args(Causality):
         want = ", ".join(get_args(Causality))
-        raise TracekitError("TK320", "unknown kind of causality", at="causality=", found=repr(causality), want=want)
+        raise TracekitError(
+            "TK320", "unknown kind of causality", at="causality=", found=repr(causality), want=want
+        )
     if keywords.get("repeats", "keep") not in get_args(Repeats):
         found = repr(keywords["repeats"])
-        raise TracekitError("TK320", "unknown treatment of equal lines", at="repeats=", found=found, want="keep, drop")
+        raise TracekitError(
+            "TK320",
+            "unknown treatment of equal lines",
+            at="repeats=",
+            found=found,
+            want="keep, drop",
+        )
     monitors = keywords.get("monitors") or ()
     return RunSettings(
         check=patterns_of(keywords),
         all=keywords.get("everything", False),
         never=names(keywords.get("never")),
         inevitable=names(keywords.get("inevitable")),
-        monitor=tuple(monitors) if isinstance(monitors, Sequence) and not isinstance(monitors, str) else (monitors,),
+        monitor=tuple(monitors)
+        if isinstance(monitors, Sequence) and not isinstance(monitors, str)
+        else (monitors,),
         from_=with_lines(names(keywords.get("format")), as_lines(keywords.get("lines"))),
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
@@ -249,4 +305,6 @@ def _seconds(given: Duration, at: str) -> float:
     try:
         return parse_duration(given if isinstance(given, str) else f"{given}s")
     except ValueError as error:
-        raise TracekitError("TK320", str(error), at=at, want='"5ms", a timedelta, or a number of seconds') from None
+        raise TracekitError(
+            "TK320", str(error), at=at, want='"5ms", a timedelta, or a number of seconds'
+        ) from None

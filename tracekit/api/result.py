@@ -21,7 +21,10 @@ class Result(RunResult):
     """The outcome of one analysis of one trace."""
 
     def raise_for_violation(self) -> None:
-        """Raises `CheckFailed`, with the terminal's text, unless the run holds. Unknown is never a pass."""
+        """Raises `CheckFailed`, with the terminal's text, unless the run holds.
+
+        Unknown is never a pass.
+        """
         __tracebackhide__ = True
         if not self:
             from tracekit.report.terminal import headline
@@ -29,15 +32,20 @@ class Result(RunResult):
             raise CheckFailed(f"{headline(self)}\n\n{self}", self)
 
     def to_pandas(self) -> pd.DataFrame:
-        """A row for each check, by name: verdict, required, violations, examined, summary, seconds."""
+        """A row for each check, by name: verdict, required, violations, examined, summary,
+        seconds.
+        """
         from tracekit.report.notebook import data_frame
 
         return data_frame(self)
 
     def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
-        """Writes the interactive report, one file that needs no network. Raises TracekitError TK109 if it cannot.
+        """Writes the interactive report, one file that needs no network.
 
-        lines: which original lines to list, as with ``--report-lines``: ``used``, ``all`` or ``none``.
+        Raises TracekitError TK109 if it cannot.
+
+        lines: which original lines to list, as with ``--report-lines``: ``used``, ``all`` or
+            ``none``.
         """
         from tracekit.report.html import write_report
 
@@ -60,7 +68,10 @@ class Result(RunResult):
 
 
 class CheckFailed(AssertionError):
-    """The caller asserted that a run holds, but it is violated or unknown. `result` has the findings."""
+    """The caller asserted that a run holds, but it is violated or unknown.
+
+    `result` has the findings.
+    """
 
     __module__ = "tracekit"
 

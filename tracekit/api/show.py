@@ -11,6 +11,9 @@ from tracekit.report.notebook import Page
 
 
 def show(source: Result | Source, **settings: Unpack[Settings]) -> Page:
-    """Displays the HTML report in a notebook, if it is a cell's last line. Takes a result or `analyze`'s arguments."""
+    """Displays the HTML report in a notebook, if it is a cell's last line.
+
+    Takes a result or `analyze`'s arguments.
+    """
     result = result_of(source, settings)
     return Page(result, result.require_execution())

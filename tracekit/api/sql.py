@@ -17,17 +17,24 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
-def sql(source: Result | Source | Execution, query: str, **settings: Unpack[Settings]) -> pd.DataFrame:
-    """Runs a query on the views events, messages, operations, transactions and violations. Returns a pandas table.
+def sql(
+    source: Result | Source | Execution, query: str, **settings: Unpack[Settings]
+) -> pd.DataFrame:
+    """Runs a query on the views events, messages, operations, transactions and violations.
+
+    Returns a pandas table.
 
     Parameters
     ----------
-    source: a result, or any source that `analyze` takes. Checks run only if the query mentions violations.
-    query: DuckDB's SQL, with ``precedes(a, b)`` and ``concurrent(a, b)``. It may read and write files.
+    source: a result, or any source that `analyze` takes. Checks run only if the query mentions
+        violations.
+    query: DuckDB's SQL, with ``precedes(a, b)`` and ``concurrent(a, b)``. It may read and write
+        files.
 
     Raises
     ------
-    TracekitError: as `analyze`; TK324 for a mistake in the query; TK310 for an event that the run does not have.
+    TracekitError: as `analyze`; TK324 for a mistake in the query; TK310 for an event that the run
+        does not have.
     """
     with query_source(source, query, settings) as answer:
         return answer.df()

@@ -1,7 +1,7 @@
 """Array types, and sets and orders of integers.
 
-NumPy has these set functions too, but since version 2.3 it finds distinct values with a hash table. For a million
-different values that takes about a second, some fifty times as long as sorting them.
+NumPy has these set functions too, but since version 2.3 it finds distinct values with a hash table.
+For a million different values that takes about a second, some fifty times as long as sorting them.
 """
 
 from __future__ import annotations
@@ -64,7 +64,10 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
 
 
 def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
-    """The distinct values, ascending, and each value's index among them. O(n log n), or O(n) if they lie close."""
+    """The distinct values, ascending, and each value's index among them.
+
+    O(n log n), or O(n) if they lie close.
+    """
     values = np.asarray(values)
     if values.ndim != 1 or values.dtype.kind != "i":
         return np.unique(values, return_inverse=True)
@@ -87,9 +90,12 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
 
 
 def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
-    """One non-negative code for each row of several integer columns. The codes compare like the rows do as tuples.
+    """One non-negative code for each row of several integer columns.
 
-    They are not consecutive; `factorize` makes them so. O(n), or O(n log n) if the ranges do not fit in 62 bits.
+    The codes compare like the rows do as tuples.
+
+    They are not consecutive; `factorize` makes them so. O(n), or O(n log n) if the ranges do not
+    fit in 62 bits.
     """
     codes = np.zeros(len(columns[0]), np.int64)
     span = 1
@@ -101,7 +107,9 @@ def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
             codes = factorize(codes)[1]
             span = len(column) + 1
         codes *= width  # In place, because fresh memory is slow.
-        codes += np.subtract(column, low, dtype=np.int64) if low or column.dtype.kind == "u" else column
+        codes += (
+            np.subtract(column, low, dtype=np.int64) if low or column.dtype.kind == "u" else column
+        )
         span *= width
     return codes
 
@@ -114,17 +122,20 @@ def inverse_permutation(order: NDArray[np.integer[Any]]) -> Int64:
 
 
 def order_by(*keys: ArrayLike) -> NDArray[np.int64]:
-    """The positions in the order of the first key, then of the second, and so on; equal ones stay in order. O(n log n).
+    """The positions in the order of the first key, then of the second, and so on; equal ones stay
+    in order. O(n log n).
 
-    NumPy sorts values with vector instructions, several times faster than it finds their order. So the keys and the
-    position are packed into one integer, where they fit.
+    NumPy sorts values with vector instructions, several times faster than it finds their order. So
+    the keys and the position are packed into one integer, where they fit.
     """
     columns = [np.asarray(key) for key in keys]
     n = len(columns[0])
     if n < MANY or any(column.dtype.kind not in "bi" or column.ndim != 1 for column in columns):
         return np.lexsort(columns[::-1])
     lows = [int(column.min()) for column in columns]
-    widths = [(int(column.max()) - low).bit_length() for column, low in zip(columns, lows, strict=True)]
+    widths = [
+        (int(column.max()) - low).bit_length() for column, low in zip(columns, lows, strict=True)
+    ]
     shift = bits = n.bit_length()
     if bits + sum(widths) > 63:
         if len(columns) == 1:

@@ -1,8 +1,8 @@
 """Arrow's compute functions, for the code that every analysis runs.
 
-Importing `pyarrow.compute` takes a tenth of a small analysis, because it generates docstrings. Methods such as
-``array.take`` and ``array.cast`` import it too. It re-exports these names from a private module, which is used as long
-as it exists.
+Importing `pyarrow.compute` takes a tenth of a small analysis, because it generates docstrings.
+Methods such as ``array.take`` and ``array.cast`` import it too. It re-exports these names from a
+private module, which is used as long as it exists.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ def match_regex(texts: pa.Array, pattern: str) -> pa.BooleanArray:
     return call_function("match_substring_regex", [texts], MatchSubstringOptions(pattern))
 
 
-def take(array: pa.Array, positions: NDArray[Any], valid: NDArray[np.bool_] | None = None) -> pa.Array:
+def take(
+    array: pa.Array, positions: NDArray[Any], valid: NDArray[np.bool_] | None = None
+) -> pa.Array:
     """The elements at some positions, and null where `valid` is false."""
     return call_function("take", [array, from_integers(positions, valid)])
 

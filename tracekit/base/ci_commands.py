@@ -1,6 +1,9 @@
-"""GitHub, Azure and TeamCity obey commands in a job's log. These functions keep a recorded value from becoming one.
+"""GitHub, Azure and TeamCity obey commands in a job's log.
 
-Each escapes the last character of a command's marker. In data, it does so in a way that the format's parser undoes.
+These functions keep a recorded value from becoming one.
+
+Each escapes the last character of a command's marker. In data, it does so in a way that the
+format's parser undoes.
 """
 
 from __future__ import annotations
@@ -9,7 +12,9 @@ import json
 import re
 
 COMMAND = r"(?i)(?<![^\r\n])(?:[^\S\r\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\["
-TOML_TOKEN = r"""(?s)#[^\n]*|'{3}.*?'{3,5}|"{3}(?:\\.|[^\\])*?"{3,5}|'[^'\n]*'|"(?:\\.|[^"\\\n])*\""""
+TOML_TOKEN = (
+    r"""(?s)#[^\n]*|'{3}.*?'{3,5}|"{3}(?:\\.|[^\\])*?"{3,5}|'[^'\n]*'|"(?:\\.|[^"\\\n])*\""""
+)
 """Matches a comment or a string."""
 
 

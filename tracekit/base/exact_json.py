@@ -1,7 +1,8 @@
 """Parses and writes JSON without changing how its numbers are spelled.
 
-A float cannot tell the release ``1.10`` from ``1.1``, or two balances that differ in their twentieth digit. So readers
-keep the spelling of a recorded value, and `tracekit.history.numerals` decides later which spellings are one value.
+A float cannot tell the release ``1.10`` from ``1.1``, or two balances that differ in their
+twentieth digit. So readers keep the spelling of a recorded value, and `tracekit.history.numerals`
+decides later which spellings are one value.
 """
 
 from __future__ import annotations
@@ -23,7 +24,8 @@ UNUSUAL_NUMBER = (
     + "|".join(rf"\d{{{whole}}}\.\d{{{16 - whole},}}" for whole in range(1, 15))
     + r"|\d{15,}\.\d+)\s*(?:$|[,\]}])"
 )
-"""Finds the fractions in JSON that a float may respell: with a final zero, an exponent, or more than 15 digits."""
+"""Finds the fractions in JSON that a float may respell: with a final zero, an exponent, or more
+than 15 digits."""
 
 
 class Numeral(float):
@@ -42,7 +44,10 @@ class Numeral(float):
 
 
 def parse_fraction(text: str) -> float | str:
-    """Returns a plain float if that loses nothing, or else a `Numeral`. A number beyond all floats is a string."""
+    """Returns a plain float if that loses nothing, or else a `Numeral`.
+
+    A number beyond all floats is a string.
+    """
     number = float(text)
     if not math.isfinite(number):
         return text
@@ -70,7 +75,10 @@ def loads(text: str | bytes) -> Any:
 
 
 def dumps(value: Any, *, sort_keys: bool = True) -> str:
-    """Writes JSON without spaces. Each `Numeral` keeps its spelling, and other whole floats become integers."""
+    """Writes JSON without spaces.
+
+    Each `Numeral` keeps its spelling, and other whole floats become integers.
+    """
     if type(value) is int:
         return str(value)
     if isinstance(value, float) and math.isfinite(value):
@@ -81,7 +89,13 @@ def dumps(value: Any, *, sort_keys: bool = True) -> str:
         return text
     if isinstance(value, dict):
         keys = sorted(value) if sort_keys else value
-        return "{" + ",".join(f"{dumps(str(key))}:{dumps(value[key], sort_keys=sort_keys)}" for key in keys) + "}"
+        return (
+            "{"
+            + ",".join(
+                f"{dumps(str(key))}:{dumps(value[key], sort_keys=sort_keys)}" for key in keys
+            )
+            + "}"
+        )
     return "[" + ",".join(dumps(member, sort_keys=sort_keys) for member in value) + "]"
 
 

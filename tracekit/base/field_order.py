@@ -11,7 +11,8 @@ T = TypeVar("T")
 
 
 def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
-    """Makes a dataclass raise TypeError for positional arguments in the old order, instead of shifting them silently.
+    """Makes a dataclass raise TypeError for positional arguments in the old order, instead of
+    shifting them silently.
 
     old_types: by field, a type that only the field which used to have its position can have.
     """
@@ -26,8 +27,9 @@ def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
             for position, (name, value) in enumerate(zip(names, positional, strict=False), 1):
                 if isinstance(value, old_types.get(name, ())):
                     raise TypeError(
-                        f"argument {position} of {cls.__name__} is {name}, which cannot be {value!r}. The fields were "
-                        f"in a different order in the first release; pass those after {last_unmoved} by keyword."
+                        f"argument {position} of {cls.__name__} is {name}, which cannot be "
+                        f"{value!r}. The fields were in a different order in the first release; "
+                        f"pass those after {last_unmoved} by keyword."
                     )
             init(self, *positional, **keywords)
 

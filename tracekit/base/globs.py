@@ -1,6 +1,7 @@
 """Matches globs in the same way on disk, in archives and in object storage.
 
-As in a shell, ``**`` matches any number of folders, and a wildcard does not match the dot that starts a hidden name.
+As in a shell, ``**`` matches any number of folders, and a wildcard does not match the dot that
+starts a hidden name.
 """
 
 from __future__ import annotations
@@ -20,7 +21,10 @@ def has_wildcard(text: str) -> bool:
 
 
 def find_matches(folder: Path, pattern: str) -> Iterator[Path]:
-    """Yields the paths that match a glob relative to a folder. A glob that ends in a slash matches only folders."""
+    """Yields the paths that match a glob relative to a folder.
+
+    A glob that ends in a slash matches only folders.
+    """
     wants_folders = pattern.endswith(("/", os.sep))
     for path in _descend(folder, Path(pattern).parts):
         if not wants_folders or _is_folder(path):
@@ -58,14 +62,22 @@ def _list_folders(top: Path) -> Iterator[Path]:
 
 
 def _select(folder: Path, pattern: str, only_folders: bool) -> list[Path]:
-    """Returns the entries of a folder whose names match. A folder on disk that cannot be listed has none."""
+    """Returns the entries of a folder whose names match.
+
+    A folder on disk that cannot be listed has none.
+    """
     try:
         if type(folder) is not _DiskPath:
-            paths = [path for path in folder.iterdir() if _matches(path.name, pattern)] if folder.is_dir() else []
+            paths = (
+                [path for path in folder.iterdir() if _matches(path.name, pattern)]
+                if folder.is_dir()
+                else []
+            )
             return [path for path in paths if not only_folders or path.is_dir()]
         if not has_wildcard(pattern):
             return [folder / pattern] if os.path.lexists(folder / pattern) else []
-        with os.scandir(folder) as listing:  # It knows what is a folder without a system call for each entry.
+        # It knows what is a folder without a system call for each entry.
+        with os.scandir(folder) as listing:
             entries = [entry for entry in listing if not only_folders or _is_folder(entry)]
         return [folder / entry.name for entry in entries if _matches(entry.name, pattern)]
     except OSError:

@@ -1,8 +1,9 @@
 """Frozen dataclasses that are quick to define.
 
-The standard library writes and compiles four to six methods for each class. A small analysis needs a hundred
-classes, so that would add noticeably to its time. These classes share their methods instead; `dataclasses.field`,
-`fields` and `replace` work as ever. Classes that users construct are a `public_value`.
+The standard library writes and compiles four to six methods for each class. A small analysis needs
+a hundred classes, so that would add noticeably to its time. These classes share their methods
+instead; `dataclasses.field`, `fields` and `replace` work as ever. Classes that users construct are
+a `public_value`.
 """
 
 from __future__ import annotations
@@ -15,13 +16,18 @@ T = TypeVar("T")
 
 @dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
 def immutable(cls: type[T]) -> type[T]:
-    """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only itself."""
-    cls.__doc__ = cls.__doc__ or cls.__name__  # `dataclass` would make one up from the signature, which is slow.
+    """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only
+    itself.
+    """
+    # `dataclass` would make one up from the signature, which is slow.
+    cls.__doc__ = cls.__doc__ or cls.__name__
     made: Any = dataclass(cls, init=False, repr=False, eq=False)
     assert not hasattr(cls, "__post_init__"), "it would not be called"
     names = {f.name: f for f in fields(made)}
     defaults = {name: f.default for name, f in names.items() if f.default is not MISSING}
-    factories = {name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING}
+    factories = {
+        name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING
+    }
     all_names = frozenset(names)
 
     def init(self: Any, /, *positional: Any, **named: Any) -> None:
@@ -34,7 +40,10 @@ def immutable(cls: type[T]) -> type[T]:
                 values[name] = factories[name]()
         is_each_given_once = len(given) == len(positional) + len(named)
         if len(values) != len(names) or not is_each_given_once or not all_names.issuperset(named):
-            raise TypeError(f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and {list(named)}")
+            raise TypeError(
+                f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and "
+                f"{list(named)}"
+            )
 
     made.__init__ = init
     made.__setattr__ = _refuse
@@ -52,7 +61,10 @@ def immutable_value(cls: type[T]) -> type[T]:
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def public_value(cls: type[T]) -> type[T]:
-    """As `immutable_value`, but with a compiled ``__init__``, whose signature `help` shows. Users may subclass it."""
+    """As `immutable_value`, but with a compiled ``__init__``, whose signature `help` shows.
+
+    Users may subclass it.
+    """
     made: Any = dataclass(cls, frozen=True, repr=False, eq=False)
     if "__repr__" not in vars(cls):
         made.__repr__ = _repr
@@ -66,13 +78,16 @@ def _with_equality(cls: type[T]) -> type[T]:
     def values(self: Any) -> tuple[Any, ...]:
         return tuple(map(self.__getattribute__, compared))
 
-    made.__eq__ = lambda self, other: values(self) == values(other) if type(other) is type(self) else NotImplemented
+    made.__eq__ = lambda self, other: (
+        values(self) == values(other) if type(other) is type(self) else NotImplemented
+    )
     made.__hash__ = lambda self: hash(values(self))
     return cls
 
 
 def amend(value: T, /, **changes: Any) -> T:
-    """As `dataclasses.replace`, but many times faster, because it copies the fields instead of calling ``__init__``.
+    """As `dataclasses.replace`, but many times faster, because it copies the fields instead of
+    calling ``__init__``.
 
     It suits only classes without ``__post_init__``, descriptors or cached properties.
     """

@@ -1,7 +1,8 @@
-"""Identifies an installation of tracekit by its sources, because many commits share one version number.
+"""Identifies an installation of tracekit by its sources, because many commits share one version
+number.
 
-These functions are sent to Dask workers as code, and a worker may have any tracekit or none. They must therefore use
-only the standard library.
+These functions are sent to Dask workers as code, and a worker may have any tracekit or none. They
+must therefore use only the standard library.
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ ONLY_IN_WHEELS = ("docs", "sample_traces")
 
 
 def digest_sources(folder: Path, excluded: Collection[str] = ()) -> str:
-    """Returns a digest of the sources in a folder. It does not depend on the folder's location or on line endings.
+    """Returns a digest of the sources in a folder.
+
+    It does not depend on the folder's location or on line endings.
 
     excluded: the names of direct subfolders that do not count.
     """
@@ -36,7 +39,9 @@ def digest_sources(folder: Path, excluded: Collection[str] = ()) -> str:
 
 
 def describe_installation() -> str:
-    """Describes the tracekit that this process imports, such as ``tracekit 0.2.0 (sources 5d41402abc4b2a76)``."""
+    """Describes the tracekit that this process imports, such as
+    ``tracekit 0.2.0 (sources 5d41402abc4b2a76)``.
+    """
     try:
         package = importlib.import_module("tracekit")
     except ImportError:
@@ -46,7 +51,8 @@ def describe_installation() -> str:
     except (ImportError, AttributeError):
         tool = "an unknown version"
 
-    # The digest is kept, because a process goes on running the modules that it has loaded if the files are replaced.
+    # The digest is kept, because a process goes on running the modules that it has loaded if the
+    # files are replaced.
     attributes = vars(package)
     if "_sources_digest" not in attributes:
         attributes["_sources_digest"] = digest_sources(Path(package.__path__[0]), ONLY_IN_WHEELS)

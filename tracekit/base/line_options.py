@@ -1,4 +1,6 @@
-"""The values of ``--line`` as one value of ``--from``, so that they go wherever the name of a mapping goes."""
+"""The values of ``--line`` as one value of ``--from``, so that they go wherever the name of a
+mapping goes.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ Lines = str | Sequence[str] | Mapping[str, str]
 
 
 def as_lines(given: Lines | None) -> list[str]:
-    """Spells Python's ``lines=`` as values of ``--line``. Raises TracekitError TK320 if it is not `Lines`."""
+    """Spells Python's ``lines=`` as values of ``--line``.
+
+    Raises TracekitError TK320 if it is not `Lines`.
+    """
     if given is None:
         return []
     if isinstance(given, Mapping):
@@ -29,7 +34,9 @@ def as_lines(given: Lines | None) -> list[str]:
 def _string(value: object) -> str:
     if not isinstance(value, str):
         want = '"TEMPLATE => VERB", a list of such strings, or {"TEMPLATE": "VERB"}'
-        raise TracekitError("TK320", "a line must be a string", at="lines=", found=type(value).__name__, want=want)
+        raise TracekitError(
+            "TK320", "a line must be a string", at="lines=", found=type(value).__name__, want=want
+        )
     return value
 
 

@@ -19,24 +19,30 @@ T = TypeVar("T")
 OWN = "tracekit"
 
 
-def installed(group: str, adopt: Callable[[str, Any], Mapping[str, T]], taken: Container[str] = ()) -> dict[str, T]:
+def installed(
+    group: str, adopt: Callable[[str, Any], Mapping[str, T]], taken: Container[str] = ()
+) -> dict[str, T]:
     """What the entry points of a group offer, by name.
 
     Parameters
     ----------
-    adopt: from an entry point's name and object, dataclasses by name. It raises if the object is of no use.
+    adopt: from an entry point's name and object, dataclasses by name. It raises if the object is of
+        no use.
     taken: the built-in names. Nothing may replace them.
 
     Raises
     ------
-    TracekitError: TK330 if a plugin cannot be loaded. The functions of what is returned raise it too, if they fail.
+    TracekitError: TK330 if a plugin cannot be loaded. The functions of what is returned raise it
+        too, if they fail.
     """
     if not any(_may_offer(Path(folder), group) for folder in sys.path):
         return {}
     from importlib.metadata import entry_points
 
     found: dict[str, T] = {}
-    for entry in sorted(entry_points(group=group), key=lambda entry: (_package(entry) != OWN, _package(entry))):
+    for entry in sorted(
+        entry_points(group=group), key=lambda entry: (_package(entry) != OWN, _package(entry))
+    ):
         if _package(entry) == OWN:  # its failures are our bugs
             found |= adopt(entry.name, entry.load())
             continue
@@ -56,12 +62,17 @@ def named(name: str, offer: Any, kind: type[T]) -> dict[str, T]:
 
 
 def describe_failure(error: BaseException) -> str:
-    """Describes an exception, with the innermost line that is outside tracekit and the standard library."""
+    """Describes an exception, with the innermost line that is outside tracekit and the standard
+    library.
+    """
     import traceback
 
     lines = [f"{type(error).__name__}: {error}".removesuffix(": ")]
     for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):
-        if frame.f_globals.get("__name__", "").partition(".")[0] not in {OWN, *sys.stdlib_module_names}:
+        if frame.f_globals.get("__name__", "").partition(".")[0] not in {
+            OWN,
+            *sys.stdlib_module_names,
+        }:
             place = traceback.FrameSummary(frame.f_code.co_filename, line, "")
             lines.append(f"{place.filename}, line {line}:  {place.line}")
             break
@@ -69,7 +80,10 @@ def describe_failure(error: BaseException) -> str:
 
 
 def _may_offer(folder: Path, group: str) -> bool:
-    """False if no package in the folder mentions the group. This saves importing importlib.metadata (40 ms)."""
+    """False if no package in the folder mentions the group.
+
+    This saves importing importlib.metadata (40 ms).
+    """
     try:
         entries = list(os.scandir(folder))
     except OSError:
@@ -88,7 +102,9 @@ def _package(entry: EntryPoint) -> str:
 
 def _guard(offer: Any, entry: EntryPoint) -> Any:
     guard = _blame(entry, "failed")
-    return replace(offer, **{name: guard(value) for name, value in vars(offer).items() if callable(value)})
+    return replace(
+        offer, **{name: guard(value) for name, value in vars(offer).items() if callable(value)}
+    )
 
 
 @contextmanager
@@ -103,5 +119,7 @@ def _blame(entry: EntryPoint, what: str) -> Iterator[None]:
             f"the plugin {_package(entry)} {what}",
             at=f"entry point [{entry.group}] {entry.name} = {entry.value}",
             found=describe_failure(error),
-            help=f"repair or upgrade that package, or remove it with pip uninstall {_package(entry)}",
+            help=(
+                f"repair or upgrade that package, or remove it with pip uninstall {_package(entry)}"
+            ),
         ) from error

@@ -1,4 +1,7 @@
-"""Runs child processes that can be paused and killed together with their descendants. It needs Unix."""
+"""Runs child processes that can be paused and killed together with their descendants.
+
+It needs Unix.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,8 @@ from typing import Any
 import psutil
 
 MARKER = "TRACEKIT_CHILD"
-"""An environment variable whose random value identifies a child's descendants after their parent has exited."""
+"""An environment variable whose random value identifies a child's descendants after their parent
+has exited."""
 EXIT_LIMIT_S = 30.0
 """How long a process may take to exit after its signal."""
 
@@ -24,11 +28,17 @@ EXIT_LIMIT_S = 30.0
 class Child(subprocess.Popen[bytes]):
     """A process in its own process group, so that Ctrl-C reaches only its parent.
 
-    On Linux, the kernel sends it `kill_signal` when the thread that started it ends, even by SIGKILL.
+    On Linux, the kernel sends it `kill_signal` when the thread that started it ends, even by
+    SIGKILL.
     """
 
     def __init__(
-        self, command: Sequence[str], *, env: Mapping[str, str], kill_signal: str = "SIGKILL", **options: Any
+        self,
+        command: Sequence[str],
+        *,
+        env: Mapping[str, str],
+        kill_signal: str = "SIGKILL",
+        **options: Any,
     ) -> None:
         self._kill_signal = signal.Signals[kill_signal]
         self._marker = secrets.token_hex(16)
@@ -36,10 +46,15 @@ class Child(subprocess.Popen[bytes]):
         guard = []
         if setpriv := shutil.which("setpriv"):
             guard = [setpriv, "--pdeathsig", kill_signal]
-        super().__init__([*guard, *command], env={**env, MARKER: self._marker}, process_group=0, **options)
+        super().__init__(
+            [*guard, *command], env={**env, MARKER: self._marker}, process_group=0, **options
+        )
 
     def family(self) -> list[psutil.Process]:
-        """Returns the process and its descendants, parents first. Some may have left its process group."""
+        """Returns the process and its descendants, parents first.
+
+        Some may have left its process group.
+        """
         if self.returncode is not None:  # Its id may belong to another process by now.
             return []
         try:
@@ -49,7 +64,9 @@ class Child(subprocess.Popen[bytes]):
             return []
 
     def sockets(self) -> list[Any]:
-        """Returns the family's TCP sockets as psutil describes them, as far as the system reveals them."""
+        """Returns the family's TCP sockets as psutil describes them, as far as the system reveals
+        them.
+        """
         sockets = []
         for process in self.family():
             with suppress(psutil.Error):
@@ -57,7 +74,10 @@ class Child(subprocess.Popen[bytes]):
         return sockets
 
     def pause(self) -> None:
-        """Sends SIGSTOP to the family. On Linux, waits until all threads of the process itself have stopped."""
+        """Sends SIGSTOP to the family.
+
+        On Linux, waits until all threads of the process itself have stopped.
+        """
         self.send_signal(signal.SIGSTOP)
         if sys.platform == "linux" and self.returncode is None:
             os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
@@ -68,7 +88,9 @@ class Child(subprocess.Popen[bytes]):
         _signal_each(self.family(), signal.SIGCONT)
 
     def stop(self) -> None:
-        """Sends `kill_signal` if the process is running, waits for its exit, and kills whatever it left behind."""
+        """Sends `kill_signal` if the process is running, waits for its exit, and kills whatever it
+        left behind.
+        """
         family = self.family()
         if self.poll() is None:
             os.killpg(self.pid, self._kill_signal)

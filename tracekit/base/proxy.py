@@ -1,7 +1,8 @@
-"""The core of a proxy that injects network faults: it listens on loopback, and holds deliveries until they are due.
+"""The core of a proxy that injects network faults: it listens on loopback, and holds deliveries
+until they are due.
 
-A subclass decides what a delivery is. ``simulate`` forwards whole messages, which it may drop or duplicate. ``record``
-forwards the bytes of unknown protocols, which it can only delay.
+A subclass decides what a delivery is. ``simulate`` forwards whole messages, which it may drop or
+duplicate. ``record`` forwards the bytes of unknown protocols, which it can only delay.
 """
 
 from __future__ import annotations
@@ -30,7 +31,10 @@ class DelayingProxy:
         self._open: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
 
     async def accept(self, handler: Handler, port: int = 0) -> int:
-        """Starts to pass each connection to the handler. Returns the port, which the system chooses by default."""
+        """Starts to pass each connection to the handler.
+
+        Returns the port, which the system chooses by default.
+        """
         server = await asyncio.start_server(partial(self._track, handler), LOOPBACK, port)
         self._servers.append(server)
         return int(server.sockets[0].getsockname()[1])
@@ -47,7 +51,10 @@ class DelayingProxy:
         await asyncio.gather(*self._open, return_exceptions=True)
 
     def hold(self, due: int, deliver: Callable[[], None]) -> None:
-        """Calls `deliver` at the given time. Deliveries that are due at the same time keep their order."""
+        """Calls `deliver` at the given time.
+
+        Deliveries that are due at the same time keep their order.
+        """
         heappush(self._held, (due, next(self._arrivals), deliver))
         self._set_timer()
 
@@ -67,14 +74,19 @@ class DelayingProxy:
             self._timer.cancel()
         if self._held:
             wait_s = max(0, self._held[0][0] - self.now()) / 1e9
-            self._timer = asyncio.get_running_loop().call_later(wait_s, lambda: self.deliver_until(self.now()))
+            self._timer = asyncio.get_running_loop().call_later(
+                wait_s, lambda: self.deliver_until(self.now())
+            )
 
-    async def _track(self, handler: Handler, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _track(
+        self, handler: Handler, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
         task = asyncio.current_task()
         assert task is not None, "a server's connections are tasks"
         self._open[task] = writer
         try:
-            with closing(writer), suppress(asyncio.CancelledError):  # asyncio would log a canceled handler.
+            # asyncio would log a canceled handler.
+            with closing(writer), suppress(asyncio.CancelledError):
                 await handler(reader, writer)
         finally:
             del self._open[task]

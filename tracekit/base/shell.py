@@ -1,4 +1,6 @@
-"""Builds the commands that tracekit suggests, so that a name from a log or a file system stays one word."""
+"""Builds the commands that tracekit suggests, so that a name from a log or a file system stays one
+word.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +17,17 @@ UNQUOTABLE_ON_WINDOWS = '"$%!`“”„'
 
 
 def command(*words: object) -> str:
-    """Returns a tracekit command that is safe to print and to paste: ``command("show", path, "--around", event)``."""
+    """Returns a tracekit command that is safe to print and to paste:
+    ``command("show", path, "--around", event)``.
+    """
     return quoted("tracekit", *words)
 
 
 def quoted(*words: object) -> str:
-    """Quotes each word for this platform's shell, and joins them. The result has no control characters."""
+    """Quotes each word for this platform's shell, and joins them.
+
+    The result has no control characters.
+    """
     return " ".join(map(_for_windows if sys.platform == "win32" else _for_posix, map(str, words)))
 
 
@@ -41,7 +48,10 @@ def _options_of(format: str) -> list[str]:
 
 
 def requoted(line: str) -> str:
-    """Makes sure that a tracekit command from a trace runs nothing else. Any other text is returned as it is."""
+    """Makes sure that a tracekit command from a trace runs nothing else.
+
+    Any other text is returned as it is.
+    """
     if not line.startswith("tracekit ") or not re.search(r"[;&|$`<>()\n]", line):
         return line
     try:
@@ -52,19 +62,29 @@ def requoted(line: str) -> str:
 
 def _for_posix(word: str) -> str:
     if not word.isprintable():
-        # Quotes are written in octal too, so that the word stays one in a shell that does not know $'...'.
-        return "$'" + "".join(c if c.isprintable() and c not in "'\\" else _octal(c) for c in word) + "'"
+        # Quotes are written in octal too, so that the word stays one in a shell that does not know
+        # $'...'.
+        return (
+            "$'"
+            + "".join(c if c.isprintable() and c not in "'\\" else _octal(c) for c in word)
+            + "'"
+        )
     quote = shlex.quote(word)
-    return f"'{word}'" if quote.startswith("=") else quote  # zsh expands =name to the path of a program
+    # zsh expands =name to the path of a program
+    return f"'{word}'" if quote.startswith("=") else quote
 
 
 def _octal(character: str) -> str:
     is_byte = "\udc80" <= character <= "\udcff"  # of a file name that is not UTF-8
-    return "".join(f"\\{byte:03o}" for byte in character.encode(errors="surrogateescape" if is_byte else "replace"))
+    return "".join(
+        f"\\{byte:03o}"
+        for byte in character.encode(errors="surrogateescape" if is_byte else "replace")
+    )
 
 
 def _for_windows(word: str) -> str:
     if re.fullmatch(r"[\w./:\\=+-]+", word):
         return word
     safe = "".join(c if c.isprintable() and c not in UNQUOTABLE_ON_WINDOWS else "?" for c in word)
-    return '"' + re.sub(r"(\\+)$", r"\1\1", safe) + '"'  # a backslash would escape the closing quote
+    # a backslash would escape the closing quote
+    return '"' + re.sub(r"(\\+)$", r"\1\1", safe) + '"'

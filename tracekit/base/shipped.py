@@ -8,5 +8,8 @@ PACKAGE = Path(__file__).parents[1]
 
 
 def shipped(name: str) -> Path:
-    """A top-level folder of a checkout. An installed package contains it instead (see `pyproject.toml`)."""
+    """A top-level folder of a checkout.
+
+    An installed package contains it instead (see `pyproject.toml`).
+    """
     return PACKAGE / name if (PACKAGE / name).is_dir() else PACKAGE.parent / name

@@ -10,9 +10,16 @@ from contextlib import contextmanager
 
 @contextmanager
 def handling(numbers: Iterable[int], handler: Callable[[int], None]) -> Iterator[None]:
-    """Calls `handler` with each of these signals. Outside the main thread, which alone gets them, it does nothing."""
+    """Calls `handler` with each of these signals.
+
+    Outside the main thread, which alone gets them, it does nothing.
+    """
     is_main = threading.current_thread() is threading.main_thread()
-    before = {number: signal.signal(number, lambda number, frame: handler(number)) for number in numbers if is_main}
+    before = {
+        number: signal.signal(number, lambda number, frame: handler(number))
+        for number in numbers
+        if is_main
+    }
     try:
         yield
     finally:

@@ -12,7 +12,10 @@ MIN_LETTERS = 5
 
 
 def near_miss(name: str, known: Collection[str]) -> str | None:
-    """The known name that this one probably means. None if it is known itself, or is like none of them."""
+    """The known name that this one probably means.
+
+    None if it is known itself, or is like none of them.
+    """
     if name in known:
         return None
     letters = _letters(name)
@@ -25,7 +28,10 @@ def near_miss(name: str, known: Collection[str]) -> str | None:
 
 @lru_cache(maxsize=16)
 def _ends(names: tuple[str, ...]) -> list[tuple[str, str, str]]:
-    """Each name with its first and last letter. A slip leaves one of them, which saves time in a wide table."""
+    """Each name with its first and last letter.
+
+    A slip leaves one of them, which saves time in a wide table.
+    """
     return [(name, _letters(name)[:1], _letters(name)[-1:]) for name in names]
 
 
@@ -35,19 +41,25 @@ def are_spelled_alike(one: str, other: str) -> bool:
 
 
 def is_near_miss(wanted: str, found: str) -> bool:
-    """Whether two words differ only in case, punctuation, an ending, or one letter. 200 and 201 are unrelated."""
+    """Whether two words differ only in case, punctuation, an ending, or one letter. 200 and 201 are
+    unrelated.
+    """
     short, long = sorted((_letters(wanted), _letters(found)), key=len)
     if short == long:
         return are_spelled_alike(wanted, found)
     if len(short) < 3:
         return False
     has_ending = long.startswith(short) and long.removeprefix(short) in ENDINGS
-    return (has_ending or _are_one_slip_apart(short, long)) and re.findall(r"\d+", short) == re.findall(r"\d+", long)
+    return (has_ending or _are_one_slip_apart(short, long)) and re.findall(
+        r"\d+", short
+    ) == re.findall(r"\d+", long)
 
 
 def _are_one_slip_apart(short: str, long: str) -> bool:
     """Whether two letters are swapped, or one is added or replaced in a word of more than three."""
-    same = next((k for k, (a, b) in enumerate(zip(short, long, strict=False)) if a != b), len(short))
+    same = next(
+        (k for k, (a, b) in enumerate(zip(short, long, strict=False)) if a != b), len(short)
+    )
     one = short[same:]
     other = long[same:]
     swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
@@ -55,7 +67,9 @@ def _are_one_slip_apart(short: str, long: str) -> bool:
 
 
 def letters_of(name: str) -> str:
-    """Returns a name without what people and spreadsheets change, so that ``Start Ms`` equals ``start_ms``."""
+    """Returns a name without what people and spreadsheets change, so that ``Start Ms`` equals
+    ``start_ms``.
+    """
     return re.sub(r"[\W_]+", "", name).casefold()
 
 

@@ -1,7 +1,7 @@
 """Keeps text from logs from running as a formula when a CSV file is opened in a spreadsheet.
 
-An apostrophe makes a spreadsheet treat a cell as text. Text that already has apostrophes there gets one more, so
-`unescape` restores every cell exactly.
+An apostrophe makes a spreadsheet treat a cell as text. Text that already has apostrophes there gets
+one more, so `unescape` restores every cell exactly.
 """
 
 from __future__ import annotations
@@ -12,8 +12,9 @@ import pyarrow.compute as pc
 FORMULA = r"'* *[=+\-@＝＋－＠\t\r\n]"
 NUMBER = r"(?i)^[-+]((\d+\.?\d*|\.\d+)(e[-+]?\d+)?|inf|infinity|nan)?$"
 
-# Where the decimal mark is a comma, a spreadsheet splits rows at semicolons and overlooks the quotes around our cells.
-# So a formula may also start within a cell. There, a sign is harmless unless it leads to a call.
+# Where the decimal mark is a comma, a spreadsheet splits rows at semicolons and overlooks the
+# quotes around our cells. So a formula may also start within a cell. There, a sign is harmless
+# unless it leads to a call.
 BREAK = r'[;\t\r\n]"*'
 SIGN = r"'* *[=+\-@]"
 INNER_FORMULA = rf"(?s){BREAK}'* *(=|[+\-@].*[(|])"
@@ -21,24 +22,36 @@ INNER_FORMULA = rf"(?s){BREAK}'* *(=|[+\-@].*[(|])"
 
 def has_formulas(cells: pa.Array) -> bool:
     """Whether `escape` would change any cell."""
-    return bool(pc.any(pc.or_(_starts_formula(cells), pc.match_substring_regex(cells, INNER_FORMULA))).as_py())
+    return bool(
+        pc.any(
+            pc.or_(_starts_formula(cells), pc.match_substring_regex(cells, INNER_FORMULA))
+        ).as_py()
+    )
 
 
 def escape(cells: pa.Array) -> pa.Array:
     """Puts an apostrophe before each formula. Numbers stay as they are."""
-    cells = _replace(cells, pc.match_substring_regex(cells, INNER_FORMULA), f"({BREAK})({SIGN})", r"\1'\2")
+    cells = _replace(
+        cells, pc.match_substring_regex(cells, INNER_FORMULA), f"({BREAK})({SIGN})", r"\1'\2"
+    )
     return _replace(cells, _starts_formula(cells), f"^({FORMULA})", r"'\1")
 
 
 def unescape(cells: pa.Array) -> pa.Array:
     """Undoes `escape`."""
     cells = pc.replace_substring_regex(cells, f"^'({FORMULA})", r"\1")
-    return _replace(cells, pc.match_substring_regex(cells, INNER_FORMULA), f"({BREAK})'({SIGN})", r"\1\2")
+    return _replace(
+        cells, pc.match_substring_regex(cells, INNER_FORMULA), f"({BREAK})'({SIGN})", r"\1\2"
+    )
 
 
 def _starts_formula(cells: pa.Array) -> pa.Array:
     starts = pc.match_substring_regex(cells, f"^{FORMULA}")
-    return pc.and_not(starts, pc.match_substring_regex(cells, NUMBER)) if pc.any(starts).as_py() else starts
+    return (
+        pc.and_not(starts, pc.match_substring_regex(cells, NUMBER))
+        if pc.any(starts).as_py()
+        else starts
+    )
 
 
 def _replace(cells: pa.Array, where: pa.Array, pattern: str, replacement: str) -> pa.Array:

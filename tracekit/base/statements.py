@@ -1,6 +1,7 @@
 """Reasons and assumptions as data: each has a code for programs and a sentence for people.
 
-Logic reads the code and the facts, never the sentence, so rewording a message cannot change a verdict.
+Logic reads the code and the facts, never the sentence, so rewording a message cannot change a
+verdict.
 """
 
 from __future__ import annotations
@@ -108,7 +109,9 @@ OTHER = "other"
 
 
 class Statement(str):
-    """A reason or an assumption. It is a string, because results have always offered these as strings.
+    """A reason or an assumption.
+
+    It is a string, because results have always offered these as strings.
 
     code: what it is about.
     facts: the values that logic needs from it, by name.
@@ -131,7 +134,10 @@ class Statement(str):
         return Statement(self.code, sentence, **self.facts)
 
     def after_finding(self, summary: str) -> Statement:
-        """This doubt, preceded by the suspected violation that it is about. The fact ``caveat`` keeps it alone."""
+        """This doubt, preceded by the suspected violation that it is about.
+
+        The fact ``caveat`` keeps it alone.
+        """
         return Statement(self.code, f"{summary} {self}", **{**self.facts, "caveat": str(self)})
 
 

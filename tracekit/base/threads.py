@@ -26,7 +26,9 @@ _spared = ContextVar("spared", default=0)
 
 
 def require_memory(size: int) -> None:
-    """Raises MemoryError unless this much can be allocated, before a call that could not recover from that."""
+    """Raises MemoryError unless this much can be allocated, before a call that could not recover
+    from that.
+    """
     try:
         mmap.mmap(-1, size, access=mmap.ACCESS_COPY).close()
     except OSError:
@@ -34,13 +36,17 @@ def require_memory(size: int) -> None:
 
 
 class Task(Generic[R]):
-    """A call in a daemon thread. Unlike with `concurrent.futures`, the process can exit without waiting for it."""
+    """A call in a daemon thread.
+
+    Unlike with `concurrent.futures`, the process can exit without waiting for it.
+    """
 
     def __init__(self, call: Callable[[], R]) -> None:
         self._error: BaseException | None = None
         self._thread = threading.Thread(target=self._run, args=(call,), daemon=True)
         try:
-            require_memory(THREAD_BYTES)  # Python waits for ever for a thread that runs out of memory as it starts.
+            # Python waits for ever for a thread that runs out of memory as it starts.
+            require_memory(THREAD_BYTES)
             self._thread.start()
         except (RuntimeError, MemoryError):
             self._run(call)
@@ -60,8 +66,8 @@ class Task(Generic[R]):
     def result(self, processor_s: float = inf) -> R:
         """Returns what the call returns, or raises what it raises.
 
-        Raises TimeoutError after `processor_s` seconds of processor time, so a busy machine does not cause one. The
-        call keeps running.
+        Raises TimeoutError after `processor_s` seconds of processor time, so a busy machine does
+        not cause one. The call keeps running.
         """
         deadline = time.process_time() + processor_s
         while self._thread.is_alive():
@@ -90,7 +96,9 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
 
 
 def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
-    """Yields the results of `parallel_map` in order, and takes only as many items ahead as there are processors."""
+    """Yields the results of `parallel_map` in order, and takes only as many items ahead as there
+    are processors.
+    """
     first = list(islice(items, 2))
     if len(first) < 2 or processors() < 2:
         yield from map(function, chain(first, items))
@@ -105,7 +113,10 @@ def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[
 
 
 def slices(length: int) -> list[slice]:
-    """Divides rows among the processors, for `parallel_map`. No result may depend on where they are divided."""
+    """Divides rows among the processors, for `parallel_map`.
+
+    No result may depend on where they are divided.
+    """
     parts = max(1, min(processors(), length // MIN_SLICE))
     return [slice(length * part // parts, length * (part + 1) // parts) for part in range(parts)]
 
@@ -121,7 +132,9 @@ def sparing_one_processor() -> Iterator[None]:
 
 
 def use_one_processor() -> None:
-    """From now on, this thread's parallel work starts no threads, because other processes keep the processors busy."""
+    """From now on, this thread's parallel work starts no threads, because other processes keep the
+    processors busy.
+    """
     _spared.set(os.cpu_count() or 1)
 
 

@@ -15,7 +15,10 @@ UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 
 
 def listed(names: Sequence[str], last: str = "and") -> str:
-    """``n1, n2 and n3``. last: the word before the last name."""
+    """``n1, n2 and n3``.
+
+    last: the word before the last name.
+    """
     if not names:
         return "nobody"
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {last} {names[-1]}"
@@ -23,11 +26,17 @@ def listed(names: Sequence[str], last: str = "and") -> str:
 
 def both(names: Sequence[str]) -> str:
     """``n1 and n2``, or ``n1, at two different times,`` if the two names are the same."""
-    return f"{names[0]} and {names[1]}" if names[0] != names[1] else f"{names[0]}, at two different times,"
+    return (
+        f"{names[0]} and {names[1]}"
+        if names[0] != names[1]
+        else f"{names[0]}, at two different times,"
+    )
 
 
 def with_subjects(text: str, processes: Container[str]) -> str:
-    """Puts "Process" before a process's number that starts a sentence: ``Process 5``, ``Processes 1 and 2``."""
+    """Puts "Process" before a process's number that starts a sentence: ``Process 5``,
+    ``Processes 1 and 2``.
+    """
 
     def subject(found: re.Match[str]) -> str:
         if found[1] in processes:
@@ -64,43 +73,65 @@ def count(number: int, unit: str) -> str:
 def duration(ns: int) -> str:
     """A time as people read it: ``19 ns``, ``4.2 µs``, ``340 ms``, ``1,234 s``."""
     unit, size = next(
-        ((u, s) for u, s in (("ns", 1), ("µs", 10**3), ("ms", 10**6)) if abs(ns) < 1000 * s), ("s", 10**9)
+        ((u, s) for u, s in (("ns", 1), ("µs", 10**3), ("ms", 10**6)) if abs(ns) < 1000 * s),
+        ("s", 10**9),
     )
     return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
 
 
 def size(number: float) -> str:
     """An amount of memory as people read it: ``340 MB``, ``1.5 GB``."""
-    unit, factor = next((pair for pair in (("TB", 1e12), ("GB", 1e9)) if number >= 0.9995 * pair[1]), ("MB", 1e6))
+    unit, factor = next(
+        (pair for pair in (("TB", 1e12), ("GB", 1e9)) if number >= 0.9995 * pair[1]), ("MB", 1e6)
+    )
     return f"{number / factor:.3g} {unit}"
 
 
 def parse_size(text: str) -> int:
-    """``2GB``, ``1.5 GiB`` or ``500m`` in bytes. Raises ValueError, which says what to write instead."""
+    """``2GB``, ``1.5 GiB`` or ``500m`` in bytes.
+
+    Raises ValueError, which says what to write instead.
+    """
     match = re.fullmatch(r"(?i)\s*(\d{1,9}(?:\.\d{1,9})?)\s*([kmgt])(i?)b?\s*", text)
     if match is None:
-        raise ValueError(f"{text} is not an amount of memory; write a number and a unit, such as 2GB or 500MB")
+        raise ValueError(
+            f"{text} is not an amount of memory; write a number and a unit, such as 2GB or 500MB"
+        )
     factor: int = (1024 if match[3] else 1000) ** (1 + "kmgt".index(match[2].lower()))
     return round(float(match[1]) * factor)
 
 
 def clock_reading(ns: int) -> str:
-    """What a clock shows, with every digit, since two readings may differ in the last: ``20 ms``, ``1.2310004 s``."""
-    unit, digits = next(((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0))
+    """What a clock shows, with every digit, since two readings may differ in the last: ``20 ms``,
+    ``1.2310004 s``.
+    """
+    unit, digits = next(
+        ((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0)
+    )
     whole, part = divmod(abs(ns), 10**digits)
     return "-" * (ns < 0) + f"{whole:,}.{part:0{digits}}".rstrip("0").rstrip(".") + f" {unit}"
 
 
 def parse_duration(text: str) -> float:
-    """``60s``, ``10m`` or ``5ms`` in seconds. Raises ValueError, which says what to write instead."""
+    """``60s``, ``10m`` or ``5ms`` in seconds.
+
+    Raises ValueError, which says what to write instead.
+    """
     number = text.rstrip("numsh")
     try:
         seconds = float(number) * UNITS[text[len(number) :]]
     except (ValueError, KeyError):
         seconds = -1.0
     if not 0 <= seconds < 1e9:
-        units = f"{number}ms, {number}s or {number}m" if number == text else "60s, 10m or 5ms, for example"
-        raise ValueError(f"{text!r} {'has no unit' if number == text else 'is not a valid duration'}; write {units}")
+        units = (
+            f"{number}ms, {number}s or {number}m"
+            if number == text
+            else "60s, 10m or 5ms, for example"
+        )
+        raise ValueError(
+            f"{text!r} {'has no unit' if number == text else 'is not a valid duration'}; "
+            f"write {units}"
+        )
     return seconds
 
 
@@ -110,17 +141,26 @@ def shorten(text: str, width: int = SHOWN) -> str:
 
 
 def as_int(text: str | None) -> int | None:
-    """The integer that canonical JSON text spells, or None if it is not one or does not fit in 64 bits."""
-    if text is None or len(text) > 20 or not text.isascii() or not text.removeprefix("-").isdecimal():
+    """The integer that canonical JSON text spells, or None if it is not one or does not fit in 64
+    bits.
+    """
+    if (
+        text is None
+        or len(text) > 20
+        or not text.isascii()
+        or not text.removeprefix("-").isdecimal()
+    ):
         return None
     number = int(text)
     return number if -(2**63) <= number < 2**63 else None
 
 
 def clean(text: str, lines: bool = False) -> str:
-    """Makes text from a trace safe for a terminal, by escaping control and format characters such as bidi marks.
+    """Makes text from a trace safe for a terminal, by escaping control and format characters such
+    as bidi marks.
 
-    lines: keep line feeds. Otherwise they are escaped too, so that a name cannot fake a line of output.
+    lines: keep line feeds. Otherwise they are escaped too, so that a name cannot fake a line of
+        output.
     """
     return "".join(_visible(c) if c != "\n" or not lines else c for c in text)
 
@@ -145,4 +185,6 @@ def clean_json(text: str) -> str:
 
 def wrapped(text: str, width: int) -> list[str]:
     """Wraps text to `width` columns, but at least 20. A longer word gets a line of its own."""
-    return textwrap.wrap(text, max(width, 20), break_long_words=False, break_on_hyphens=False) or [""]
+    return textwrap.wrap(text, max(width, 20), break_long_words=False, break_on_hyphens=False) or [
+        ""
+    ]

@@ -1,7 +1,10 @@
-"""Shares many small, independent tasks among forked copies of this process. Threads would wait for the GIL.
+"""Shares many small, independent tasks among forked copies of this process.
 
-Workers only ever save time. If one does not deliver a result, because the task raised, the result cannot be pickled or
-the worker died, this process runs the task itself. So results and errors are those of a plain loop.
+Threads would wait for the GIL.
+
+Workers only ever save time. If one does not deliver a result, because the task raised, the result
+cannot be pickled or the worker died, this process runs the task itself. So results and errors are
+those of a plain loop.
 """
 
 from __future__ import annotations
@@ -53,7 +56,9 @@ def available_workers() -> int:
 
 
 class Workers(Generic[R]):
-    """Computes ``task(0)``, ``task(1)`` and so on ahead of time, if that pays. Use it in a ``with`` block.
+    """Computes ``task(0)``, ``task(1)`` and so on ahead of time, if that pays.
+
+    Use it in a ``with`` block.
 
     Parameters
     ----------
@@ -65,7 +70,12 @@ class Workers(Generic[R]):
     """
 
     def __init__(
-        self, task: Callable[[int], R], total: int, workers: int, prepare: Callable[[], None], reducers: Reducers
+        self,
+        task: Callable[[int], R],
+        total: int,
+        workers: int,
+        prepare: Callable[[], None],
+        reducers: Reducers,
     ) -> None:
         self._task = task
         self._total = total
@@ -84,13 +94,16 @@ class Workers(Generic[R]):
     def __exit__(self, *error: object) -> None:
         self.stop()
 
-    def result(self, number: int, compute_here: Callable[[], R], on_wait: Callable[[], None] = lambda: None) -> R:
+    def result(
+        self, number: int, compute_here: Callable[[], R], on_wait: Callable[[], None] = lambda: None
+    ) -> R:
         """Returns a task's result. Ask for them in order.
 
         compute_here: runs the task in this process, where it may show its progress.
         on_wait: called before waiting for a worker.
         """
-        self._start_if_it_pays(number)  # By now the previous task's progress bar is gone, and so is its thread.
+        # By now the previous task's progress bar is gone, and so is its thread.
+        self._start_if_it_pays(number)
         if self._running and number not in self._delivered:
             on_wait()
         self._wait_for(number)
@@ -157,7 +170,8 @@ class Workers(Generic[R]):
     def _fork(self) -> None:
         their_orders, orders = os.pipe()
         results, their_results = os.pipe()
-        # A signal must not raise in the copy, which would then carry on with the rest of the command.
+        # A signal must not raise in the copy, which would then carry on with the rest of the
+        # command.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])
         try:
             pid = os.fork()
@@ -170,11 +184,18 @@ class Workers(Generic[R]):
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
     def _serve(self, orders: int, results: int, unused: list[int]) -> NoReturn:
-        """The life of a worker. It ends when it is killed, when its parent is gone, or when memory runs out."""
+        """The life of a worker.
+
+        It ends when it is killed, when its parent is gone, or when memory runs out.
+        """
         try:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
-            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])  # Ctrl-C is the parent's business.
-            for pipe in (*unused, *(pipe for other in self._running for pipe in (other.orders, other.results))):
+            # Ctrl-C is the parent's business.
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
+            for pipe in (
+                *unused,
+                *(pipe for other in self._running for pipe in (other.orders, other.results)),
+            ):
                 os.close(pipe)
             gc.freeze()  # Collecting the parent's objects would copy their pages.
             use_one_processor()
@@ -218,7 +239,8 @@ class _Worker:
         return self.tasks.popleft(), pickled
 
     def kill(self) -> None:
-        with suppress(ProcessLookupError, ChildProcessError):  # If SIGCHLD is ignored, the system reaps it.
+        # If SIGCHLD is ignored, the system reaps it.
+        with suppress(ProcessLookupError, ChildProcessError):
             os.kill(self.pid, signal.SIGKILL)
             os.waitpid(self.pid, 0)
         os.close(self.orders)
@@ -226,7 +248,10 @@ class _Worker:
 
 
 def _is_only_thread() -> bool:
-    """Whether forking is safe. A lock that another thread holds, even a library's, would stay locked in the copy."""
+    """Whether forking is safe.
+
+    A lock that another thread holds, even a library's, would stay locked in the copy.
+    """
     try:
         return len(os.listdir("/proc/self/task")) == 1  # noqa: PTH208
     except OSError:

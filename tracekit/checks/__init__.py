@@ -40,7 +40,9 @@ IMPORTED_FOR = {
     "watch_contents": ("watch",),
     "zab": ("zab",),
 }
-"""For each module, the `Execution.topics` that its checks need. It is imported only for runs that have one.
+"""For each module, the `Execution.topics` that its checks need. It is imported only for runs that
+have one.
 
-Importing all modules takes longer than checking a small trace. A module that is not listed is always imported.
+Importing all modules takes longer than checking a small trace. A module that is not listed is
+always imported.
 """

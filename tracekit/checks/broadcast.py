@@ -1,7 +1,8 @@
 """Broadcast: every process delivers what was broadcast, once, and all in the same order.
 
-Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems"; Cachin, Guerraoui &
-Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming", chapters 3 and 6.
+Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems";
+Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming",
+chapters 3 and 6.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class MessageEvents(Facts):
-    """Broadcasts or deliveries. `incarnation` numbers the process and its start, because a restart begins afresh."""
+    """Broadcasts or deliveries.
+
+    `incarnation` numbers the process and its start, because a restart begins afresh.
+    """
 
     incarnation: Int64
     message: Int64
@@ -69,7 +73,9 @@ class Broadcasts(Timeline):
         """The message of an event, for use in a sentence."""
         return str(self.value("broadcast.message", at))
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each process delivered, in order, around the events in question."""
         table = Table(self, positions)
         asked = self.delivered.message[isin(self.delivered.at, positions)]
@@ -77,7 +83,11 @@ class Broadcasts(Timeline):
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
             shown = np.flatnonzero(isin(own.message, asked))
-            for k in range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8)) if len(shown) else ():
+            for k in (
+                range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8))
+                if len(shown)
+                else ()
+            ):
                 message = self.message(own.at[k])
                 headings[k] = f"no. {k + 1}"
                 table.add(own.at[k], self.name(own.at[k]), headings[k], message, value=message)
@@ -86,20 +96,32 @@ class Broadcasts(Timeline):
 
     @cached_property
     def unrecorded(self) -> Statement | None:
-        """Why a message may have been broadcast without a record of it; None if it cannot have been."""
+        """Why a message may have been broadcast without a record of it; None if it cannot have
+        been.
+        """
         if (self.broadcast.message < 0).any():
-            return Statement(Why.FIELD_MISSING, "some broadcasts do not name their message (broadcast.message)")
+            return Statement(
+                Why.FIELD_MISSING, "some broadcasts do not name their message (broadcast.message)"
+            )
         if len(unique(self.process[self.broadcast.at])) < (self.trace.run.n or np.inf):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its broadcasts (declare the number of processes with `n` in "
-                "tracekit.run)",
+                "not every process is known to record its broadcasts (declare the number of "
+                "processes with `n` in tracekit.run)",
             )
         name = self.texts("name")[self.broadcast.at[:1]]
-        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0]))
+        return self.execution.derive(DeclaredWhole).why_missing(
+            Kind.INTERNAL, ANY_PROCESS, int(name[0])
+        )
 
 
-@rule(Broadcasts, "broadcast.integrity", "delivery", "broadcast.message", method="deliveries, by process and message")
+@rule(
+    Broadcasts,
+    "broadcast.integrity",
+    "delivery",
+    "broadcast.message",
+    method="deliveries, by process and message",
+)
 def integrity(b: Broadcasts) -> Finding:
     """A process delivers a message at most once, and only if it was broadcast before."""
     delivered, sent = (events[events.message >= 0] for events in (b.delivered, b.broadcast))
@@ -114,8 +136,8 @@ def integrity(b: Broadcasts) -> Finding:
         message = b.message(alike.at[0])
         return b.violation(
             "delivered-again",
-            f"{b.name(second)} delivered {message} again, without a restart in between. Every message must be "
-            "delivered at most once.",
+            f"{b.name(second)} delivered {message} again, without a restart in between. "
+            "Every message must be delivered at most once.",
             [(at, b.text(at)) for at in (first, second)],
             facts={"process": b.name(second), "message": message},
         )
@@ -125,20 +147,29 @@ def integrity(b: Broadcasts) -> Finding:
         later = sent.at[sent.message == delivered.message[i]][:1]
         name = b.name(at)
         message = b.message(at)
-        what = f"before {b.name(later[0])} broadcast it" if len(later) else "which nobody had broadcast"
+        what = (
+            f"before {b.name(later[0])} broadcast it"
+            if len(later)
+            else "which nobody had broadcast"
+        )
         return b.violation(
             "delivered-before-broadcast" if len(later) else "never-broadcast",
-            f"{name} delivered {message}, {what}. Only messages that were broadcast may be delivered.",
+            f"{name} delivered {message}, {what}. Only messages that were broadcast may be "
+            "delivered.",
             [(position, b.text(position)) for position in (at, *later)],
             facts={"process": name, "message": message},
         )
 
-    why = b.unrecorded and b.unrecorded.reworded(f"no broadcast of its message is recorded, but {b.unrecorded}")
+    why = b.unrecorded and b.unrecorded.reworded(
+        f"no broadcast of its message is recorded, but {b.unrecorded}"
+    )
     return together(
         b,
         "delivery",
         one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
-        every(delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])),
+        every(
+            delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])
+        ),
     )
 
 
@@ -154,23 +185,32 @@ def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
     events = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
     one, other = events.join(events, "message")
-    both = SharedDeliveries(events.at[one], events.at[other], events.incarnation[one], events.incarnation[other])
+    both = SharedDeliveries(
+        events.at[one], events.at[other], events.incarnation[one], events.incarnation[other]
+    )
     pairs = both[both.incarnation < both.other].per("incarnation", "other")
     both = pairs.facts
     same = np.diff(pairs.of) == 0
     reordered = np.flatnonzero(same & (np.diff(both.there) < 0))
-    reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]  # One for each pair.
+    # One for each pair.
+    reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]
 
     def describe(i: int) -> Violation:
-        (first, second), (last, before) = (positions[reordered[i] :][:2] for positions in (both.at, both.there))
+        (first, second), (last, before) = (
+            positions[reordered[i] :][:2] for positions in (both.at, both.there)
+        )
         names = [b.name(first), b.name(before)]
         messages = [b.message(first), b.message(second)]
         who = names[1] if names[0] != names[1] else "after a restart it"
         return b.violation(
             "delivered-in-another-order",
-            f"{names[0]} delivered {messages[0]} before {messages[1]}, but {who} delivered {messages[1]} before "
-            f"{messages[0]}. All processes must deliver messages in the same order.",
-            [(at, b.text(at)) for at in b.in_file_order(Facts(np.array([first, second, before, last]))).at],
+            f"{names[0]} delivered {messages[0]} before {messages[1]}, "
+            f"but {who} delivered {messages[1]} before {messages[0]}. "
+            "All processes must deliver messages in the same order.",
+            [
+                (at, b.text(at))
+                for at in b.in_file_order(Facts(np.array([first, second, before, last]))).at
+            ],
             facts={"processes": names, "messages": messages},
             rivals=(second, last),
         )

@@ -1,7 +1,8 @@
 """``broadcast.causal-order``: broadcasts are delivered in causal order.
 
-Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems". Only broadcasts and
-deliveries make one message depend on another. A message that has arrived but is still held back causes nothing.
+Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
+Only broadcasts and deliveries make one message depend on another. A message that has arrived but is
+still held back causes nothing.
 """
 
 from __future__ import annotations
@@ -39,7 +40,9 @@ class CausalPast:
         broadcasts = _named(b.broadcast)
         delivered = _named(b.delivered)
         broadcasts = broadcasts[np.bincount(broadcasts.message)[broadcasts.message] == 1]
-        first = replace(delivered, incarnation=b.process[delivered.at]).first("incarnation", "message")
+        first = replace(delivered, incarnation=b.process[delivered.at]).first(
+            "incarnation", "message"
+        )
         case, source = first.join(broadcasts, "message")
         at = b.rows[first.at[case]]
         send = b.rows[broadcasts.at[source]]
@@ -55,7 +58,10 @@ class CausalPast:
         self.unclear = np.sort(first.at[~isin(b.rows[first.at], self.deliveries.at)])
 
     def undelivered(self) -> Deliveries:
-        """The broadcasts that a process did not deliver. Its own count only if it records delivering some of them."""
+        """The broadcasts that a process did not deliver.
+
+        Its own count only if it records delivering some of them.
+        """
         receivers = unique(self.deliveries.receiver)
         is_missing = np.ones((len(receivers), len(self.sends)), np.bool_)
         delivered_by = np.searchsorted(receivers, self.deliveries.receiver)
@@ -64,7 +70,9 @@ class CausalPast:
         delivers_own = (is_own & ~is_missing).any(axis=1, keepdims=True)
         is_missing &= delivers_own | ~is_own
         receiver, send = np.nonzero(is_missing)
-        return Deliveries(np.full(len(send), -1), self.sends[send], receivers[receiver], np.full(len(send), NEVER))
+        return Deliveries(
+            np.full(len(send), -1), self.sends[send], receivers[receiver], np.full(len(send), NEVER)
+        )
 
     def in_one_incarnation(self, rows: Int64, others: Int64) -> Bool:
         """Whether no crash or restart lies between each of some rows and its counterpart."""
@@ -95,7 +103,8 @@ class CausalPast:
         violation = witness.violation(
             b.execution,
             "delivered-without-its-cause" if is_skipped else "delivered-before-its-cause",
-            f"{receiver} delivered {message} {what}, but {why}. Messages must be delivered in causal order.",
+            f"{receiver} delivered {message} {what}, but {why}. "
+            "Messages must be delivered in causal order.",
             [(row, b.execution.text(row)) for row in rows],
             facts=facts,
             ties=links,
@@ -124,7 +133,9 @@ def _named(events: MessageEvents) -> MessageEvents:
     method="deliveries against the causal past of their broadcasts",
 )
 def causal_order(b: Broadcasts) -> Finding:
-    """A process delivers a message only after it has delivered all that were broadcast causally before it."""
+    """A process delivers a message only after it has delivered all that were broadcast causally
+    before it.
+    """
     past = CausalPast(b)
     deliveries = past.deliveries
     undelivered = past.undelivered()
@@ -141,19 +152,32 @@ def causal_order(b: Broadcasts) -> Finding:
     is_whole = b.records(b.named("broadcast.deliver"))[early.receiver]
 
     examined = _count_dependent(past)
-    why = Statement(Why.EVENTS_MISSING, "it depends on a message whose earlier delivery there may not be recorded")
-    unknown = Statement(Why.EVENTS_MISSING, "no unique broadcast of its message is recorded before it")
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "it depends on a message whose earlier delivery there may not be recorded",
+    )
+    unknown = Statement(
+        Why.EVENTS_MISSING, "no unique broadcast of its message is recorded before it"
+    )
     cases = Facts(past.positions[early.at])
     explained = ~(is_certain | is_whole)
     in_order = never(
-        cases, lambda i: past.describe(early[i], late[i]), explained, why, certain=is_certain, examined=examined
+        cases,
+        lambda i: past.describe(early[i], late[i]),
+        explained,
+        why,
+        certain=is_certain,
+        examined=examined,
     )
     unclear = Finding(examined, undecided=past.unclear, why=unknown)
     return together(b, "delivery", in_order, unclear, examined=in_order.examined)
 
 
 def _count_dependent(past: CausalPast) -> int:
-    """How many deliveries had to wait for another message. No other one could have broken the rule."""
+    """How many deliveries had to wait for another message.
+
+    No other one could have broken the rule.
+    """
     process = past.order.trace.process
     order = past.order
     sends = past.sends[order_by(order.program.index[past.sends])]

@@ -1,7 +1,7 @@
 """What clients got while the network was partitioned: no responses, or stale ones.
 
-Gilbert & Lynch 2002: an available service responds to every request that a working server receives, a consistent one is
-linearizable, and under a partition no service is both.
+Gilbert & Lynch 2002: an available service responds to every request that a working server receives,
+a consistent one is linearizable, and under a partition no service is both.
 """
 
 from __future__ import annotations
@@ -25,12 +25,20 @@ from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.trace.schema import Kind
 
-PARTITIONS = ("fault.partition", "fault.one-way-partition", "fault.flapping-partition", "start-partition")
+PARTITIONS = (
+    "fault.partition",
+    "fault.one-way-partition",
+    "fault.flapping-partition",
+    "start-partition",
+)
 HEALED = ("fault.heal", "stop-partition")
 """The names of fault events. Those without a dot are Jepsen's."""
 
-REFUSABLE = frozenset({"cas", "acquire", "lock", "try-lock", "release", "unlock", "dequeue", "pop", "poll", "remove"})
-"""Operations for which failure is a legitimate result. Any other fails only if a server refuses it."""
+REFUSABLE = frozenset(
+    {"cas", "acquire", "lock", "try-lock", "release", "unlock", "dequeue", "pop", "poll", "remove"}
+)
+"""Operations for which failure is a legitimate result. Any other fails only if a server refuses
+it."""
 
 TIMEOUT_FACTOR = 10
 """A request counts as unanswered after waiting this many times the median latency."""
@@ -43,7 +51,8 @@ MAX_LISTED = 10
 class Splits(Facts):
     """Partitions, each lasting until it heals or another begins.
 
-    `begin` and `end` are times. `until` is the position of the event that ends the partition, or -1.
+    `begin` and `end` are times. `until` is the position of the event that ends the partition, or
+    -1.
     """
 
     begin: Int64
@@ -57,7 +66,8 @@ class Requests(Facts):
 
     Attributes
     ----------
-    split, side: the partition, and which of its groups. `side` is -1 if it is not recorded whom the client asked.
+    split, side: the partition, and which of its groups. `side` is -1 if it is not recorded whom the
+        client asked.
     """
 
     operation: Int64
@@ -120,7 +130,9 @@ class Partitions(Timeline):
 
     @cached_property
     def response(self) -> Int64:
-        """Shape (m,): the last message that the client received during each operation; -1 if none."""
+        """Shape (m,): the last message that the client received during each operation; -1 if
+        none.
+        """
         received = np.flatnonzero(self.kind(Kind.RECEIVE))
         last = np.append(received, -1)[np.searchsorted(received, self.ended) - 1]
         return np.where((last > self.invoked) & (last < self.ended), last, -1)
@@ -132,13 +144,21 @@ class Partitions(Timeline):
 
     @cached_property
     def responded_at(self) -> Int64:
-        """Shape (m,): when the response was sent, or else when the operation ended; -1 if it never did."""
-        sent = np.where(self.response >= 0, self.execution.messages.send_of[self.rows[self.response]], -1)
-        return np.where(self.ended < 0, -1, self.time[np.where(sent >= 0, self.positions[sent], self.ended)])
+        """Shape (m,): when the response was sent, or else when the operation ended; -1 if it never
+        did.
+        """
+        sent = np.where(
+            self.response >= 0, self.execution.messages.send_of[self.rows[self.response]], -1
+        )
+        return np.where(
+            self.ended < 0, -1, self.time[np.where(sent >= 0, self.positions[sent], self.ended)]
+        )
 
     @cached_property
     def arrived(self) -> Int64:
-        """Shape (n,): when the message sent at each position arrived, or when it was sent if that is unknown."""
+        """Shape (n,): when the message sent at each position arrived, or when it was sent if that
+        is unknown.
+        """
         arrived = self.time.copy()
         send_of = self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
@@ -148,21 +168,31 @@ class Partitions(Timeline):
 
     @cached_property
     def requests(self) -> Requests:
-        """The requests during partitions: messages that arrived, or operations if their client records no messages."""
+        """The requests during partitions: messages that arrived, or operations if their client
+        records no messages.
+        """
         operations = self.execution.operations
         order = np.argsort(self.invoked)
         client = isin(np.arange(len(self.names)), operations.process)
-        lost = isin(self.rows, self.execution.messages.undelivered) & np.append(self._receives, False)[self.peer]
+        lost = (
+            isin(self.rows, self.execution.messages.undelivered)
+            & np.append(self._receives, False)[self.peer]
+        )
         sent = np.flatnonzero(self.kind(Kind.SEND) & client[self.process] & ~lost)
         of = np.append(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
         sent, of = (part[(of >= 0) & self._within(sent, of)] for part in (sent, of))
         split = self.split_at(self.arrived[sent])
-        asked = Requests(sent, of, split, self.side[split, self.peer[sent]] if len(self.splits) else split)
-        # A client that is on one side reaches no other. One that records no messages may have asked anyone.
+        asked = Requests(
+            sent, of, split, self.side[split, self.peer[sent]] if len(self.splits) else split
+        )
+        # A client that is on one side reaches no other. One that records no messages may have asked
+        # anyone.
         split = self.split_at(self.time[self.invoked])
         own = self.side[split, operations.process] if len(self.splits) else split
         silent = ~self.shows(self.kind(Kind.SEND))[operations.process]
-        begun = Requests(self.invoked, np.arange(len(operations)), split, own)[(split >= 0) & (silent | (own >= 0))]
+        begun = Requests(self.invoked, np.arange(len(operations)), split, own)[
+            (split >= 0) & (silent | (own >= 0))
+        ]
         requests = begun + asked[(asked.split >= 0) & (asked.side >= 0)]
         return requests.first("operation", "split", "side") if len(requests) else requests
 
@@ -181,16 +211,26 @@ class Partitions(Timeline):
         """Shape (m,): operations that a server refused."""
         operations = self.execution.operations
         f = operations.f
-        by_rule = [] if f is None or f.texts is None else [text in REFUSABLE for text in f.texts.to_pylist()]
-        may_fail = np.zeros(len(operations), np.bool_) if f is None else np.array([*by_rule, False])[f.values]
+        by_rule = (
+            []
+            if f is None or f.texts is None
+            else [text in REFUSABLE for text in f.texts.to_pylist()]
+        )
+        may_fail = (
+            np.zeros(len(operations), np.bool_)
+            if f is None
+            else np.array([*by_rule, False])[f.values]
+        )
         refused: Bool = (operations.outcome == Outcome.FAIL) & ~may_fail
         return refused
 
     @cached_property
     def unanswered(self) -> tuple[Bool, Bool]:
-        """Shape (requests,): which requests their side did not answer during the partition, and which are still open.
+        """Shape (requests,): which requests their side did not answer during the partition, and
+        which are still open.
 
-        An open request was waiting when the partition ended, but not for long enough to mean anything.
+        An open request was waiting when the partition ended, but not for long enough to mean
+        anything.
         """
         asked = self.requests
         by = self.responder[self.requests.operation]
@@ -203,7 +243,9 @@ class Partitions(Timeline):
         answered = here & ~timed_out & (end <= heals)
         waited = np.minimum(end, heals) - self.arrived[asked.at]
         gave_up = timed_out & (ended >= 0) & (end <= heals)
-        without = np.where(answered, self.refused[asked.operation], gave_up | (waited > self.timeout))
+        without = np.where(
+            answered, self.refused[asked.operation], gave_up | (waited > self.timeout)
+        )
         return without, ~answered & ~without & (end >= heals)
 
     @cached_property
@@ -230,9 +272,19 @@ class Partitions(Timeline):
         written = staleness.done[staleness.replaced_by[staleness.stale]]
         read = staleness.start[entries]
         split = np.searchsorted(self.splits.end, written)
-        split = np.where(np.append(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1)
-        by = np.where(self.response[operation] >= 0, self.responder[operation], self.process[self.invoked[operation]])
-        side = np.where((by >= 0) & (split >= 0), self.side[split, by], -1) if len(self.splits) else split
+        split = np.where(
+            np.append(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1
+        )
+        by = np.where(
+            self.response[operation] >= 0,
+            self.responder[operation],
+            self.process[self.invoked[operation]],
+        )
+        side = (
+            np.where((by >= 0) & (split >= 0), self.side[split, by], -1)
+            if len(self.splits)
+            else split
+        )
         return Requests(self.ended[operation], operation, split, side)
 
 
@@ -253,10 +305,17 @@ def _partitioned(execution: Execution) -> bool:
     method="requests and stale reads on each side",
 )
 def cap(p: Partitions) -> Finding:
-    """What a partition cost the clients in availability or freshness (measured, never a failure)."""
+    """What a partition cost the clients in availability or freshness (measured, never a
+    failure).
+    """
     if not len(p.splits):
         return Finding(
-            0, reasons=(Statement(Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"),)
+            0,
+            reasons=(
+                Statement(
+                    Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"
+                ),
+            ),
         )
     asked = p.requests
     stale = p.stale
@@ -277,7 +336,9 @@ def cap(p: Partitions) -> Finding:
 
 
 def _given_up(without: Requests, behind: Requests | None) -> list[str]:
-    return ["availability"] * bool(len(without)) + ["consistency"] * bool(behind is not None and len(behind))
+    return ["availability"] * bool(len(without)) + ["consistency"] * bool(
+        behind is not None and len(behind)
+    )
 
 
 def _longest(p: Partitions) -> list[int]:
@@ -285,7 +346,9 @@ def _longest(p: Partitions) -> list[int]:
     return sorted(longest)
 
 
-def _describe_split(p: Partitions, split: int, without: Requests, behind: Requests | None) -> Mapping[str, Any]:
+def _describe_split(
+    p: Partitions, split: int, without: Requests, behind: Requests | None
+) -> Mapping[str, Any]:
     """The facts about one partition, for each side."""
     splits = p.splits
     groups = p.groups_of(split)
@@ -316,12 +379,18 @@ def _describe_split(p: Partitions, split: int, without: Requests, behind: Reques
 
 
 def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | None) -> str:
-    """Summarizes the result: ``during 2 partitions, 31 of 90 requests got no response (first: c1:45)``."""
+    """Summarizes the result: ``during 2 partitions, 31 of 90 requests got no response (first:
+    c1:45)``.
+    """
     asked = len(p.requests)
     first = f" (first: {p.event(p.in_file_order(without).at[0])})" if len(without) else ""
     answers = f"{len(without):,} of {count(asked, 'request')} got no response{first}"
     if not len(without):
-        answers = f"{asked:,} of {asked:,} requests got a response" if asked != 1 else "the only request got a response"
+        answers = (
+            f"{asked:,} of {asked:,} requests got a response"
+            if asked != 1
+            else "the only request got a response"
+        )
     if waiting and not len(without):
         answers = f"{waiting:,} of {count(asked, 'request')} had no response yet when the run ended"
     if not asked:
@@ -332,7 +401,11 @@ def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | N
         stale = f"{count(len(behind), 'read')} {'was' if len(behind) == 1 else 'were'} stale"
         reads = f" and {stale} (first: {p.event(p.in_file_order(behind).at[0])})"
     else:
-        reads = " and no reads were stale" if p.execution.derive(staleness_of).rules_out_stale_reads else ""
+        reads = (
+            " and no reads were stale"
+            if p.execution.derive(staleness_of).rules_out_stale_reads
+            else ""
+        )
     lost = _given_up(without, behind)
     ends = f", so the system gave up {listed(lost)}" if lost else ""
     return f"during {count(len(p.splits), 'partition')}, {answers}{reads}{ends}"

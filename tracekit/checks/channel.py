@@ -1,6 +1,7 @@
 """Channels: what they did to messages, and what they must not do.
 
-Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming", section 2.4.
+Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming",
+section 2.4.
 """
 
 from __future__ import annotations
@@ -43,7 +44,10 @@ class Receipts(Facts):
 
 
 class Channels(RowView):
-    """The sends and receives of a run. The channel from p to q carries everything that p sends to q."""
+    """The sends and receives of a run.
+
+    The channel from p to q carries everything that p sends to q.
+    """
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
@@ -88,8 +92,9 @@ class Channels(RowView):
         Parameters
         ----------
         rows: the receives that break it, or the sends if the messages never arrived.
-        sentence: the summary, with placeholders for the events ``{send}`` and ``{receive}``, the id ``{message}``, and
-            the facts. For a fact such as ``delay_ns``, ``{delay}`` is the duration in words.
+        sentence: the summary, with placeholders for the events ``{send}`` and ``{receive}``, the id
+            ``{message}``, and the facts. For a fact such as ``delay_ns``, ``{delay}`` is the
+            duration in words.
         explained, why: whether something that is not recorded may explain it, and what.
         of: how many messages were examined.
         facts: further numbers and names for the violation.
@@ -100,11 +105,17 @@ class Channels(RowView):
             send = int(self.messages.send_of[rows[i]])
             values = {name: value(row, send) for name, value in facts.items()}
             values |= {"message": self.messages.name(row)} if self.messages.identified else {}
-            spans = {name[:-3]: duration(value) for name, value in values.items() if name.endswith("_ns")}
-            text = sentence.format(receive=self.event(row), send=self.event(send), **values, **spans)
+            spans = {
+                name[:-3]: duration(value) for name, value in values.items() if name.endswith("_ns")
+            }
+            text = sentence.format(
+                receive=self.event(row), send=self.event(send), **values, **spans
+            )
             return self.violation(anomaly, text, (send, row), values)
 
-        return never(Facts(rows), describe, explained, why, examined=of or len(self.messages.receives))
+        return never(
+            Facts(rows), describe, explained, why, examined=of or len(self.messages.receives)
+        )
 
 
 channel_rule = partial(rule, Channels, applies=messages_recorded, allows_for_missing=True)
@@ -112,15 +123,26 @@ channel_rule = partial(rule, Channels, applies=messages_recorded, allows_for_mis
 
 @channel_rule("channel.delivery", "message", fields=("message", "peer"))
 def delivery(c: Channels) -> Finding:
-    """Every received message was sent, by the stated sender to the stated receiver, with the same contents."""
+    """Every received message was sent, by the stated sender to the stated receiver, with the same
+    contents.
+    """
     messages = c.messages
     reliable = bool(c.trace.run.channels.get("reliable"))
     if not messages.identified:
         return _without_ids(c)
     sent = messages.receives[messages.send_of[messages.receives] >= 0]
-    rules = [*no_creation(c), *right_ends(c, sent), *same_contents(c, sent), *(perfect_links(c) if reliable else ())]
+    rules = [
+        *no_creation(c),
+        *right_ends(c, sent),
+        *same_contents(c, sent),
+        *(perfect_links(c) if reliable else ()),
+    ]
     facts = _facts(c)
-    examined = {"sent": facts["sent"], "received": facts["received"]} if facts["received"] or reliable else {}
+    examined = (
+        {"sent": facts["sent"], "received": facts["received"]}
+        if facts["received"] or reliable
+        else {}
+    )
     return together(
         c,
         "message",
@@ -149,7 +171,10 @@ def no_creation(c: Channels) -> Iterator[Finding]:
         (messages.nameless[1], Statement(Why.FIELD_MISSING, "it carries no message id")),
         (
             messages.ambiguous,
-            Statement(Why.AMBIGUOUS, "several processes sent that message id; include the sender's name in the id"),
+            Statement(
+                Why.AMBIGUOUS,
+                "several processes sent that message id; include the sender's name in the id",
+            ),
         ),
     ):
         yield Finding(received - len(rows), undecided=rows, why=doubt)
@@ -171,8 +196,9 @@ def not_before_it_was_sent(c: Channels) -> Finding:
             each = "was received before it was"
         unordered = count(len(c.execution.happens_before.unordered), "event")
         sentence = (
-            f"{which} {each} sent. Message ids, or the order of events within a process, are recorded incorrectly. "
-            f"This leaves {unordered}, on this cycle or after it, unordered across processes."
+            f"{which} {each} sent. Message ids, or the order of events within a process, "
+            f"are recorded incorrectly. This leaves {unordered}, on this cycle or after it, "
+            "unordered across processes."
         )
         rows = [row for pair in zip(sends, receives, strict=True) for row in pair]
         return c.violation("received-before-sent", sentence, rows, {"messages": ", ".join(names)})
@@ -221,7 +247,8 @@ def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Fi
     return c.forbid(
         "contents-changed",
         rows,
-        "Message {message} had {field} {sent} when {send} sent it, and {received} when {receive} received it.",
+        "Message {message} had {field} {sent} when {send} sent it, "
+        "and {received} when {receive} received it.",
         field=lambda row, send: name,
         sent=lambda row, send: column.at(send),
         received=lambda row, send: column.at(row),
@@ -229,7 +256,8 @@ def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Fi
 
 
 def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
-    """Whether the message was sent several times and some copy had, or may have had, the received value.
+    """Whether the message was sent several times and some copy had, or may have had, the received
+    value.
 
     List columns are not compared across copies.
     """
@@ -251,8 +279,8 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
     yield c.forbid(
         "delivered-twice",
         messages.repeated,
-        "{receive} received message {message} again. Its channel is declared reliable, so each message must arrive "
-        "exactly once.",
+        "{receive} received message {message} again. "
+        "Its channel is declared reliable, so each message must arrive exactly once.",
     )
     explained: Bool | bool = True
     why: Statement | None = Statement(
@@ -271,12 +299,16 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
 
 
 def _without_ids(c: Channels) -> Finding:
-    """Without message ids, checks what channels that are declared FIFO and reliable cannot have done."""
+    """Without message ids, checks what channels that are declared FIFO and reliable cannot have
+    done.
+    """
     messages = c.messages
     rules = []
     if messages.origin is Origin.MATCHED:
         rules = [not_before_it_was_sent(c)]
-        more = np.flatnonzero((c.trace.kind == Kind.RECEIVE) & (c.peer >= 0) & (messages.send_of < 0))
+        more = np.flatnonzero(
+            (c.trace.kind == Kind.RECEIVE) & (c.peer >= 0) & (messages.send_of < 0)
+        )
         explained, _ = c.missing(Kind.SEND, more)
         rules += (
             []
@@ -285,8 +317,8 @@ def _without_ids(c: Channels) -> Finding:
                 c.forbid(
                     "received-but-never-sent",
                     more[~explained],
-                    "{receive} received a message from {sender}, but everything that {sender} sent to {receiver} had already "
-                    "arrived.",
+                    "{receive} received a message from {sender}, but everything that {sender} "
+                    "sent to {receiver} had already arrived.",
                     sender=lambda row, send: c.trace.processes[c.peer[row]],
                     receiver=lambda row, send: c.process(row),
                 )
@@ -314,7 +346,11 @@ def _facts(c: Channels) -> dict[str, int]:
 def _remark(facts: Mapping[str, int]) -> str:
     lost = facts.get("of these, recorded as lost", 0)
     again = facts["received again"]
-    counts = ((lost, "lost"), (facts["undelivered"] - lost, "lost or in flight"), (again, "received again"))
+    counts = (
+        (lost, "lost"),
+        (facts["undelivered"] - lost, "lost or in flight"),
+        (again, "received again"),
+    )
     return ", ".join(f"{count(number, 'message')} {what}" for number, what in counts if number)
 
 
@@ -385,7 +421,12 @@ def fifo(c: Channels) -> Finding:
         remarkable=bool(lost),
         reasons=()
         if len(receipts)
-        else (Statement(Why.NOTHING_EXAMINED, "every received message was sent more than once, or none was received"),),
+        else (
+            Statement(
+                Why.NOTHING_EXAMINED,
+                "every received message was sent more than once, or none was received",
+            ),
+        ),
     )
 
 
@@ -396,7 +437,9 @@ def _passed_by_later_ones(c: Channels, channels: Int64, last_sent: Int64) -> int
     at = np.minimum(np.searchsorted(channels, channel), len(channels) - 1)
     if not len(channels):
         return 0
-    return int(((channels[at] == channel) & (c.execution.program_order.index[sends] < last_sent[at])).sum())
+    return int(
+        ((channels[at] == channel) & (c.execution.program_order.index[sends] < last_sent[at])).sum()
+    )
 
 
 def _overtaken(c: Channels, late: Receipts, by: Receipts) -> Violation:
@@ -406,8 +449,8 @@ def _overtaken(c: Channels, late: Receipts, by: Receipts) -> Violation:
     name = c.messages.name
     return c.violation(
         "overtaken",
-        f"{receiver} received message {name(before)} before message {name(after)}, but {sender} had sent {name(after)} "
-        "first. Their channel is declared FIFO.",
+        f"{receiver} received message {name(before)} before message {name(after)}, "
+        f"but {sender} had sent {name(after)} first. Their channel is declared FIFO.",
         (first, second, before, after),
         {"sender": sender, "receiver": receiver, "overtaken": name(after), "by": name(before)},
     )

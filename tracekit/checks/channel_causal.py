@@ -28,19 +28,29 @@ def _is_declared(execution: Execution) -> bool:
 
 
 @channel_rule(
-    "channel.causal-order", "message", fields=("message", "peer"), measured=True, decides=_is_declared, on_request=True
+    "channel.causal-order",
+    "message",
+    fields=("message", "peer"),
+    measured=True,
+    decides=_is_declared,
+    on_request=True,
 )
 def causal_order(c: Channels) -> Finding:
-    """If one message was sent causally before another to the same process, that process receives it first."""
+    """If one message was sent causally before another to the same process, that process receives it
+    first.
+    """
     if not (c.messages.identified or (c.messages.send_of >= 0).any()):
         sentence = (
-            "messages carry no ids (column message) or timestamps (carried.vclock), so their order cannot be checked"
+            "messages carry no ids (column message) or timestamps (carried.vclock), "
+            "so their order cannot be checked"
         )
         return Finding(0, reasons=(Statement(Why.FIELD_MISSING, sentence),))
     order = HappensBefore.of_messages(c.trace, c.execution.program_order, c.messages)
     rows, unclear = _first_receipts(c, order)
     sends = _first_of_multicast(c)[c.messages.send_of[rows]]
-    receipts = Deliveries(rows, sends, c.trace.process[rows].astype(np.int64), order.program.index[rows])
+    receipts = Deliveries(
+        rows, sends, c.trace.process[rows].astype(np.int64), order.program.index[rows]
+    )
     awaited = find_awaited(order, receipts, receipts)
     early = np.flatnonzero(awaited >= 0)
     early = early[order_by(order.lamport(rows[early]), rows[early])]
@@ -49,7 +59,9 @@ def causal_order(c: Channels) -> Finding:
         return _describe(c, order, receipts[early[i]], receipts[awaited[early[i]]])
 
     earlier = c.execution.derive(earlier_receipts)
-    why = earlier and earlier.reworded(f"the earlier message may also have been received before it, because {earlier}")
+    why = earlier and earlier.reworded(
+        f"the earlier message may also have been received before it, because {earlier}"
+    )
     examined = _count_comparable(receipts)
     overtaking = never(receipts[early], describe, bool(earlier), why, examined=examined)
     unknown = Statement(Why.EVENTS_MISSING, "its send is not recorded, or several sends fit it")
@@ -64,10 +76,14 @@ def causal_order(c: Channels) -> Finding:
 
 
 def _first_receipts(c: Channels, order: HappensBefore) -> tuple[Int64, Int64]:
-    """The rows of each message's first receipt at each process, and those of the receives that cannot be judged."""
+    """The rows of each message's first receipt at each process, and those of the receives that
+    cannot be judged.
+    """
     send_of = c.messages.send_of
     receives = np.flatnonzero(c.trace.is_kind(Kind.RECEIVE))
-    unclear = np.concatenate([receives[send_of[receives] < 0], c.messages.uncertain, order.unordered])
+    unclear = np.concatenate(
+        [receives[send_of[receives] < 0], c.messages.uncertain, order.unordered]
+    )
     rows = difference(receives, unclear)
     rows = rows[order_by(order.program.index[rows])]
     first = np.unique(combine_codes(send_of[rows], c.trace.process[rows]), return_index=True)[1]
@@ -81,11 +97,16 @@ def _count_comparable(receipts: Deliveries) -> int:
 
 
 def _first_of_multicast(c: Channels) -> Int64:
-    """Shape (n,): each row itself, except for sends that continue a multicast. Those took place with its first."""
+    """Shape (n,): each row itself, except for sends that continue a multicast.
+
+    Those took place with its first.
+    """
     program = c.execution.program_order
     rows = program.rows[1:]
     before = program.rows[:-1]
-    is_next = (c.trace.process[rows] == c.trace.process[before]) & (c.trace.seq[rows] == c.trace.seq[before] + 1)
+    is_next = (c.trace.process[rows] == c.trace.process[before]) & (
+        c.trace.seq[rows] == c.trace.seq[before] + 1
+    )
     is_same = is_next & _have_same_mark(c, rows, before)
     copies, firsts = find_copies(c.trace, rows[is_same], before[is_same])
     first = np.arange(len(c.trace))
@@ -99,7 +120,9 @@ def _have_same_mark(c: Channels, rows: Int64, others: Int64) -> Bool:
     lamport = c.trace.get("lamport")
     if lamport is not None:
         marks.append(np.where(lamport.present, lamport.values, 0))
-    is_same: Bool = np.logical_or.reduce([(mark[rows] == mark[others]) & (mark[rows] > 0) for mark in marks])
+    is_same: Bool = np.logical_or.reduce(
+        [(mark[rows] == mark[others]) & (mark[rows] > 0) for mark in marks]
+    )
     return is_same
 
 
@@ -120,7 +143,8 @@ def _describe(c: Channels, order: HappensBefore, early: Deliveries, late: Delive
     sends = c.messages.send_of[[late.at, early.at]].tolist()
     violation = c.violation(
         "received-before-its-cause",
-        f"{receiver} received {name(early)} before {name(late)}, but {why}. Messages must be received in causal order.",
+        f"{receiver} received {name(early)} before {name(late)}, but {why}. "
+        "Messages must be received in causal order.",
         dict.fromkeys([*chain, *sends, int(early.at), int(late.at)]),
         {"receiver": receiver, "overtaken": name(late), "by": name(early)},
     )

@@ -31,13 +31,18 @@ def _applies(execution: Execution) -> bool:
 
 
 def _declared(execution: Execution) -> bool:
-    """Whether messages can test a declared bound. They cannot for clients whose messages are not recorded."""
+    """Whether messages can test a declared bound.
+
+    They cannot for clients whose messages are not recorded.
+    """
     trace = execution.trace
     if "skew_ns" not in trace.run.bounds and not trace.run.clocks:
         return False
     bounded = Skew.declared(trace).bounded
     has_vector_clock = isin(trace.process, trace.whole.process[having(trace.whole, "vclock")])
-    return bool(bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | has_vector_clock]].any())
+    return bool(
+        bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | has_vector_clock]].any()
+    )
 
 
 class Times(RowView):
@@ -62,7 +67,9 @@ class Times(RowView):
         return f"{super().text(row)}, at {clock_reading(int(self.time[row]))} by its clock"
 
     def latest(self) -> tuple[Int64, Int64]:
-        """By position in program order, the process's largest reading so far and its row; -1 if there is none."""
+        """By position in program order, the process's largest reading so far and its row; -1 if
+        there is none.
+        """
         rows = self.execution.program_order.rows
         starts = self.execution.program_order.starts
         value = np.where(self.timed[rows], self.time[rows], np.iinfo(np.int64).min)
@@ -89,7 +96,10 @@ class Times(RowView):
     declaration="assume.bounds.skew_ns",
 )
 def physical(times: Times) -> Finding:
-    """Physical clocks differ by no more than declared. This also measures their offsets and rates."""
+    """Physical clocks differ by no more than declared.
+
+    This also measures their offsets and rates.
+    """
     facts, remark = _measure(times) if len(times.readings) else ({}, "")
     if not _declared(times.execution) or not times.trace.is_kind(Kind.RECEIVE).any():
         return Finding(0, facts=facts, remark=remark, remarkable=False)
@@ -97,8 +107,8 @@ def physical(times: Times) -> Finding:
     if not compared:
         why = Statement(
             Why.NOTHING_EXAMINED,
-            f"none of the {count(int(times.timed.sum()), 'timestamped event')} is a receive that follows a "
-            "timestamped event of another process",
+            f"none of the {count(int(times.timed.sum()), 'timestamped event')} is a receive that "
+            "follows a timestamped event of another process",
         )
         return Finding(0, reasons=(why,))
     order = order_by(times.execution.happens_before.lamport(early), early)
@@ -111,20 +121,30 @@ def physical(times: Times) -> Finding:
         bound = int(times.skew[times.trace.process[cause], times.trace.process[row]])
         return times.violation(
             "skew-beyond-bound",
-            f"{times.event(cause)} happened before {times.event(row)} ({reason}), but is stamped {duration(behind)} "
-            f"later. The clocks of {times.process(cause)} and {times.process(row)} are declared to differ by at most "
-            f"{duration(bound)}.",
+            f"{times.event(cause)} happened before {times.event(row)} ({reason}), "
+            f"but is stamped {duration(behind)} later. The clocks of {times.process(cause)} and "
+            f"{times.process(row)} are declared to differ by at most {duration(bound)}.",
             (cause, row),
             {"difference_ns": behind, "declared_ns": bound},
         )
 
-    return never(Facts(early[order]), describe, examined=compared, facts=facts, remark=remark, remarkable=False)
+    return never(
+        Facts(early[order]),
+        describe,
+        examined=compared,
+        facts=facts,
+        remark=remark,
+        remarkable=False,
+    )
 
 
 def _too_early(times: Times) -> tuple[int, Int64, Int64]:
-    """Finds the receives that are stamped earlier than the declared skew allows. O(receives x processes).
+    """Finds the receives that are stamped earlier than the declared skew allows.
 
-    Returns how many receives could be compared, the rows of the early ones, and the event that each contradicts most.
+    O(receives x processes).
+
+    Returns how many receives could be compared, the rows of the early ones, and the event that each
+    contradicts most.
     """
     order = times.execution.happens_before
     program = times.execution.program_order
@@ -139,14 +159,19 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
     compared = np.zeros(len(receives), np.bool_)
     for p in range(len(trace.processes)):
         seen = np.flatnonzero(
-            known & (order.vectors[:, p] > 0) & (process != p) & (times.skew[p, process] < UNDECLARED)
+            known
+            & (order.vectors[:, p] > 0)
+            & (process != p)
+            & (times.skew[p, process] < UNDECLARED)
         )
         position = program.starts[p] + order.vectors[seen, p].astype(np.int64) - 1
         seen = seen[holder[position] >= 0]
         position = position[holder[position] >= 0]
         compared[seen] = True
         # Times and bounds are within 2^62. Clamp large negative differences, which would overflow.
-        excess = np.maximum(highest[position] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
+        excess = (
+            np.maximum(highest[position] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
+        )
         more = excess > worst[seen]
         worst[seen[more]] = excess[more]
         cause[seen[more]] = holder[position[more]]
@@ -168,21 +193,29 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
     facts: dict[str, Any] = {
         "receives stamped before their sends": len(back),
         "largest of these, ns": most,
-        "readings that fall within a process": int((same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()),
+        "readings that fall within a process": int(
+            (same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()
+        ),
         "pairs of clocks": len(readings.exchanges),
         "pairs that no linear clocks explain": len(nonlinear),
         "bounds": [_bounds(readings, pair) for pair in islice(chain(nonlinear, linear), MAX_NAMED)],
     }
     differ = f"clock skew of at least {duration(most)}" if most else "no clock skew detected"
     left = (
-        f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)" if len(drifting) > MAX_FITTED_PAIRS else ""
+        f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)"
+        if len(drifting) > MAX_FITTED_PAIRS
+        else ""
     )
-    jumps = _describe_nonlinear(readings, nonlinear) or (", no clock jumps detected" if most else "")
+    jumps = _describe_nonlinear(readings, nonlinear) or (
+        ", no clock jumps detected" if most else ""
+    )
     return facts, f"{differ}{jumps}{left}"
 
 
 def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
-    """Describes the first pair of clocks that do not run at constant rates; empty if there is none."""
+    """Describes the first pair of clocks that do not run at constant rates; empty if there is
+    none.
+    """
     if not pairs:
         return ""
     bounds = _bounds(readings, pairs[0])
@@ -191,13 +224,17 @@ def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
     low, high = bounds["not linear from, to, ns"]
     more = f", as did {count(len(pairs) - 1, 'more pair')}" if len(pairs) > 1 else ""
     return (
-        f"; the clocks of {bounds['first']} and {bounds['second']} jumped or changed rate between {first} and {last} "
-        f"({duration(low - start)} to {duration(high - start)} into the run){more}"
+        f"; the clocks of {bounds['first']} and {bounds['second']} jumped or changed rate between "
+        f"{first} and {last} ({duration(low - start)} to {duration(high - start)} into the "
+        f"run){more}"
     )
 
 
 def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
-    """What messages show about one pair of clocks. An offset is the second clock minus the first."""
+    """What messages show about one pair of clocks.
+
+    An offset is the second clock minus the first.
+    """
     names = readings.trace.processes
     facts: dict[str, Any] = {
         "first": names[pair.first],
@@ -209,11 +246,18 @@ def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
     if line is not None:
         low, high = line.offset_ns
         facts["rate"] = [float(line.rate[0]), None if line.rate[1] is None else float(line.rate[1])]
-        facts["offset_ns"] = [None if low is None else int(low // 1), None if high is None else -int(-high // 1)]
+        facts["offset_ns"] = [
+            None if low is None else int(low // 1),
+            None if high is None else -int(-high // 1),
+        ]
         facts["at_ns"] = line.at_ns
     elif pair.breaks is not None:
         ends = list(pair.breaks)
         received = readings.trace.process[readings.targets[ends]] == pair.first
-        facts["not linear between"] = [readings.trace.event(int(row)) for row in readings.targets[ends]]
-        facts["not linear from, to, ns"] = np.where(received, readings.received[ends], readings.sent[ends]).tolist()
+        facts["not linear between"] = [
+            readings.trace.event(int(row)) for row in readings.targets[ends]
+        ]
+        facts["not linear from, to, ns"] = np.where(
+            received, readings.received[ends], readings.sent[ends]
+        ).tolist()
     return facts

@@ -1,7 +1,7 @@
 """Binary consensus: whether decisions agree and were proposed, and how long they take.
 
-Fischer, Lynch & Paterson 1985 show that with unbounded delays, a deterministic protocol that tolerates a crash may
-never terminate.
+Fischer, Lynch & Paterson 1985 show that with unbounded delays, a deterministic protocol that
+tolerates a crash may never terminate.
 """
 
 from __future__ import annotations
@@ -46,12 +46,16 @@ class Consensus(Timeline):
     """The proposals and decisions of a run."""
 
     def values_at(self, name: str) -> Values:
-        """The events with this name that have a value, and an instance if any event does, in file order."""
+        """The events with this name that have a value, and an instance if any event does, in file
+        order.
+        """
         instance = self.numbers("consensus.instance")
         value = self.values("consensus.value")
         number = self.numbers("consensus.round")
         number = self.carry_forward(number, number >= 0)
-        at = np.flatnonzero(self.named(name) & (value >= 0) & ((instance >= 0) | ~(instance >= 0).any()))
+        at = np.flatnonzero(
+            self.named(name) & (value >= 0) & ((instance >= 0) | ~(instance >= 0).any())
+        )
         return self.in_file_order(Values(at, instance[at], self.process[at], value[at], number[at]))
 
     @cached_property
@@ -67,9 +71,15 @@ class Consensus(Timeline):
 
     def instance(self, at: int) -> str:
         """The phrase `` in instance 3``; empty if the event names no instance."""
-        return f" in instance {self.value('consensus.instance', at)}" if self.present("consensus.instance")[at] else ""
+        return (
+            f" in instance {self.value('consensus.instance', at)}"
+            if self.present("consensus.instance")[at]
+            else ""
+        )
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each process proposed and decided."""
         table = Table(self, positions)
         instance = self.numbers("consensus.instance")[positions[-1]]
@@ -81,21 +91,27 @@ class Consensus(Timeline):
 
     @cached_property
     def unrecorded(self) -> Statement | None:
-        """Why a value may have been proposed without a record of it; None if it cannot have been."""
+        """Why a value may have been proposed without a record of it; None if it cannot have
+        been.
+        """
         begins = np.flatnonzero(self.named("consensus.begin"))
         if len(unique(self.process[begins])) < (self.trace.run.n or np.inf):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its input (declare the number of processes with `n` in "
-                "tracekit.run)",
+                "not every process is known to record its input (declare the number of processes "
+                "with `n` in tracekit.run)",
             )
         if len(self.inputs) < len(begins):
             return Statement(Why.FIELD_MISSING, "some inputs lack their value or their instance")
         name = self.texts("name")[begins[:1]]
-        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0]))
+        return self.execution.derive(DeclaredWhole).why_missing(
+            Kind.INTERNAL, ANY_PROCESS, int(name[0])
+        )
 
 
-@rule(Consensus, "consensus.agreement", "decision", "consensus.value", method="decisions, by instance")
+@rule(
+    Consensus, "consensus.agreement", "decision", "consensus.value", method="decisions, by instance"
+)
 def agreement(c: Consensus) -> Finding:
     """No two processes decide differently."""
 
@@ -105,8 +121,8 @@ def agreement(c: Consensus) -> Finding:
         values = [c.value("consensus.value", at) for at in positions]
         return c.violation(
             "different-values-decided",
-            f"{both(names)} decided differently{c.instance(positions[0])}: {values[0]} and {values[1]}. All processes "
-            "must decide the same value.",
+            f"{both(names)} decided differently{c.instance(positions[0])}: "
+            f"{values[0]} and {values[1]}. All processes must decide the same value.",
             [(at, c.text(at)) for at in positions],
             facts={"processes": names, "values": values},
             rivals=positions,
@@ -124,7 +140,13 @@ def agreement(c: Consensus) -> Finding:
     )
 
 
-@rule(Consensus, "consensus.validity", "decision", "consensus.value", method="decisions, against inputs")
+@rule(
+    Consensus,
+    "consensus.validity",
+    "decision",
+    "consensus.value",
+    method="decisions, against inputs",
+)
 def validity(c: Consensus) -> Finding:
     """Every decided value was proposed by some process."""
     decided = c.decided
@@ -137,13 +159,15 @@ def validity(c: Consensus) -> Finding:
         value = c.value("consensus.value", at)
         return c.violation(
             "never-proposed",
-            f"{c.name(at)} decided {value}{c.instance(at)}, which nobody had proposed. Only a proposed value may be "
-            "decided.",
+            f"{c.name(at)} decided {value}{c.instance(at)}, which nobody had proposed. "
+            "Only a proposed value may be decided.",
             [(position, c.text(position)) for position in (*inputs.at[:3].tolist(), at)],
             facts={"process": c.name(at), "value": value},
         )
 
-    why = c.unrecorded and c.unrecorded.reworded(f"no proposal of it is recorded, but {c.unrecorded}")
+    why = c.unrecorded and c.unrecorded.reworded(
+        f"no proposal of it is recorded, but {c.unrecorded}"
+    )
     return every(decided, answers, describe, why)
 
 
@@ -169,25 +193,38 @@ def flp(c: Consensus) -> Finding:
     crashed = unique(c.process[c.kind(Kind.CRASH)])
     facts: dict[str, Any] = {
         "decided": len(first),
-        "rounds": {str(n): int(k) for n, k in zip(*np.unique(first.round, return_counts=True), strict=True)},
+        "rounds": {
+            str(n): int(k) for n, k in zip(*np.unique(first.round, return_counts=True), strict=True)
+        },
         "undecided_rounds": int(open_.round.max(initial=0)),
         "crashed": [c.names[process] for process in crashed],
     }
-    return Finding(len(rounds.per("instance")), facts=facts, remark="; ".join(_remarks(c, first, open_, len(crashed))))
+    return Finding(
+        len(rounds.per("instance")),
+        facts=facts,
+        remark="; ".join(_remarks(c, first, open_, len(crashed))),
+    )
 
 
 def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[str]:
-    """Phrases such as ``20 decisions, after 1.8 rounds on average, 5 at most`` or ``undecided after 40 rounds``."""
+    """Phrases such as ``20 decisions, after 1.8 rounds on average, 5 at most`` or
+    ``undecided after 40 rounds``.
+    """
     phrases = []
     if 0 < len(first) <= MAX_LISTED:
         values = (c.value("consensus.value", int(at)) for at in first.at)
         phrases.append(
-            "decided " + ", then ".join(f"{v} in round {n}" for v, n in zip(values, first.round, strict=True))
+            "decided "
+            + ", then ".join(f"{v} in round {n}" for v, n in zip(values, first.round, strict=True))
         )
     elif len(first):
         mean = first.round.mean()
         most = first.round.max()
-        after = f"after {mean:.2g} rounds on average, {most} at most" if most > 1 else "each in the first round"
+        after = (
+            f"after {mean:.2g} rounds on average, {most} at most"
+            if most > 1
+            else "each in the first round"
+        )
         phrases.append(f"{count(len(first), 'decision')}, {after}")
     if len(open_) and not len(first):
         last = open_[::-1].first("process")
@@ -196,5 +233,7 @@ def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[s
             for process, at in zip(last.process[:5], last.at[:5], strict=True)
         ]
         down = f", {count(crashed, 'process')} crashed" if crashed else ""
-        phrases.append(f"undecided after {count(int(open_.round.max()), 'round')}{down}: {listed(holds)}")
+        phrases.append(
+            f"undecided after {count(int(open_.round.max()), 'round')}{down}: {listed(holds)}"
+        )
     return phrases

@@ -48,65 +48,109 @@ class Generals(Timeline):
     def _orders(self, name: str) -> Orders:
         battle, order = (self.values(f"generals.{field}") for field in ("battle", "order"))
         names_some = self.shows(battle >= 0).any()
-        at = np.flatnonzero(self.named(name) & (order >= 0) & self.honest[self.process] & ((battle >= 0) | ~names_some))
+        at = np.flatnonzero(
+            self.named(name)
+            & (order >= 0)
+            & self.honest[self.process]
+            & ((battle >= 0) | ~names_some)
+        )
         return self.in_file_order(Orders(at, battle[at], order[at]))
 
     @cached_property
     def doubt(self) -> Statement | None:
-        """Why orders that name no battle may belong to different ones; None if nothing suggests that."""
+        """Why orders that name no battle may belong to different ones; None if nothing suggests
+        that.
+        """
         again = len(self.given) > 1 or len(unique(self.process[self.obeyed.at])) < len(self.obeyed)
         unnamed = again and not self.present("generals.battle").any()
         return (
-            Statement(Why.AMBIGUOUS, "orders are given or obeyed several times, and generals.battle is not recorded")
+            Statement(
+                Why.AMBIGUOUS,
+                "orders are given or obeyed several times, and generals.battle is not recorded",
+            )
             if unnamed
             else None
         )
 
     def battle(self, at: int) -> str:
         """The phrase `` in battle 3``; empty if there is only one."""
-        return f" in battle {self.value('generals.battle', at)}" if self.present("generals.battle")[at] else ""
+        return (
+            f" in battle {self.value('generals.battle', at)}"
+            if self.present("generals.battle")[at]
+            else ""
+        )
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each general was told, by whom, and what the general did."""
         table = Table(self, positions)
         battles = self.values("generals.battle")
         here = battles == battles[positions[-1]]
         names = [f"{name}, traitor" if name in self.byzantine else name for name in self.names]
-        heard = self.named("generals.order") & self.kind(Kind.RECEIVE) & self.honest[self.process] & (self.peer >= 0)
-        for at in np.flatnonzero(here & (heard | self.named("generals.command", "generals.obey")))[:MAX_PICTURED]:
+        heard = (
+            self.named("generals.order")
+            & self.kind(Kind.RECEIVE)
+            & self.honest[self.process]
+            & (self.peer >= 0)
+        )
+        for at in np.flatnonzero(here & (heard | self.named("generals.command", "generals.obey")))[
+            :MAX_PICTURED
+        ]:
             order = self.value("generals.order", at)
             verb = "commands" if self.named("generals.command")[at] else "obeys"
-            column, what = (f"{names[self.peer[at]]} says", order) if heard[at] else ("does", f"{verb}: {order}")
+            column, what = (
+                (f"{names[self.peer[at]]} says", order)
+                if heard[at]
+                else ("does", f"{verb}: {order}")
+            )
             table.add(at, names[self.process[at]], column, what, value=order)
         columns = [f"{name} says" for name in names]
-        return table.picture(f"What each loyal general heard{self.battle(positions[-1])} and then did", columns)
+        return table.picture(
+            f"What each loyal general heard{self.battle(positions[-1])} and then did", columns
+        )
 
     @cached_property
     def broken_assumptions(self) -> tuple[Statement, ...]:
         """Oral messages need more than 3m generals to tolerate m traitors (section 3)."""
         traitors = self.byzantine
-        n = self.trace.run.n or len(unique(self.process[self.named("generals.init", "generals.obey")]))
+        n = self.trace.run.n or len(
+            unique(self.process[self.named("generals.init", "generals.obey")])
+        )
         if 3 * len(traitors) < n:
             return ()
-        who = f"{len(traitors)} of {count(n, 'general')} {'are traitors' if traitors[1:] else 'is a traitor'}"
+        who = (
+            f"{len(traitors)} of {count(n, 'general')} "
+            f"{'are traitors' if traitors[1:] else 'is a traitor'}"
+        )
         return (
             Statement(
-                Assumed.FAULTS, f"{who}, but the oral-message algorithm tolerates {max(n - 1, 0) // 3 or 'none'}."
+                Assumed.FAULTS,
+                f"{who}, but the oral-message algorithm tolerates {max(n - 1, 0) // 3 or 'none'}.",
             ),
         )
 
 
-@rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle", selects=("generals.obey",))
+@rule(
+    Generals,
+    "generals.agreement",
+    "obeyed order",
+    method="orders obeyed, by battle",
+    selects=("generals.obey",),
+)
 def agreement(g: Generals) -> Finding:
     """IC1: all loyal lieutenants obey the same order."""
 
     def describe(alike: Orders) -> Violation:
         first, second = first_difference(alike, "order")[1].at.tolist()
-        names, orders = ([f(at) for at in (first, second)] for f in (g.name, lambda at: g.value("generals.order", at)))
+        names, orders = (
+            [f(at) for at in (first, second)]
+            for f in (g.name, lambda at: g.value("generals.order", at))
+        )
         return g.violation(
             "different-orders-obeyed",
-            f"{both(names)} obeyed different orders{g.battle(first)}: {orders[0]} and {orders[1]}. All loyal "
-            "lieutenants must obey the same order.",
+            f"{both(names)} obeyed different orders{g.battle(first)}: "
+            f"{orders[0]} and {orders[1]}. All loyal lieutenants must obey the same order.",
             [(at, g.text(at)) for at in (first, second)],
             facts={"generals": names, "orders": orders},
             rivals=(first, second),
@@ -138,8 +182,9 @@ def validity(g: Generals) -> Finding:
         order, wanted = (g.value("generals.order", position) for position in (at, source))
         return g.violation(
             "loyal-order-not-obeyed",
-            f"{g.name(at)} obeyed the order {order}{g.battle(at)}, but {g.name(source)}, a loyal commander, had "
-            f"ordered {wanted}. All loyal lieutenants must obey a loyal commander.",
+            f"{g.name(at)} obeyed the order {order}{g.battle(at)}, but {g.name(source)}, "
+            f"a loyal commander, had ordered {wanted}. All loyal lieutenants must obey a loyal "
+            "commander.",
             [(position, g.text(position)) for position in (source, at)],
             facts={"general": g.name(at), "commander": g.name(source), "orders": [wanted, order]},
         )

@@ -1,7 +1,8 @@
 """Partitions: append-only logs with offsets, each read by one consumer of a group at a time.
 
-Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing". The definition of a lost record
-follows Jepsen's Kafka workload, from its analysis of Redpanda 21.10.1 (2022).
+Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing". The
+definition of a lost record follows Jepsen's Kafka workload, from its analysis of Redpanda 21.10.1
+(2022).
 """
 
 from __future__ import annotations
@@ -27,16 +28,19 @@ from tracekit.trace.schema import Kind
 from tracekit.vocabulary.partition import RECORDS
 
 HANDED_OVER = Statement(
-    Why.AMBIGUOUS, "no consumer got it, but the one that took over the partition may have started after it on purpose"
+    Why.AMBIGUOUS,
+    "no consumer got it, but the one that took over the partition may have started after it on "
+    "purpose",
 )
 UNASSIGNED = Statement(
     Why.EVENTS_MISSING,
-    "the consumer may have started over; record partition.assign where it is assigned the partition or seeks",
+    "the consumer may have started over; record partition.assign where it is assigned the "
+    "partition or seeks",
 )
 OVERTAKEN = Statement(
     Why.EVENTS_MISSING,
-    "the consumer skipped this record and got it later, which only an unrecorded seek or consumer explains "
-    "(--complete declares that no event is missing)",
+    "the consumer skipped this record and got it later, which only an unrecorded seek or consumer "
+    "explains (--complete declares that no event is missing)",
 )
 
 
@@ -55,8 +59,10 @@ class Deliveries(Records):
 
     Attributes
     ----------
-    consumer: a code for the process and its start. A process in several groups is a consumer in each.
-    since: where the consumer was last assigned the partition, or gave it up; -1 if that is not recorded.
+    consumer: a code for the process and its start. A process in several groups is a consumer in
+        each.
+    since: where the consumer was last assigned the partition, or gave it up; -1 if that is not
+        recorded.
     held: whether that event was an assignment.
     """
 
@@ -95,18 +101,26 @@ class Partitions(Timeline):
         of = self.records_at(got | taken | self.named("partition.revoke"))
         consumer: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
         group = self.values("partition.group")[of.at]
-        steps = Deliveries(**of.columns, consumer=consumer[of.at], group=group, since=of.at, held=taken[of.at])
+        steps = Deliveries(
+            **of.columns, consumer=consumer[of.at], group=group, since=of.at, held=taken[of.at]
+        )
         groups = steps.per("consumer", "group", "partition")
         steps = groups.facts
         turn = np.maximum.accumulate(np.where(got[steps.at], -1, np.arange(len(steps))))
         # An event that names no partition or offset may be about any.
-        known = (turn >= groups.bounds[groups.of]) & ~isin(self.process[steps.at], self.process[self.nameless])
-        steps = replace(steps, since=np.where(known, steps.at[turn], -1), held=known & steps.held[turn])
+        known = (turn >= groups.bounds[groups.of]) & ~isin(
+            self.process[steps.at], self.process[self.nameless]
+        )
+        steps = replace(
+            steps, since=np.where(known, steps.at[turn], -1), held=known & steps.held[turn]
+        )
         return steps[(got & self.has_offset)[steps.at]]
 
     @cached_property
     def follows(self) -> Bool:
-        """Whether each delivery after the first belongs to the same assignment as the previous one."""
+        """Whether each delivery after the first belongs to the same assignment as the previous
+        one.
+        """
         same: Bool = np.diff(self.delivered.codes("consumer", "group", "partition", "since")) == 0
         return same
 
@@ -138,18 +152,39 @@ class Partitions(Timeline):
         """Names the offset of an event's record: ``offset 3 of orders/0``."""
         return f"offset {self.value('partition.offset', at)} of {self.value('partition.name', at)}"
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """Who appended and who received each record, at and next to the offsets in question."""
         table = Table(self, positions)
         offset = self.numbers("partition.offset")
-        near = sorted({int(offset[at]) + step for at in positions if self.has_offset[at] for step in (-1, 0, 1)})
+        near = sorted(
+            {
+                int(offset[at]) + step
+                for at in positions
+                if self.has_offset[at]
+                for step in (-1, 0, 1)
+            }
+        )
         if not near:
             return None
         for records, verb in ((self.appended, "appends"), (self.delivered, "gets")):
-            for at in records.at[(records.partition == self.partition[positions[-1]]) & isin(records.offset, near)]:
-                record = self.value("partition.record", at) if "partition.record" in self.trace else None
-                table.add(at, f"{self.name(at)} {verb}", f"offset {offset[at]}", "✓" if record is None else record)
-        return table.picture(f"Records of {self.value('partition.name', positions[-1])}", (f"offset {k}" for k in near))
+            for at in records.at[
+                (records.partition == self.partition[positions[-1]]) & isin(records.offset, near)
+            ]:
+                record = (
+                    self.value("partition.record", at) if "partition.record" in self.trace else None
+                )
+                table.add(
+                    at,
+                    f"{self.name(at)} {verb}",
+                    f"offset {offset[at]}",
+                    "✓" if record is None else record,
+                )
+        return table.picture(
+            f"Records of {self.value('partition.name', positions[-1])}",
+            (f"offset {k}" for k in near),
+        )
 
 
 @rule(
@@ -172,15 +207,19 @@ def one_record(p: Partitions) -> Finding:
         one, other = (str(p.value("partition.record", at)) for at in (first, second))
         return p.violation(
             "two-records-at-one-offset",
-            f"Two different records are at {p.offset(first)}: {p.name(first)} recorded {one}, and {p.name(second)} "
-            f"recorded {other}. An offset must hold only one record.",
+            f"Two different records are at {p.offset(first)}: {p.name(first)} recorded {one}, "
+            f"and {p.name(second)} recorded {other}. An offset must hold only one record.",
             [(at, p.text(at)) for at in (first, second)],
             facts={"records": [one, other]},
             rivals=(first, second),
         )
 
     return one(
-        "record", per=["partition", "offset"], of=records, describe=describe, certain=np.full(len(records), True)
+        "record",
+        per=["partition", "offset"],
+        of=records,
+        describe=describe,
+        certain=np.full(len(records), True),
     )
 
 
@@ -204,10 +243,13 @@ def durability(p: Partitions) -> Finding:
     gaps = np.flatnonzero((np.diff(whose[by]) == 0) & (np.diff(got.offset[by]) > 1))
     low = np.append(steps, by[gaps])
     high = np.append(steps + 1, by[gaps + 1])
-    # Find the missing records between two deliveries by coding all three in one order of partition and offset.
+    # Find the missing records between two deliveries by coding all three in one order of partition
+    # and offset.
     codes = (missing + got[low] + got[high]).codes("partition", "offset")
     positions, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
-    step, case = expand_ranges(np.searchsorted(positions, before), np.searchsorted(positions, after))
+    step, case = expand_ranges(
+        np.searchsorted(positions, before), np.searchsorted(positions, after)
+    )
     sure = got.held[low[step]] & (step < len(steps))
     by = order_by(case, ~sure, step)
     passed, which = np.unique(case[by], return_index=True)
@@ -221,9 +263,9 @@ def durability(p: Partitions) -> Finding:
         offsets = [p.value("partition.offset", position) for position in (before, after)]
         return p.violation(
             "acknowledged-record-lost",
-            f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, but {p.name(after)} jumped "
-            f"from offset {offsets[0]} to {offsets[1]}, and no consumer got it. Acknowledged records must be "
-            "delivered.",
+            f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, "
+            f"but {p.name(after)} jumped from offset {offsets[0]} to {offsets[1]}, "
+            "and no consumer got it. Acknowledged records must be delivered.",
             [(position, p.text(position)) for position in (at, before, after)],
             facts={"passed by": p.name(after)},
         )
@@ -234,27 +276,41 @@ def durability(p: Partitions) -> Finding:
         describe,
         why,
         examined=int(received.sum()) + len(passed),
-        rests_on=(Statement(Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"),)
+        rests_on=(
+            Statement(
+                Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"
+            ),
+        )
         if sure.any()
         else (),
     )
 
 
 def _overtaken(p: Partitions, back: Int64) -> Bool:
-    """Which backward steps fetch a record that the consumer had skipped and that its group receives only there.
+    """Which backward steps fetch a record that the consumer had skipped and that its group receives
+    only there.
 
     No rebalance explains that, because a group resumes after what it has received.
     """
     got = p.delivered
     if not len(back) or len(p.nameless):
         return np.zeros(len(back), np.bool_)
-    _, same, times = np.unique(got.codes("group", "partition", "offset"), return_inverse=True, return_counts=True)
+    _, same, times = np.unique(
+        got.codes("group", "partition", "offset"), return_inverse=True, return_counts=True
+    )
     first = np.maximum.accumulate(np.where(np.append(False, p.follows), 0, np.arange(len(got))))
     refetched: Bool = (times[same] == 1) & (got.offset[first] < got.offset) & (got.since < 0)
     return refetched[back]
 
 
-@rule(Partitions, "partition.order", "delivery", "partition.name", "partition.offset", reads=("partition.group",))
+@rule(
+    Partitions,
+    "partition.order",
+    "delivery",
+    "partition.name",
+    "partition.offset",
+    reads=("partition.group",),
+)
 def order(p: Partitions) -> Finding:
     """Between assignments, a consumer receives the records of a partition in offset order."""
     got = p.delivered
@@ -267,9 +323,14 @@ def order(p: Partitions) -> Finding:
         before, at = got.at[back[i] - 1 : back[i] + 1].tolist()
         return p.violation(
             "went-back",
-            f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', before)}, without a new "
-            "assignment in between. Records of a partition must be delivered in offset order.",
-            [(position, p.text(position)) for position in (int(got.since[back[i]]), before, at) if position >= 0],
+            f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', before)}, "
+            "without a new assignment in between. Records of a partition must be delivered in "
+            "offset order.",
+            [
+                (position, p.text(position))
+                for position in (int(got.since[back[i]]), before, at)
+                if position >= 0
+            ],
             facts={"consumer": p.name(at)},
         )
 
@@ -279,13 +340,24 @@ def order(p: Partitions) -> Finding:
         describe,
         OVERTAKEN if overtaken[~sure][:1].any() else UNASSIGNED,
         examined=len(got),
-        rests_on=(Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)"),) if proven.any() else (),
+        rests_on=(Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)"),)
+        if proven.any()
+        else (),
     )
 
 
-@rule(Partitions, "partition.ownership", "delivery", "partition.name", "partition.offset", reads=("partition.group",))
+@rule(
+    Partitions,
+    "partition.ownership",
+    "delivery",
+    "partition.name",
+    "partition.offset",
+    reads=("partition.group",),
+)
 def ownership(p: Partitions) -> Finding:
-    """A consumer that gave up a partition receives nothing more from it once another of its group has it."""
+    """A consumer that gave up a partition receives nothing more from it once another of its group
+    has it.
+    """
     assigned = p.named("partition.assign")
     late = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
     late = late[::-1].first("since")  # The last one after each revocation is late if any is.
@@ -294,8 +366,12 @@ def ownership(p: Partitions) -> Finding:
     case, other = given.join(taken, "partition", "group")
     time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
     assigns = p.in_run(lambda run: run.shows(run.named("partition.assign")))
-    proven = assigns[p.process[late.at[case]]] & (p.process[late.at[case]] != p.process[taken.at[other]])
-    proven &= time.before(given.at[case], taken.at[other]) & time.before(taken.at[other], late.at[case])
+    proven = assigns[p.process[late.at[case]]] & (
+        p.process[late.at[case]] != p.process[taken.at[other]]
+    )
+    proven &= time.before(given.at[case], taken.at[other]) & time.before(
+        taken.at[other], late.at[case]
+    )
     answers = np.full(len(late), MAYBE)
     answers[case[proven]] = NO
 
@@ -305,15 +381,17 @@ def ownership(p: Partitions) -> Finding:
         new = int(taken.at[other[proven & (case == i)][0]])
         return p.violation(
             "work-after-revocation",
-            f"{p.name(at)} got {p.offset(at)} after it had given up the partition and {p.name(new)} had been assigned "
-            "it. Only the consumer that owns a partition may get its records.",
+            f"{p.name(at)} got {p.offset(at)} after it had given up the partition and "
+            f"{p.name(new)} had been assigned it. Only the consumer that owns a partition may get "
+            "its records.",
             [(position, p.text(position)) for position in (revoked, new, at)],
             facts={"consumers": [p.name(at), p.name(new)]},
         )
 
     why = Statement(
         Why.ORDER_UNKNOWN,
-        "its consumer had given up the partition, but it is not known whether another owned it by then",
+        "its consumer had given up the partition, but it is not known whether another owned it by "
+        "then",
     )
     return every(
         late,
@@ -321,5 +399,7 @@ def ownership(p: Partitions) -> Finding:
         describe,
         why,
         examined=len(p.delivered),
-        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),) if len(late) else (),
+        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),)
+        if len(late)
+        else (),
     )

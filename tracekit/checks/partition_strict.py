@@ -1,4 +1,7 @@
-"""What Jepsen's kafka workload demands beyond the other rules of partitions. They apply only if a run claims them."""
+"""What Jepsen's kafka workload demands beyond the other rules of partitions.
+
+They apply only if a run claims them.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +18,15 @@ from tracekit.results import Violation
 
 NEEDS = ("partition.name", "partition.offset")
 MISSED = Statement(
-    Why.EVENTS_MISSING, "no delivery of this record is recorded, but a poll without a result may have returned it"
+    Why.EVENTS_MISSING,
+    "no delivery of this record is recorded, but a poll without a result may have returned it",
 )
 
 
 def _claimed(name: str) -> Callable[[Execution], bool]:
-    """A glob is not enough, because many correct systems deliver a record twice or sample a partition."""
+    """A glob is not enough, because many correct systems deliver a record twice or sample a
+    partition.
+    """
     return lambda execution: name in (execution.trace.run.claims or ())
 
 
@@ -34,12 +40,16 @@ def _claimed(name: str) -> Callable[[Execution], bool]:
     reads=("partition.group",),
 )
 def contiguous(p: Partitions) -> Finding:
-    """Consumers read a partition from its beginning, and neither skip nor repeat a record within an assignment."""
+    """Consumers read a partition from its beginning, and neither skip nor repeat a record within an
+    assignment.
+    """
     return together(p, "delivery", _gaps(p), _unread(p), examined=len(p.delivered))
 
 
 def _gaps(p: Partitions) -> Finding:
-    """The deliveries that are not of the next known record after the previous one, or after a seek."""
+    """The deliveries that are not of the next known record after the previous one, or after a
+    seek.
+    """
     got = p.delivered
     known = (p.appended + p.delivered).first("partition", "offset")
     follows = np.append(False, p.follows)[: len(got)]
@@ -58,11 +68,19 @@ def _gaps(p: Partitions) -> Finding:
         at = int(got.at[row])
         earlier = int(before[row])
         proof = int(known.at[skipped[row]])
-        did = f"got {p.offset(at)} twice in a row" if repeats[row] else f"skipped the record at {p.offset(proof)}"
+        did = (
+            f"got {p.offset(at)} twice in a row"
+            if repeats[row]
+            else f"skipped the record at {p.offset(proof)}"
+        )
         return p.violation(
             "record-repeated" if repeats[row] else "record-skipped",
-            f"{p.name(at)} {did}. A consumer must get each record of its partitions once, in order.",
-            [(step, p.text(step)) for step in ((earlier, at) if repeats[row] else (proof, earlier, at))],
+            f"{p.name(at)} {did}. A consumer must get each record of its partitions once, "
+            "in order.",
+            [
+                (step, p.text(step))
+                for step in ((earlier, at) if repeats[row] else (proof, earlier, at))
+            ],
             facts={"consumer": p.name(at)},
         )
 
@@ -71,7 +89,9 @@ def _gaps(p: Partitions) -> Finding:
 
 def _unread(p: Partitions) -> Finding:
     """The acknowledged records that nobody got, although somebody got a later one."""
-    missing = p.appended[~p.appended.among(p.delivered, "partition", "offset")].first("partition", "offset")
+    missing = p.appended[~p.appended.among(p.delivered, "partition", "offset")].first(
+        "partition", "offset"
+    )
     last = p.delivered.by("offset")[::-1].first("partition")
     record, delivery = missing.join(last, "partition")
     passed = missing.offset[record] < last.offset[delivery]
@@ -83,8 +103,9 @@ def _unread(p: Partitions) -> Finding:
         other = int(later[case])
         return p.violation(
             "record-never-read",
-            f"No consumer got the acknowledged record at {p.offset(at)}, although {p.name(other)} got offset "
-            f"{p.value('partition.offset', other)}. Consumers read a partition from its beginning.",
+            f"No consumer got the acknowledged record at {p.offset(at)}, "
+            f"although {p.name(other)} got offset {p.value('partition.offset', other)}. "
+            "Consumers read a partition from its beginning.",
             [(step, p.text(step)) for step in (at, other)],
             facts={"passed by": p.name(other)},
         )
@@ -102,7 +123,9 @@ def _unread(p: Partitions) -> Finding:
     measured=True,
 )
 def producer(p: Partitions) -> Finding:
-    """A producer's records are stored once each, in the order of sending, and not at all if they were rejected."""
+    """A producer's records are stored once each, in the order of sending, and not at all if they
+    were rejected.
+    """
     stored = p.appended + p.delivered
     stored = p.in_file_order(stored[stored.record >= 0])
 
@@ -110,8 +133,9 @@ def producer(p: Partitions) -> Finding:
         first, second = alike.first("offset").at[:2].tolist()
         return p.violation(
             "record-stored-twice",
-            f"The record {p.value('partition.record', first)} is at {p.offset(first)}, and also at offset "
-            f"{p.value('partition.offset', second)}. A record that was sent once must be stored once.",
+            f"The record {p.value('partition.record', first)} is at {p.offset(first)}, "
+            f"and also at offset {p.value('partition.offset', second)}. "
+            "A record that was sent once must be stored once.",
             [(at, p.text(at)) for at in (first, second)],
             facts={"record": str(p.value("partition.record", first))},
             rivals=(first, second),
@@ -131,8 +155,8 @@ def _reordered(p: Partitions) -> Finding:
         return p.violation(
             "records-reordered",
             f"{p.name(at)} appended a record at {p.offset(at)} after one at offset "
-            f"{p.value('partition.offset', before)}. A producer's records must be stored in the order in which they "
-            "were sent.",
+            f"{p.value('partition.offset', before)}. A producer's records must be stored in the "
+            "order in which they were sent.",
             [(step, p.text(step)) for step in (before, at)],
             facts={"producer": p.name(at)},
         )
@@ -152,8 +176,9 @@ def _rejected(p: Partitions) -> Finding:
         other = int(proof[case])
         return p.violation(
             "rejected-record-delivered",
-            f"{p.name(at)} got the record {p.value('partition.record', at)}, but {p.name(other)} was told that sending "
-            "it had failed. A rejected record must not be delivered.",
+            f"{p.name(at)} got the record {p.value('partition.record', at)}, "
+            f"but {p.name(other)} was told that sending it had failed. "
+            "A rejected record must not be delivered.",
             [(step, p.text(step)) for step in (other, at)],
             facts={"consumer": p.name(at)},
         )

@@ -1,4 +1,6 @@
-"""Checks the global predicates that the user supplies with ``--never EXPR`` and ``--inevitable EXPR``."""
+"""Checks the global predicates that the user supplies with ``--never EXPR`` and
+``--inevitable EXPR``.
+"""
 
 from __future__ import annotations
 
@@ -24,26 +26,52 @@ def never(execution: Execution, options: Options) -> CheckResult:
     """No global state that the run may have passed through satisfies the expression."""
     detections = {}
     for text in options.never:
-        detection = possibly(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
-        why = _skipped_input(execution, text) or (_missing_message(execution, detection) if detection.answer else "")
-        detections[text] = _allow_for(why, detection, "possible" if detection.answer else "impossible")
+        detection = possibly(
+            execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s
+        )
+        why = _skipped_input(execution, text) or (
+            _missing_message(execution, detection) if detection.answer else ""
+        )
+        detections[text] = _allow_for(
+            why, detection, "possible" if detection.answer else "impossible"
+        )
     return _result(
         detections,
-        [_describe_possible(execution, text, detection) for text, detection in detections.items() if detection.answer],
+        [
+            _describe_possible(execution, text, detection)
+            for text, detection in detections.items()
+            if detection.answer
+        ],
     )
 
 
-@check("predicate.inevitable", applies=lambda execution: True, asked=lambda options: bool(options.inevitable))
+@check(
+    "predicate.inevitable",
+    applies=lambda execution: True,
+    asked=lambda options: bool(options.inevitable),
+)
 def inevitable(execution: Execution, options: Options) -> CheckResult:
-    """In every possible order of events, the run passed through a global state that satisfies the expression."""
+    """In every possible order of events, the run passed through a global state that satisfies the
+    expression.
+    """
     detections = {}
     for text in options.inevitable:
-        detection = definitely(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
-        why = _skipped_input(execution, text) or (_missing_event(execution, text) if detection.answer is False else "")
-        detections[text] = _allow_for(why, detection, "inevitable" if detection.answer else "avoidable")
+        detection = definitely(
+            execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s
+        )
+        why = _skipped_input(execution, text) or (
+            _missing_event(execution, text) if detection.answer is False else ""
+        )
+        detections[text] = _allow_for(
+            why, detection, "inevitable" if detection.answer else "avoidable"
+        )
     return _result(
         detections,
-        [_describe_avoidable(execution, text) for text, detection in detections.items() if detection.answer is False],
+        [
+            _describe_avoidable(execution, text)
+            for text, detection in detections.items()
+            if detection.answer is False
+        ],
     )
 
 
@@ -62,12 +90,16 @@ def _missing_message(execution: Execution, detection: Detection) -> str:
 
 
 def _missing_event(execution: Execution, text: str) -> str:
-    """Why an unrecorded event may have satisfied the expression, or an unmatched message may have forced it."""
+    """Why an unrecorded event may have satisfied the expression, or an unmatched message may have
+    forced it.
+    """
     if missing := gap_or_open_end(execution):
         return missing
     unknown = unjoined(execution.happens_before)
     # No message can force a state that no order of events reaches.
-    impossible = unknown and possibly(execution, text, budget_s=execution.options.budget_s).answer is False
+    impossible = (
+        unknown and possibly(execution, text, budget_s=execution.options.budget_s).answer is False
+    )
     return "" if impossible else unknown
 
 
@@ -80,20 +112,34 @@ def _allow_for(why: str, detection: Detection, answer: str) -> Detection:
 
 
 def _quote(reason: str, sentence: str) -> Statement:
-    """A sentence that quotes a reason and keeps its code. `Detection` declares its reason as a plain string."""
-    return reason.reworded(sentence) if isinstance(reason, Statement) else Statement(Why.UNSUPPORTED, sentence)
+    """A sentence that quotes a reason and keeps its code.
+
+    `Detection` declares its reason as a plain string.
+    """
+    return (
+        reason.reworded(sentence)
+        if isinstance(reason, Statement)
+        else Statement(Why.UNSUPPORTED, sentence)
+    )
 
 
 def _result(detections: Mapping[str, Detection], violations: Sequence[Violation]) -> CheckResult:
-    undecided = {text: detection for text, detection in detections.items() if detection.answer is None}
+    undecided = {
+        text: detection for text, detection in detections.items() if detection.answer is None
+    }
     return CheckResult(
         examined={"expressions": len(detections)},
         violations=tuple(violations),
         violations_total=len(violations),
-        reasons=tuple(_quote(detection.reason, f"{text}: {detection.reason}") for text, detection in undecided.items()),
+        reasons=tuple(
+            _quote(detection.reason, f"{text}: {detection.reason}")
+            for text, detection in undecided.items()
+        ),
         method="; ".join(dict.fromkeys(detection.method for detection in detections.values())),
         remark="; ".join(
-            detection.reason for detection in detections.values() if detection.answer is not None and detection.reason
+            detection.reason
+            for detection in detections.values()
+            if detection.answer is not None and detection.reason
         ),
         facts={"cuts_examined": sum(detection.examined for detection in detections.values())},
     )
@@ -107,7 +153,9 @@ def _describe_avoidable(execution: Execution, text: str) -> Violation:
 
 
 def _describe_possible(execution: Execution, text: str, detection: Detection) -> Violation:
-    """Describes the cut by the last event and the state of each process that the expression reads."""
+    """Describes the cut by the last event and the state of each process that the expression
+    reads.
+    """
     assert detection.cut is not None, "a possible state has its cut"
     trace = execution.trace
     order = execution.happens_before
@@ -119,7 +167,9 @@ def _describe_possible(execution: Execution, text: str, detection: Detection) ->
         recorded = ", ".join(f"{name} {state[name]}" for name in fields if name in state)
         if recorded:
             witness.append((row, recorded))
-    counts = {name: int(n) for name, n in zip(trace.processes, detection.cut.counts.tolist(), strict=True)}
+    counts = {
+        name: int(n) for name, n in zip(trace.processes, detection.cut.counts.tolist(), strict=True)
+    }
     return Violation(
         "possible-state",
         f"This may have been true right after these events: {text}",

@@ -1,8 +1,9 @@
-"""Replicated state machines: replicas that apply the same commands in the same order have the same states.
+"""Replicated state machines: replicas that apply the same commands in the same order have the same
+states.
 
-A replica is one machine at one process. See Schneider 1990, "Implementing fault-tolerant services using the state
-machine approach", and for exactly-once execution Lampson 1996, "How to build a highly available system using
-consensus".
+A replica is one machine at one process. See Schneider 1990, "Implementing fault-tolerant services
+using the state machine approach", and for exactly-once execution Lampson 1996, "How to build a
+highly available system using consensus".
 """
 
 from __future__ import annotations
@@ -31,7 +32,8 @@ from tracekit.trace.schema import Kind
 FIELDS = ("smr.machine", "smr.index", "smr.command", "smr.request", "smr.executed", "smr.state")
 
 
-# How many indices a picture shows on each side of the one in question, and the most commands that it shows.
+# How many indices a picture shows on each side of the one in question, and the most commands that
+# it shows.
 NEARBY_INDICES = 2
 MAX_PICTURED = 500
 
@@ -45,7 +47,8 @@ class ReplicaSteps(Facts):
     replica: a code for the process and the machine.
     index: the index of the last command that the state contains after the event.
     slot: a code for the machine and the index.
-    command, request, state: codes of the applied command, its client request, and the resulting state.
+    command, request, state: codes of the applied command, its client request, and the resulting
+        state.
     executed: whether the command took effect, rather than being skipped as a duplicate.
     restart: the process restarts here, or crashes with no recorded restart.
     """
@@ -85,7 +88,9 @@ class Machines(Timeline):
         """See `ReplicaSteps`."""
         index = self.numbers("smr.index")
         executed = self.flags("smr.executed", absent=True)
-        command, request, state = (self.values(f"smr.{name}") for name in ("command", "request", "state"))
+        command, request, state = (
+            self.values(f"smr.{name}") for name in ("command", "request", "state")
+        )
         events = self._events
         at = events.at
         # When a process stops, all its machines stop.
@@ -116,13 +121,18 @@ class Machines(Timeline):
 
     @property
     def _events(self) -> _MachineEvents:
-        """The events about machines, and the stops of their processes, repeated for each machine."""
+        """The events about machines, and the stops of their processes, repeated for each
+        machine.
+        """
         stops = self._restart | self._crash
         relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
         relevant |= stops & isin(self.process, self.process[relevant])
         at = np.flatnonzero(relevant & ~self.kind(Kind.FAULT) & self.honest[self.process])
-        again = np.append(self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False)
-        at = at[~(self._crash[at] & again[: len(at)])]  # A crash whose restart is recorded adds nothing.
+        again = np.append(
+            self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False
+        )
+        # A crash whose restart is recorded adds nothing.
+        at = at[~(self._crash[at] & again[: len(at)])]
         events = _MachineEvents(at, self.process[at], self.values("smr.machine")[at])
         unnamed = (events.machine < 0) & stops[at]
         kept = events[events.machine >= 0].first("process", "machine")
@@ -139,7 +149,9 @@ class Machines(Timeline):
 
     @cached_property
     def index_before(self) -> Int64:
-        """The index of the state before each step; -1 at the first, and after a restart that does not state it."""
+        """The index of the state before each step; -1 at the first, and after a restart that does
+        not state it.
+        """
         steps = self.steps
         same = np.append(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
         return np.where(same & ~steps.restart, np.roll(steps.index, 1), -1)
@@ -149,22 +161,34 @@ class Machines(Timeline):
         """The assumption about restarts that do not state their index, if there are any."""
         steps = self.steps
         unknown = (
-            (steps.restart & (steps.index < 0))[:-1] & self.applied[1:] & (steps.replica[1:] == steps.replica[:-1])
+            (steps.restart & (steps.index < 0))[:-1]
+            & self.applied[1:]
+            & (steps.replica[1:] == steps.replica[:-1])
         )
         return (
             Statement(
                 Assumed.INITIAL_VALUE,
-                "a restarted replica resumes from the state just before the next command that it applies (assumed)",
+                "a restarted replica resumes from the state just before the next command that it "
+                "applies (assumed)",
             ),
         ) * bool(unknown.any())
 
     def without_index(self, what: str) -> tuple[Statement, ...]:
         """A reason if commands, or states, are recorded without their index."""
-        lost = (self.values(f"smr.{what}") >= 0) & (self.numbers("smr.index") < 0) & ~self.kind(Kind.FAULT)
+        lost = (
+            (self.values(f"smr.{what}") >= 0)
+            & (self.numbers("smr.index") < 0)
+            & ~self.kind(Kind.FAULT)
+        )
         applied = " applied" if what == "command" else ""
         number = int(lost.sum())
         return (
-            (Statement(Why.FIELD_MISSING, f"the index of {count(number, what)}{applied} is not recorded (smr.index)"),)
+            (
+                Statement(
+                    Why.FIELD_MISSING,
+                    f"the index of {count(number, what)}{applied} is not recorded (smr.index)",
+                ),
+            )
             if number
             else ()
         )
@@ -189,7 +213,9 @@ class Machines(Timeline):
         )
         return (*reasons, why)
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each replica applied, at the indices around the one in question."""
         steps = self.steps
         table = Table(self, positions)
@@ -201,7 +227,9 @@ class Machines(Timeline):
         states = {"states", "state"} & facts.keys()
         for step in np.flatnonzero(own & isin(steps.index, indices))[:MAX_PICTURED]:
             at = steps.at[step]
-            what = self.value("smr.state" if states and self.present("smr.state")[at] else "smr.command", at)
+            what = self.value(
+                "smr.state" if states and self.present("smr.state")[at] else "smr.command", at
+            )
             table.add(at, self.name(at), f"index {steps.index[step]}", what, value=what)
         title = f"{'States' if states else 'Commands applied'}, by index"
         return table.picture(title, [f"index {index}" for index in indices])
@@ -232,9 +260,12 @@ def slot_agreement(machines: Machines) -> Finding:
         index = pair.index[0]
         return machines.violation(
             "different-commands-applied",
-            f"{both(names)} applied different commands at {machines.where(pair)}: {commands[0]} and {commands[1]}. "
-            "All replicas must apply the same command there.",
-            [(at, f"applies command {index}: {c}") for at, c in zip(pair.at, commands, strict=True)],
+            f"{both(names)} applied different commands at {machines.where(pair)}: "
+            f"{commands[0]} and {commands[1]}. All replicas must apply the same command there.",
+            [
+                (at, f"applies command {index}: {c}")
+                for at, c in zip(pair.at, commands, strict=True)
+            ],
             facts={"index": index, "processes": names, "commands": commands},
             rivals=pair.at,
         )
@@ -247,7 +278,8 @@ def slot_agreement(machines: Machines) -> Finding:
         describe=describe,
         certain=np.full(len(applied), True),
         examined=len(applied),
-        reasons=machines.without_index("command") or machines.merely_counts("smr.command", "smr.index"),
+        reasons=machines.without_index("command")
+        or machines.merely_counts("smr.command", "smr.index"),
     )
 
 
@@ -259,19 +291,35 @@ def state(machines: Machines) -> Finding:
 
     def describe(alike: ReplicaSteps) -> Violation:
         _, pair = first_difference(alike, "state")
-        digests, names = ([f(at) for at in pair.at] for f in (partial(machines.value, "smr.state"), machines.name))
+        digests, names = (
+            [f(at) for at in pair.at] for f in (partial(machines.value, "smr.state"), machines.name)
+        )
         same = bool(pair.command[0] == pair.command[1] >= 0)
-        though = f", although both applied {machines.value('smr.command', pair.at[0])}" if same else ""
+        though = (
+            f", although both applied {machines.value('smr.command', pair.at[0])}" if same else ""
+        )
         return machines.violation(
             "states-differ",
-            f"{both(names)} {'have' if names[0] != names[1] else 'has'} different states after {machines.where(pair)}: "
-            f"{digests[0]} and {digests[1]}{though}.",
-            [(at, f"{machines.text(at)}, state {d}") for at, d in zip(pair.at, digests, strict=True)],
-            facts={"index": pair.index[0], "processes": names, "states": digests, "same_command": same},
+            f"{both(names)} {'have' if names[0] != names[1] else 'has'} different states after "
+            f"{machines.where(pair)}: {digests[0]} and {digests[1]}{though}.",
+            [
+                (at, f"{machines.text(at)}, state {d}")
+                for at, d in zip(pair.at, digests, strict=True)
+            ],
+            facts={
+                "index": pair.index[0],
+                "processes": names,
+                "states": digests,
+                "same_command": same,
+            },
             rivals=pair.at,
         )
 
-    missing = () if len(states) or not machines.applied.any() else missing_fields(machines.execution, "smr.state")
+    missing = (
+        ()
+        if len(states) or not machines.applied.any()
+        else missing_fields(machines.execution, "smr.state")
+    )
     return one(
         "state",
         per=["slot"],
@@ -303,12 +351,17 @@ def prefix(machines: Machines) -> Finding:
         anomaly = "applied-again"
         why = f"again, although its state already included commands up to {last}"
         if index > last + 1:
-            missing = f"command {last + 1}" if index == last + 2 else f"commands {last + 1} to {index - 1}"
+            missing = (
+                f"command {last + 1}"
+                if index == last + 2
+                else f"commands {last + 1} to {index - 1}"
+            )
             anomaly = "applied-too-early"
             why = f"without {missing}"
         return machines.violation(
             anomaly,
-            f"{name} applied command {index} ({command}) {why}. Commands must be applied in order, each once.",
+            f"{name} applied command {index} ({command}) {why}. "
+            "Commands must be applied in order, each once.",
             [(p, machines.text(p)) for p in (machines.steps.at[chosen[case] - 1], at)],
             facts={"process": name, "index": index, "state": last},
             missing=_line_before(name, index, last),
@@ -316,16 +369,35 @@ def prefix(machines: Machines) -> Finding:
 
     reasons = machines.without_index("command")
     whole = machines.of_run
-    if machines.applied.any() and not len(known) and not (whole.index_before[whole.applied] >= 0).any():
-        reasons += (Statement(Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"),)
-    return every(known, answer(known.index == before + 1), describe, reasons=reasons, rests_on=machines.rests_on)
+    if (
+        machines.applied.any()
+        and not len(known)
+        and not (whole.index_before[whole.applied] >= 0).any()
+    ):
+        reasons += (
+            Statement(
+                Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"
+            ),
+        )
+    return every(
+        known,
+        answer(known.index == before + 1),
+        describe,
+        reasons=reasons,
+        rests_on=machines.rests_on,
+    )
 
 
 def _line_before(name: str, index: int, last: int) -> str:
-    """The single missing line that would explain why command `index` follows the state after command `last`."""
+    """The single missing line that would explain why command `index` follows the state after
+    command `last`.
+    """
     if index == last + 2:
         return f"{name} applies command {last + 1}"
-    return f"{name} {'restarts from' if index <= last else 'installs'} the state after command {index - 1}"
+    return (
+        f"{name} {'restarts from' if index <= last else 'installs'} the state after command "
+        f"{index - 1}"
+    )
 
 
 @smr_rule(
@@ -339,7 +411,12 @@ def exactly_once(machines: Machines) -> Finding:
     steps = machines.steps
     of_client = machines.applied & (steps.request >= 0)
     if not of_client.any():
-        return Finding(0, reasons=missing_fields(machines.execution, "smr.request") if machines.applied.any() else ())
+        return Finding(
+            0,
+            reasons=missing_fields(machines.execution, "smr.request")
+            if machines.applied.any()
+            else (),
+        )
     earlier = _executed_again(machines, of_client & steps.executed)
     again = np.flatnonzero(earlier >= 0)
     repeated = _Repeated(again, earlier[again])
@@ -357,8 +434,8 @@ def exactly_once(machines: Machines) -> Finding:
         )
         return machines.violation(
             "executed-again",
-            f"{name} executed request {request} again, as command {steps.index[second]}, although its state already "
-            f"included it (command {steps.index[first]}).{kept}",
+            f"{name} executed request {request} again, as command {steps.index[second]}, "
+            f"although its state already included it (command {steps.index[first]}).{kept}",
             [(at, machines.text(at)) for at in steps.at[[first, *restarts, second]]],
             facts={
                 "process": name,
@@ -367,11 +444,14 @@ def exactly_once(machines: Machines) -> Finding:
                 "before": steps.index[first],
                 "restarted": len(restarts) > 0,
             },
-            missing="" if len(restarts) else f"{name} restarts from a state before command {steps.index[first]}",
+            missing=""
+            if len(restarts)
+            else f"{name} restarts from a state before command {steps.index[first]}",
         )
 
     assumed = Statement(
-        Assumed.CONVENTION, "every command applied was executed (assumed: smr.executed is not recorded)"
+        Assumed.CONVENTION,
+        "every command applied was executed (assumed: smr.executed is not recorded)",
     )
     return Finding(
         int(of_client.sum()),
@@ -386,20 +466,26 @@ def exactly_once(machines: Machines) -> Finding:
 
 
 def _executed_again(machines: Machines, executed: Bool) -> Int64:
-    """For each step, the earlier step whose request it repeats while the state still contains it; -1 if none."""
+    """For each step, the earlier step whose request it repeats while the state still contains it;
+    -1 if none.
+    """
     steps = machines.steps
     applied = machines.applied
     n = len(machines.steps)
     # A restart that does not state its index resumes just before the next applied command.
     following = np.minimum.accumulate(np.where(applied, np.arange(n), n)[::-1])[::-1]
     there = np.minimum(following, n - 1)
-    recovered = np.where((following < n) & (steps.replica[there] == steps.replica), steps.index[there] - 1, 1 << 62)
+    recovered = np.where(
+        (following < n) & (steps.replica[there] == steps.replica), steps.index[there] - 1, 1 << 62
+    )
     state = np.where(steps.restart & (steps.index < 0), recovered, steps.index)
     chosen = np.flatnonzero(executed | (~applied & ((steps.index >= 0) | steps.restart)))
     request = np.where(executed, steps.codes("replica", "request"), -1)[chosen]
     again = np.empty(len(chosen), np.int64)
     earlier = np.full(n, -1)
     loops = kernels("smr", work=len(machines.rows))
-    loops.executed_again(steps.replica[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again)
+    loops.executed_again(
+        steps.replica[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again
+    )
     earlier[chosen[again >= 0]] = chosen[again[again >= 0]]
     return earlier

@@ -1,6 +1,7 @@
 """The system model of a run: how timely its network was, and which processes failed in which way.
 
-The timing models follow Dwork, Lynch & Stockmeyer 1988, and the kinds of failure Hadzilacos & Toueg 1994, section 2.
+The timing models follow Dwork, Lynch & Stockmeyer 1988, and the kinds of failure Hadzilacos & Toueg
+1994, section 2.
 """
 
 from __future__ import annotations
@@ -53,7 +54,9 @@ class Faults(Timeline):
 
     @property
     def most_down(self) -> int | None:
-        """The most processes that were down at once; None if the events of different processes have no order."""
+        """The most processes that were down at once; None if the events of different processes have
+        no order.
+        """
         if not len(self.time_rank):
             return None
         change = self.kind(Kind.CRASH).astype(np.int64) - self.kind(Kind.RESTART)
@@ -78,13 +81,19 @@ def _failed(execution: Execution) -> bool:
     method="declared network, measured delays, recorded faults",
 )
 def system_model(f: Faults) -> Finding:
-    """How timely the network was, and which processes failed in which way (measured, never a failure)."""
+    """How timely the network was, and which processes failed in which way (measured, never a
+    failure).
+    """
     run = f.trace.run
     delays = f.execution.derive(Delays)
     measured = FITTING[fit(delays)["fits"]] if len(delays.arrivals) else None
     declared = NETWORKS.get(run.network or "")
     processes = run.n or len([name for name in f.names if name != NEMESIS])
-    failed = {"crashed": f.crashed, "omitted messages": f.affected_by(OMISSIONS), "Byzantine": f.affected_by(BYZANTINE)}
+    failed = {
+        "crashed": f.crashed,
+        "omitted messages": f.affected_by(OMISSIONS),
+        "Byzantine": f.affected_by(BYZANTINE),
+    }
     links = [name.removeprefix("fault.") for name in LINKS if f.named(name).any()]
     facts: dict[str, Any] = {
         "network_declared": declared,
@@ -100,7 +109,9 @@ def system_model(f: Faults) -> Finding:
 
 def _remark(facts: Mapping[str, Any]) -> str:
     """Summarizes it: ``asynchronous network that lost messages; 2 of 5 processes crashed``."""
-    network = facts["network_declared"] or (f"{facts['delays_fit']} (by its delays)" if facts["delays_fit"] else "")
+    network = facts["network_declared"] or (
+        f"{facts['delays_fit']} (by its delays)" if facts["delays_fit"] else ""
+    )
     lost = " that lost messages" if facts["links"] else ""
     prefix = f"{network} network{lost}; ".lstrip() if network or lost else ""
     ways = {way: len(names) for way, names in facts["failed"].items() if names}
@@ -109,8 +120,13 @@ def _remark(facts: Mapping[str, Any]) -> str:
     verb = "were " if ways.get("Byzantine", 0) > 1 else "was "
     numbers = [str(number) for number in ways.values()]
     numbers[0] += f" of {count(facts['processes'], 'process')}"
-    how = [f"{number} {verb if way == 'Byzantine' else ''}{way}" for number, way in zip(numbers, ways, strict=True)]
+    how = [
+        f"{number} {verb if way == 'Byzantine' else ''}{way}"
+        for number, way in zip(numbers, ways, strict=True)
+    ]
     if ways.get("crashed", 0) > 1 and facts["most_down"]:
         how[0] += f" (at most {facts['most_down']} at a time)"
-    tolerance = "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
+    tolerance = (
+        "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
+    )
     return f"{prefix}{listed(how)}{tolerance}"

@@ -67,7 +67,9 @@ class Delays(Channels):
         self.clock = "true_time_ns" if true is not None and bool(true.present.any()) else "time_ns"
         column = self.trace.get(self.clock)
         if column is None or column.values.dtype != np.int64:
-            column = Column(np.zeros(len(self.trace), np.int64), np.zeros(len(self.trace), np.bool_))
+            column = Column(
+                np.zeros(len(self.trace), np.int64), np.zeros(len(self.trace), np.bool_)
+            )
         self.time = column.values
         self.timed = column.present
 
@@ -89,7 +91,11 @@ class Delays(Channels):
     @cached_property
     def skew(self) -> Skew:
         """How far simultaneous readings of two processes may differ."""
-        return Skew.uniform(self.trace, 0) if self.clock == "true_time_ns" else Skew.declared(self.trace)
+        return (
+            Skew.uniform(self.trace, 0)
+            if self.clock == "true_time_ns"
+            else Skew.declared(self.trace)
+        )
 
     @cached_property
     def last_seen(self) -> Int64:
@@ -99,13 +105,18 @@ class Delays(Channels):
         return last
 
     def too_long(self, sent: Int64, until: Int64, sender: Codes, receiver: Codes) -> Bool:
-        """Which intervals exceed the declared bound by more than skew explains. The bound holds from stabilization on.
+        """Which intervals exceed the declared bound by more than skew explains.
 
-        Times and bounds are within 2^62. Values far below the bound are clamped, because they would overflow.
+        The bound holds from stabilization on.
+
+        Times and bounds are within 2^62. Values far below the bound are clamped, because they would
+        overflow.
         """
         bounds = self.trace.run.bounds
         start = np.maximum(sent, bounds.get("gst_ns", NO_READING))
-        exceeds: Bool = np.maximum(until - start, NO_READING) - bounds["delay_ns"] > self.skew[sender, receiver]
+        exceeds: Bool = (
+            np.maximum(until - start, NO_READING) - bounds["delay_ns"] > self.skew[sender, receiver]
+        )
         return exceeds
 
 
@@ -121,19 +132,33 @@ class Delays(Channels):
     declaration="assume.bounds.delay_ns",
 )
 def synchrony(d: Delays) -> Finding:
-    """Messages arrive within the declared bound: always, or from the declared time of stabilization on."""
+    """Messages arrive within the declared bound: always, or from the declared time of stabilization
+    on.
+    """
     guesses = hints(d)
     measured = fit(d) if len(d.arrivals) else {}
     phrases = [_describe_fit(measured)] if measured else []
     if guesses:
-        more = f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
+        more = (
+            f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
+        )
         phrases.append(f"guess: {guesses[0]}{more}")
-    shown: dict[str, Any] = {"facts": {"hints": guesses, **measured}, "remark": "; ".join(phrases), "remarkable": False}
+    shown: dict[str, Any] = {
+        "facts": {"hints": guesses, **measured},
+        "remark": "; ".join(phrases),
+        "remarkable": False,
+    }
     if "delay_ns" not in d.trace.run.bounds:
         return Finding(0, **shown)
     undelivered = [*eventually(d)]
-    examined = len(d.arrivals) + sum(len(finding.broken) + len(finding.undecided) for finding in undelivered)
-    reasons = () if examined else (Statement(Why.FIELD_MISSING, f"no message has {d.clock} at both ends"),)
+    examined = len(d.arrivals) + sum(
+        len(finding.broken) + len(finding.undecided) for finding in undelivered
+    )
+    reasons = (
+        ()
+        if examined
+        else (Statement(Why.FIELD_MISSING, f"no message has {d.clock} at both ends"),)
+    )
     return together(
         d,
         "message",
@@ -155,18 +180,22 @@ def in_time(d: Delays) -> Iterator[Finding]:
     total = len(arrivals)
     unjudged = arrivals.at[d.skew[sender, receiver] == UNDECLARED]
     undeclared = Statement(
-        Why.UNDECLARED, "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)"
+        Why.UNDECLARED,
+        "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)",
     )
     yield Finding(total - len(unjudged), undecided=unjudged, why=undeclared)
     late = arrivals.at[d.too_long(arrivals.sent, arrivals.sent + arrivals.delay, sender, receiver)]
     earlier = d.execution.derive(earlier_receipts)
-    why = earlier and earlier.reworded(f"it was late, unless it was also received earlier ({earlier})")
+    why = earlier and earlier.reworded(
+        f"it was late, unless it was also received earlier ({earlier})"
+    )
     stable = bounds.get("gst_ns")
     since = "." if stable is None else f", from {duration(stable)} on."
     yield d.forbid(
         "late-message",
         late,
-        "The message from {send} to {receive} took {delay}, but the declared bound is {declared}" + since,
+        "The message from {send} to {receive} took {delay}, but the declared bound is {declared}"
+        + since,
         bool(earlier),
         why,
         of=total,
@@ -191,8 +220,8 @@ def eventually(d: Delays) -> Iterator[Finding]:
     yield d.forbid(
         "message-not-in-time",
         sends,
-        "The message sent at {receive} did not arrive within the declared {declared}. Its channel is declared "
-        "reliable, and its receiver was up.",
+        "The message sent at {receive} did not arrive within the declared {declared}. "
+        "Its channel is declared reliable, and its receiver was up.",
         explained,
         why and why.reworded(f"it was not received by its deadline, but {why}"),
         of=len(d.messages.sends),
@@ -201,13 +230,17 @@ def eventually(d: Delays) -> Iterator[Finding]:
 
 
 def fit(d: Delays) -> dict[str, Any]:
-    """Measures the largest delay, the largest in the second half of the run, and since when none was larger."""
+    """Measures the largest delay, the largest in the second half of the run, and since when none
+    was larger.
+    """
     sent = d.arrivals.sent
     delay = d.arrivals.delay
     largest = int(delay.max())
     later = int(delay[len(delay) // 2 :].max())
     over = np.flatnonzero(delay > later)
-    partial = len(delay) >= MIN_MESSAGES and len(over) > 0 and later * STABILIZATION_FACTOR <= largest
+    partial = (
+        len(delay) >= MIN_MESSAGES and len(over) > 0 and later * STABILIZATION_FACTOR <= largest
+    )
     return {
         "messages": len(delay),
         "clock": d.clock,
@@ -241,25 +274,31 @@ def hints(d: Delays) -> list[str]:
     # A message that was sent just before a log or the run ended may still have been in flight.
     due = d.time[sends] + int(d.arrivals.delay.max(initial=0))
     chosen = after, after & (due <= d.last_seen.max()), due <= d.last_seen[to]
-    unheard, overdue, ignored = (np.bincount(to[which], minlength=len(processes)) for which in chosen)
+    unheard, overdue, ignored = (
+        np.bincount(to[which], minlength=len(processes)) for which in chosen
+    )
     unheard[overdue == 0] = 0
     unheard[d.last_seen == NO_READING] = 0
     unheard[d.trace.process[d.trace.is_kind(Kind.CRASH)]] = 0
     return [
         *_equivocations(d),
         *(
-            f"{processes[p]} may have crashed: {count(int(unheard[p]), 'message')} sent to it after its last event"
+            f"{processes[p]} may have crashed: {count(int(unheard[p]), 'message')} sent to it "
+            "after its last event"
             for p in np.flatnonzero(unheard)
         ),
         *(
-            f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while it was up"
+            f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while "
+            "it was up"
             for p in np.flatnonzero(ignored)
         ),
     ]
 
 
 def _unexplained(d: Delays, sends: Int64) -> Int64:
-    """The undelivered messages that no recorded fault explains: a drop, or an outage before they could have arrived."""
+    """The undelivered messages that no recorded fault explains: a drop, or an outage before they
+    could have arrived.
+    """
     trace = d.trace
     ids = d.trace.get("message")
     drops = trace.named("fault.drop")
@@ -275,7 +314,11 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
     longest = int(d.arrivals.delay.max(initial=0))
     for episode in episodes(trace, faults[order_by(d.time[faults])].tolist()):
         begin = int(d.time[episode.start]) - longest
-        end = len(sent) if episode.end is None else np.searchsorted(sent, d.time[episode.end], side="right")
+        end = (
+            len(sent)
+            if episode.end is None
+            else np.searchsorted(sent, d.time[episode.end], side="right")
+        )
         during = slice(np.searchsorted(sent, max(begin, NO_READING)), end)
         sender = trace.process[sends[during]]
         receiver = d.peer[sends[during]]
@@ -283,7 +326,9 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
             side = np.full(len(trace.processes) + 1, -1)
             for number, group in enumerate(episode.groups):
                 side[[trace.process_code(name) for name in group.split()]] = number
-            apart = (side[sender] != side[receiver]) & (np.minimum(side[sender], side[receiver]) >= 0)
+            apart = (side[sender] != side[receiver]) & (
+                np.minimum(side[sender], side[receiver]) >= 0
+            )
             explained[during] |= apart | (not episode.groups)
         elif episode.state in OUTAGES:
             explained[during] |= receiver == trace.process_code(episode.process)
@@ -292,7 +337,9 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
 
 
 def _equivocations(d: Delays) -> Iterator[str]:
-    """Describes events that reuse a message id or a sequence number of their process with different contents."""
+    """Describes events that reuse a message id or a sequence number of their process with different
+    contents.
+    """
     trace = d.trace
     messages = d.messages
     program = d.execution.program_order
@@ -302,7 +349,9 @@ def _equivocations(d: Delays) -> Iterator[str]:
     sends = sends[order_by(trace.process[sends], messages.identity[sends], sends)]
     rows = program.rows[: 0 if program.counted else None]
     named = {"name", "f", "key", "value", "message", "peer"}
-    event_columns = [column for name, column in trace.columns.items() if "." in name or name in named]
+    event_columns = [
+        column for name, column in trace.columns.items() if "." in name or name in named
+    ]
     for what, events, number, contents in (
         ("message id", sends, messages.identity, message_columns),
         ("place", rows, trace.seq, [Column(trace.kind), *event_columns]),

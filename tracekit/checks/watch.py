@@ -40,7 +40,10 @@ class Changes(Facts):
 
 @immutable
 class WatchSteps(Changes):
-    """The steps of watches: a creation, an event, or a progress notification. `watch` is a code for the watch."""
+    """The steps of watches: a creation, an event, or a progress notification.
+
+    `watch` is a code for the watch.
+    """
 
     watch: Int64
     event: Bool
@@ -48,7 +51,10 @@ class WatchSteps(Changes):
 
     @property
     def done(self) -> Int64:
-        """The revision up to which each step promises that nothing more will come. A revision may change many keys."""
+        """The revision up to which each step promises that nothing more will come.
+
+        A revision may change many keys.
+        """
         return self.revision - ~self.progress
 
     @property
@@ -58,7 +64,10 @@ class WatchSteps(Changes):
 
     @property
     def goes_back(self) -> Bool:
-        """Which steps of one watch go back. The store may be behind the revision that a watch asks for."""
+        """Which steps of one watch go back.
+
+        The store may be behind the revision that a watch asks for.
+        """
         late_event = self.event & (self.revision <= np.maximum.accumulate(self.done))
         return late_event | (self.progress & (self.revision < np.maximum.accumulate(self.reported)))
 
@@ -76,13 +85,22 @@ class Watches(Timeline):
 
     @cached_property
     def watches(self) -> Groups[WatchSteps]:
-        """Each watch with its steps in order. A creation begins a new watch, and so does a restart of the client."""
-        create, event, progress = (self.named(f"watch.{name}") for name in ("create", "event", "progress"))
+        """Each watch with its steps in order.
+
+        A creation begins a new watch, and so does a restart of the client.
+        """
+        create, event, progress = (
+            self.named(f"watch.{name}") for name in ("create", "event", "progress")
+        )
         incarnation = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
         name = self.values("watch.id")
         at = np.flatnonzero(create | event | progress)
         at = at[order_by(incarnation[at], name[at])]
-        begins = create[at] | (np.diff(incarnation[at], prepend=0) != 0) | (np.diff(name[at], prepend=0) != 0)
+        begins = (
+            create[at]
+            | (np.diff(incarnation[at], prepend=0) != 0)
+            | (np.diff(name[at], prepend=0) != 0)
+        )
         key = self.values("watch.key", partial(bisect_left, self.keys))
         revision = self.numbers("watch.revision")
         steps = WatchSteps(at, key[at], revision[at], np.cumsum(begins), event[at], progress[at])
@@ -105,12 +123,16 @@ class Watches(Timeline):
 
     @cached_property
     def changes(self) -> Changes:
-        """Every known change once, by revision: acknowledged writes, and what any watch reported."""
+        """Every known change once, by revision: acknowledged writes, and what any watch
+        reported.
+        """
         return (self.written + self.events).first("revision", "key")
 
     @cached_property
     def with_creations(self) -> tuple[WatchSteps, WatchSteps]:
-        """The events of the watches whose keys are recorded, and the creation of each event's watch."""
+        """The events of the watches whose keys are recorded, and the creation of each event's
+        watch.
+        """
         steps = self.watches.facts
         created = steps[~steps.event & ~steps.progress & (steps.key >= 0)]
         event, creation = self.events.join(created, "watch")
@@ -126,17 +148,25 @@ class Watches(Timeline):
         return self.flags("watch.prefix")
 
     def due(self, watch: WatchSteps) -> Changes | None:
-        """The known changes that a watch must have reported by its last step; None if its keys are not recorded."""
+        """The known changes that a watch must have reported by its last step; None if its keys are
+        not recorded.
+        """
         if watch.event[0] or watch.progress[0] or watch.key[0] < 0:
             return None
         low = int(watch.key[0])
         high = self.prefix_end(low) if self._prefix[watch.at[0]] else low + 1
         done = watch.done if watch.revision[0] > 0 or len(watch) == 1 else watch.done[1:]
-        window = self.changes[slice(*np.searchsorted(self.changes.revision, [done[0], done.max()], "right"))]
+        window = self.changes[
+            slice(*np.searchsorted(self.changes.revision, [done[0], done.max()], "right"))
+        ]
         return window[(low <= window.key) & (window.key < high)]
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What each client saw around a missed revision, or else what the watch reported, in order."""
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
+        """What each client saw around a missed revision, or else what the watch reported, in
+        order.
+        """
         if "missed" not in facts:
             return self._picture_reports(positions)
         table = Table(self, positions)
@@ -145,7 +175,9 @@ class Watches(Timeline):
             table.add(at, self.name(at), str(revision), self.keys[key], wrong=False)
         table.add(positions[-1], facts["process"], str(facts["revision"]), f"missed {facts['key']}")
         revisions = np.union1d(near.revision, [facts["revision"]])
-        return table.picture("The keys that each client saw change, by revision", map(str, revisions))
+        return table.picture(
+            "The keys that each client saw change, by revision", map(str, revisions)
+        )
 
     def _picture_reports(self, positions: Sequence[int]) -> Mapping[str, Any] | None:
         table = Table(self, positions)
@@ -176,13 +208,19 @@ def unique(w: Watches) -> Finding:
         revision = alike.revision[0]
         return w.violation(
             "watch-event-repeated",
-            f"{name} saw the change of {key} at revision {revision} twice in one watch. A watch must report each "
-            "change only once.",
+            f"{name} saw the change of {key} at revision {revision} twice in one watch. "
+            "A watch must report each change only once.",
             [(at, w.text(at)) for at in alike.at[:2]],
             facts={"process": name, "key": key, "revision": revision},
         )
 
-    return one("at", per=["watch", "revision", "key"], of=w.events, describe=describe, examined=len(w.events))
+    return one(
+        "at",
+        per=["watch", "revision", "key"],
+        of=w.events,
+        describe=describe,
+        examined=len(w.events),
+    )
 
 
 @rule(
@@ -194,7 +232,9 @@ def unique(w: Watches) -> Finding:
     reads=("watch.id",),
 )
 def ordered(w: Watches) -> Finding:
-    """A watch never goes back before an event, a progress notification, or the revision that it started from."""
+    """A watch never goes back before an event, a progress notification, or the revision that it
+    started from.
+    """
     late = [(watch, step) for watch in w.watches for step in np.flatnonzero(watch.goes_back)[:1]]
 
     def describe(case: tuple[WatchSteps, int]) -> Violation:
@@ -204,7 +244,11 @@ def ordered(w: Watches) -> Finding:
         name = w.name(watch.at[step])
         revision = watch.revision[step]
         saw = "saw revision" if watch.event[step] else "got a progress notification for revision"
-        how = "after a progress notification for" if watch.progress[ahead] else "in a watch that starts at"
+        how = (
+            "after a progress notification for"
+            if watch.progress[ahead]
+            else "in a watch that starts at"
+        )
         return w.violation(
             "watch-event-out-of-order" if watch.event[step] else "watch-progress-out-of-order",
             f"{name} {saw} {revision} {'after' if watch.event[ahead] else how} revision "
@@ -239,13 +283,15 @@ def atomic(w: Watches) -> Finding:
     split = groups.facts[response[groups.facts.at] != response[first]].first("watch", "revision")
 
     def describe(case: int) -> Violation:
-        alike = events[(events.watch == split.watch[case]) & (events.revision == split.revision[case])]
+        alike = events[
+            (events.watch == split.watch[case]) & (events.revision == split.revision[case])
+        ]
         steps = sorted([int(alike.at[0]), int(split.at[case])])
         name = w.name(split.at[case])
         return w.violation(
             "watch-revision-split",
-            f"{name} got the changes of revision {split.revision[case]} in separate responses. A watch must report a "
-            "revision in one response, so that a client can resume after it.",
+            f"{name} got the changes of revision {split.revision[case]} in separate responses. "
+            "A watch must report a revision in one response, so that a client can resume after it.",
             [(at, f"{w.text(at)}, in response {response[at]}") for at in steps],
             facts={"process": name, "revision": split.revision[case]},
         )
@@ -272,7 +318,9 @@ def own_keys(w: Watches) -> Finding:
     events, created = w.with_creations
     ends = np.array([w.prefix_end(key) for key in range(len(w.keys))])
     # A log that does not say whether a key is a prefix may still mean one.
-    high = np.where(w.flags("watch.prefix", absent=True)[created.at], ends[created.key], created.key + 1)
+    high = np.where(
+        w.flags("watch.prefix", absent=True)[created.at], ends[created.key], created.key + 1
+    )
     foreign = np.flatnonzero((events.key < created.key) | (events.key >= high))
 
     def describe(case: int) -> Violation:
@@ -282,7 +330,8 @@ def own_keys(w: Watches) -> Finding:
         key = w.keys[events.key[foreign[case]]]
         return w.violation(
             "watch-event-unwatched",
-            f"{name} saw a change of {key}, which it does not watch. A watch must report only its own keys.",
+            f"{name} saw a change of {key}, which it does not watch. "
+            "A watch must report only its own keys.",
             [(step, w.text(step)) for step in (start, at)],
             facts={"process": name, "key": key},
         )
@@ -316,12 +365,15 @@ def complete(w: Watches) -> Finding:
         revision = missed.revision[0]
         passed = int(np.argmax(watch.done >= revision))
         proof = missed.at[0]
-        change = f"writes to {key} at revision {revision}" if w.kind(Kind.OK)[proof] else w.text(proof)
+        change = (
+            f"writes to {key} at revision {revision}" if w.kind(Kind.OK)[proof] else w.text(proof)
+        )
         others = f" It missed {count(more, 'more change')}." if more else ""
         return w.violation(
             "watch-event-missing",
-            f"{name} never saw the change of {key} at revision {revision}, although its watch reached revision "
-            f"{watch.revision[passed]}.{others} A watch must report every change to its keys.",
+            f"{name} never saw the change of {key} at revision {revision}, "
+            f"although its watch reached revision {watch.revision[passed]}.{others} A watch must "
+            "report every change to its keys.",
             [(proof, change), *((at, w.text(at)) for at in watch.at[[0, passed - 1, passed]])],
             facts={"process": name, "key": key, "revision": revision, "missed": more + 1},
         )
@@ -334,5 +386,7 @@ def complete(w: Watches) -> Finding:
         describe,
         doubt=doubt,
         undecided=np.array(unknown, np.int64),
-        why=Statement(Why.FIELD_MISSING, "the watched keys are not recorded (watch.create with watch.key)"),
+        why=Statement(
+            Why.FIELD_MISSING, "the watched keys are not recorded (watch.create with watch.key)"
+        ),
     )

@@ -1,4 +1,6 @@
-"""What the events of a watch say about a change: its type, its value, and the key's previous state."""
+"""What the events of a watch say about a change: its type, its value, and the key's previous
+state.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,8 @@ FIRST_REVISION = 1
 """The revision of an empty store."""
 UNRECORDED = Statement(
     Why.EVENTS_MISSING,
-    "no recorded client wrote this value, but another may have (--complete declares that no event is missing)",
+    "no recorded client wrote this value, but another may have (--complete declares that no event "
+    "is missing)",
 )
 
 
@@ -62,8 +65,14 @@ class Contents(Watches):
         """For each write or watch event, what it says that the key held afterward."""
         f = self.texts("f", lambda f: {"write": 0, "put": 0, "cas": 1}.get(f, -1))
         plain = np.where(self.present("value"), self.coded("value"), DELETED)
-        written = np.select([f == 0, f == 1], [plain, self.values("value", partial(self._code, of_cas=True))], UNKNOWN)
-        reported = np.where(self.texts("watch.type", "delete".__eq__) == 1, DELETED, self.coded("watch.value"))
+        written = np.select(
+            [f == 0, f == 1],
+            [plain, self.values("value", partial(self._code, of_cas=True))],
+            UNKNOWN,
+        )
+        reported = np.where(
+            self.texts("watch.type", "delete".__eq__) == 1, DELETED, self.coded("watch.value")
+        )
         return np.where(self.named("watch.event"), reported, written)
 
     def versions(self, changes: Changes) -> Versions:
@@ -71,17 +80,25 @@ class Contents(Watches):
         return Versions(changes.at, changes.key, changes.revision, self.value_left[changes.at])
 
     def unconfirmed(self, events: Versions) -> Bool:
-        """Which events report a value for a recorded key that no write without a known revision could have left."""
+        """Which events report a value for a recorded key that no write without a known revision
+        could have left.
+        """
         key = self.values("key", partial(bisect_left, self.keys))
-        calls = np.flatnonzero((self.texts("f", lambda f: f not in ("read", "get")) == 1) & (key >= 0))
-        writes = Versions(calls, key[calls], self.numbers("history.revision")[calls], self.value_left[calls])
+        calls = np.flatnonzero(
+            (self.texts("f", lambda f: f not in ("read", "get")) == 1) & (key >= 0)
+        )
+        writes = Versions(
+            calls, key[calls], self.numbers("history.revision")[calls], self.value_left[calls]
+        )
         invoked = self.kind(Kind.INVOKE)[calls]
         acknowledged = self.kind(Kind.OK)[calls]
         settled = (acknowledged & (writes.revision >= 0)) | self.kind(Kind.FAIL)[calls]
         _, same = np.unique(writes.codes("key", "value"), return_inverse=True)
         unsettled = np.bincount(same, invoked) > np.bincount(same, settled)
         open_writes = writes[unsettled[same] | (acknowledged & ~settled)]
-        recorded = isin(events.key, writes.key) & ~isin(events.key, writes.key[writes.value == UNKNOWN])
+        recorded = isin(events.key, writes.key) & ~isin(
+            events.key, writes.key[writes.value == UNKNOWN]
+        )
         return recorded & (events.value >= 0) & ~events.among(open_writes, "key", "value")
 
     def holds(self, at: int) -> str:
@@ -148,15 +165,17 @@ def content(w: Contents) -> Finding:
             but = f"according to {w.name(other)} it was {w.holds(other)}"
         return w.violation(
             "watch-event-wrong" if differs[row] and not misplaced[row] else "watch-event-invented",
-            f"{w.name(at)} saw that {key} was {w.holds(at)} at revision {revision}, but {but}. A watch must report "
-            "the changes that were made.",
+            f"{w.name(at)} saw that {key} was {w.holds(at)} at revision {revision}, but {but}. "
+            "A watch must report the changes that were made.",
             [w.evidence(step) for step in ([at] if invented[row] else [other, at])],
             facts={"process": w.name(at), "key": key, "revision": revision},
         )
 
     examined = int((compared | misplaced | invented).sum())
     explained = invented[wrong] & (not w.gaps.declared_whole.issuperset(w.trace.processes))
-    return never(events[wrong], describe, explained, UNRECORDED, certain=~invented[wrong], examined=examined)
+    return never(
+        events[wrong], describe, explained, UNRECORDED, certain=~invented[wrong], examined=examined
+    )
 
 
 def _has_previous(execution: Execution) -> bool:
@@ -164,7 +183,8 @@ def _has_previous(execution: Execution) -> bool:
 
 
 def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
-    """For each event, the last known change of its key, and whether no other change can have come in between.
+    """For each event, the last known change of its key, and whether no other change can have come
+    in between.
 
     If none is known, the key counts as deleted in the empty store, and `at` is -1.
     """
@@ -175,14 +195,22 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     exists = (row >= 0) & (known.key[row] == events.key)
     at, revision, value = (
         np.where(exists, column[row], empty)
-        for column, empty in ((known.at, -1), (known.revision, FIRST_REVISION), (known.value, DELETED))
+        for column, empty in (
+            (known.at, -1),
+            (known.revision, FIRST_REVISION),
+            (known.value, DELETED),
+        )
     )
     acknowledged = unique(w.written.revision)
-    between = np.searchsorted(acknowledged, events.revision) - np.searchsorted(acknowledged, revision, "right")
+    between = np.searchsorted(acknowledged, events.revision) - np.searchsorted(
+        acknowledged, revision, "right"
+    )
     # The watch would have had to report a change in between, if it had begun by then.
     steps = w.watches.facts
     begun = steps[steps.event | (steps.revision > 0)].first("watch")
-    start = (begun.revision + (begun.event | begun.progress))[np.searchsorted(begun.watch, events.watch)]
+    start = (begun.revision + (begun.event | begun.progress))[
+        np.searchsorted(begun.watch, events.watch)
+    ]
     direct = (between == events.revision - revision - 1) | (start <= revision + 1)
     return Versions(at, events.key, revision, value), direct
 
@@ -197,7 +225,9 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     selects=EVENTS,
 )
 def previous(w: Contents) -> Finding:
-    """An event is right about whether its key existed, and about the key's previous value and revision."""
+    """An event is right about whether its key existed, and about the key's previous value and
+    revision.
+    """
     events = w.events
     if not len(events):
         return Finding(0)
@@ -207,8 +237,12 @@ def previous(w: Contents) -> Finding:
     revision = w.numbers("watch.previous_revision")[events.at]
     value = w.coded("watch.previous_value")[events.at]
     same = revision == last.revision
-    stated = (revision >= 0) & (direct | (revision <= last.revision) | (revision >= events.revision))
-    differs = (last.value == DELETED) | ((value != last.value) & (value != UNKNOWN) & (last.value != UNKNOWN))
+    stated = (revision >= 0) & (
+        direct | (revision <= last.revision) | (revision >= events.revision)
+    )
+    differs = (last.value == DELETED) | (
+        (value != last.value) & (value != UNKNOWN) & (last.value != UNKNOWN)
+    )
     wrong = np.flatnonzero(misflagged | (stated & (~same | differs)))
 
     def describe(case: int) -> Violation:
@@ -220,11 +254,16 @@ def previous(w: Contents) -> Finding:
             says = "created the key" if w.flags("watch.created")[at] else "did not create the key"
         else:
             says = f"came after it was {w.spell(int(value[row]))} at revision {revision[row]}"
-        fact = "did not exist" if before < 0 else f"was last {w.holds(before)} at revision {last.revision[row]}"
+        fact = (
+            "did not exist"
+            if before < 0
+            else f"was last {w.holds(before)} at revision {last.revision[row]}"
+        )
         return w.violation(
             "watch-wrong-creation" if misflagged[row] else "watch-wrong-previous",
-            f"{w.name(at)} was told that the change of {key} at revision {events.revision[row]} {says}, but {key} "
-            f"{fact}. An event must describe the key as it was just before the change.",
+            f"{w.name(at)} was told that the change of {key} at revision {events.revision[row]} "
+            f"{says}, but {key} {fact}. An event must describe the key as it was just before the "
+            "change.",
             [w.evidence(step) for step in (before, at) if step >= 0],
             facts={"process": w.name(at), "key": key, "revision": events.revision[row]},
         )

@@ -1,8 +1,11 @@
-"""Zab: an epoch has one leader, a zxid names one transaction, and all servers replay the same history.
+"""Zab: an epoch has one leader, a zxid names one transaction, and all servers replay the same
+history.
 
-Junqueira, Reed & Serafini 2011, "Zab: High-performance broadcast for primary-backup systems". A log on disk does not
-say what was committed, so these rules are those that also hold for proposals. Raft's rules would raise
-false alarms: a zxid restarts in every epoch, and a server that receives a snapshot keeps its abandoned proposals.
+Junqueira, Reed & Serafini 2011, "Zab: High-performance broadcast for primary-backup systems". A log
+on disk does not say what was committed, so these rules are those that also hold for proposals.
+Raft's rules would raise
+false alarms: a zxid restarts in every epoch, and a server that receives a snapshot keeps its
+abandoned proposals.
 """
 
 from __future__ import annotations
@@ -45,7 +48,9 @@ class Transactions(Facts):
 
 @immutable
 class Links(Facts):
-    """Neighbors in a log: `zxid` at position `at` directly follows `previous` at position `before`."""
+    """Neighbors in a log: `zxid` at position `at` directly follows `previous` at position
+    `before`.
+    """
 
     zxid: Int64
     before: Int64
@@ -64,7 +69,9 @@ class Zab(Timeline):
 
     @cached_property
     def links(self) -> Links:
-        """Only the first copy of a transaction counts, because a server that reconnects may get proposals again."""
+        """Only the first copy of a transaction counts, because a server that reconnects may get
+        proposals again.
+        """
         log = self.logged.first("server", "zxid").by("at")
         return Links(log.at[1:], log.zxid[1:], log.at[:-1], log.zxid[:-1])[np.diff(log.server) == 0]
 
@@ -76,13 +83,17 @@ class Zab(Timeline):
         np.maximum.at(newest, self.process[at], self.numbers("zab.zxid")[at])
         return newest
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
         table = Table(self, positions)
         log = self.logged
         shown = log[isin(log.zxid, log.zxid[isin(log.at, positions)])].by("zxid")
         if "previous" in facts:
-            for at, zxid, when in zip(positions, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
+            for at, zxid, when in zip(
+                positions, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True
+            ):
                 table.add(at, self.name(at), when, zxid)
             return table.picture("Adjacent log entries")
         disputed = facts.get("extra", facts.get("zxid"))
@@ -149,8 +160,8 @@ def same_transaction(zab: Zab) -> Finding:
         zxid = hex(pair.zxid[0])
         return zab.violation(
             "same-zxid-different-transaction",
-            f"{both(names)} logged different transactions as {zxid}. A zxid must identify the same transaction on all "
-            "servers.",
+            f"{both(names)} logged different transactions as {zxid}. "
+            "A zxid must identify the same transaction on all servers.",
             [(at, f"{zab.text(at)}, digest {zab.value('zab.digest', at)}") for at in pair.at],
             facts={"zxid": zxid, "processes": names},
             rivals=pair.at,
@@ -167,7 +178,9 @@ def same_transaction(zab: Zab) -> Finding:
     )
 
 
-@log_rule("zab.log-order", "transaction", "zab.zxid", method="adjacent entries in each log", reads=())
+@log_rule(
+    "zab.log-order", "transaction", "zab.zxid", method="adjacent entries in each log", reads=()
+)
 def log_order(zab: Zab) -> Finding:
     """A server accepts proposals in the order of their zxids."""
     falls = zab.links[zab.links.zxid < zab.links.previous]
@@ -212,8 +225,9 @@ def same_history(zab: Zab) -> Finding:
         zxid = hex(pair.zxid[0])
         return zab.violation(
             "histories-diverge",
-            f"{has} has {extra} before {zxid}, but {lacks} goes from {earlier} straight to {zxid}, and no snapshot "
-            "covers the difference. All servers must apply the same transactions.",
+            f"{has} has {extra} before {zxid}, but {lacks} goes from {earlier} straight to "
+            f"{zxid}, and no snapshot covers the difference. "
+            "All servers must apply the same transactions.",
             [(at, zab.text(at)) for k in (1, 0) for at in (pair.before[k], pair.at[k])],
             facts={"zxid": zxid, "extra": extra, "has": has, "lacks": lacks},
             rivals=pair.before[1:],
@@ -229,6 +243,7 @@ def same_history(zab: Zab) -> Finding:
         undecided=unsure.at,
         why=Statement(
             Why.EVENTS_MISSING,
-            "the logs differ before it, which a snapshot may explain (pass data folders that include the snapshots)",
+            "the logs differ before it, which a snapshot may explain (pass data folders that "
+            "include the snapshots)",
         ),
     )

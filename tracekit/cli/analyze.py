@@ -46,17 +46,42 @@ OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
 
 GROUPS = {
-    "What to check": ("--check", "--expect", "--all", "--never", "--inevitable", "--monitor", "--budget"),
+    "What to check": (
+        "--check",
+        "--expect",
+        "--all",
+        "--never",
+        "--inevitable",
+        "--monitor",
+        "--budget",
+    ),
     "Reading the files": ("--line", "--from", "--join", "--repeats"),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
-    "Output": ("--report", "--report-size", "--report-lines", "--assets", "--format", "--color", "--verbose"),
+    "Output": (
+        "--report",
+        "--report-size",
+        "--report-lines",
+        "--assets",
+        "--format",
+        "--color",
+        "--verbose",
+    ),
     "Known violations": ("--baseline", "--update-baseline"),
-    "Large or growing runs": ("--follow", "--state", "--horizon", "--max-memory", "--engine", "--scratch"),
+    "Large or growing runs": (
+        "--follow",
+        "--state",
+        "--horizon",
+        "--max-memory",
+        "--engine",
+        "--scratch",
+    ),
     "Configuration": ("--config", "--no-config"),
 }
 BRIEF = Brief(
-    about="Check recorded runs, and show the events behind each violation. TRACE is a file, a folder, an archive, a "
-    "glob, or - for standard input.",
+    about=(
+        "Check recorded runs, and show the events behind each violation. "
+        "TRACE is a file, a folder, an archive, a glob, or - for standard input."
+    ),
     options={
         "--check": "Require the checks that match, such as 'raft.*'.",
         "--expect": "Require a consistency model or an isolation level.",
@@ -67,7 +92,10 @@ BRIEF = Brief(
         "--follow": "Check logs as they grow.",
         "--verbose": "Show every check, measurement and assumption.",
     },
-    examples=("tracekit analyze n1.log n2.log --report report.html", "tracekit analyze history.edn --expect causal"),
+    examples=(
+        "tracekit analyze n1.log n2.log --report report.html",
+        "tracekit analyze history.edn --expect causal",
+    ),
 )
 
 
@@ -96,13 +124,18 @@ Exit codes:
   3    Nothing is violated, but a required check is UNKNOWN or nothing was examined.
   101  tracekit hit an internal error.""",
 )
-@click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
+@click.argument(
+    "traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True)
+)
 @click.option(
     "--check",
     multiple=True,
     metavar="GLOB",
-    help="Require the checks that match this name or glob, such as clock.vector or 'raft.*'. May be repeated. Default: "
-    "the checks that the trace claims to pass, or else the default checks for its events.",
+    help=(
+        "Require the checks that match this name or glob, such as clock.vector or 'raft.*'. "
+        "May be repeated. Default: the checks that the trace claims to pass, "
+        "or else the default checks for its events."
+    ),
     shell_complete=offer(checks),
 )
 @click.option(
@@ -114,21 +147,28 @@ Exit codes:
     "--never",
     multiple=True,
     metavar="EXPR",
-    help="Require that EXPR is false in every global state that the run could have passed through. May be repeated. "
-    "See `tracekit explain predicates`.",
+    help=(
+        "Require that EXPR is false in every global state that the run could have passed through. "
+        "May be repeated. See `tracekit explain predicates`."
+    ),
 )
 @click.option(
     "--inevitable",
     multiple=True,
     metavar="EXPR",
-    help="Require that every possible ordering of the events passes through a state where EXPR is true. May be "
-    "repeated.",
+    help=(
+        "Require that every possible ordering of the events passes through a state where EXPR is "
+        "true. May be repeated."
+    ),
 )
 @click.option(
     "--monitor",
     multiple=True,
     metavar="FILE.py",
-    help="Run the monitors in this Python file as required checks. May be repeated. See `tracekit explain monitors`.",
+    help=(
+        "Run the monitors in this Python file as required checks. May be repeated. "
+        "See `tracekit explain monitors`."
+    ),
     shell_complete=offer(files=True),
 )
 @line_option
@@ -136,39 +176,54 @@ Exit codes:
 @click.option(
     "--model",
     metavar="NAME",
-    help="Check client operations against this model of the object, such as kv, queue or cas-register:nil=any. Use "
-    "FILE.py:NAME for your own model. Default: the model that the trace declares, or else a guess based on its "
-    "operations. See `tracekit list models`.",
+    help=(
+        "Check client operations against this model of the object, such as kv, "
+        "queue or cas-register:nil=any. Use FILE.py:NAME for your own model. "
+        "Default: the model that the trace declares, or else a guess based on its operations. "
+        "See `tracekit list models`."
+    ),
     shell_complete=offer(models, files=True),
 )
 @click.option(
     "--expect",
     metavar="MODEL|LEVEL",
-    help="Require a consistency model, such as sequential or causal, along with all the weaker models that it implies. "
-    "Or require an isolation level, such as serializable, whose single check also reports the anomalies of weaker "
-    "levels. No other model or level is then required, unless --check names it.",
+    help=(
+        "Require a consistency model, such as sequential or causal, "
+        "along with all the weaker models that it implies. "
+        "Or require an isolation level, such as serializable, whose single check also reports the "
+        "anomalies of weaker levels. No other model or level is then required, "
+        "unless --check names it."
+    ),
     shell_complete=offer(consistency),
 )
 @click.option(
     "--causality",
     type=click.Choice(["sessions", "messages", "both"]),
     default="sessions",
-    help="Choose what orders operations in the causal consistency checks: each client's session, the recorded "
-    "messages, or both. Default: sessions.",
+    help=(
+        "Choose what orders operations in the causal consistency checks: each client's session, "
+        "the recorded messages, or both. Default: sessions."
+    ),
 )
 @click.option(
     "--skew",
     type=Seconds(),
     default=0.0,
-    help="Assume that the clocks of different processes differ by at most this much, such as 5ms. Default: the bounds "
-    "that the trace declares. Without any, the clocks are assumed to agree unless messages show that they do not.",
+    help=(
+        "Assume that the clocks of different processes differ by at most this much, such as 5ms. "
+        "Default: the bounds that the trace declares. Without any, "
+        "the clocks are assumed to agree unless messages show that they do not."
+    ),
 )
 @click.option(
     "--budget",
     type=Seconds(),
     default=60.0,
-    help="Limit each search to about this much time, such as 10m. The budget is counted in steps, so the result is the "
-    "same on every machine. A search that runs out is reported as UNKNOWN. Default: 60s.",
+    help=(
+        "Limit each search to about this much time, such as 10m. The budget is counted in steps, "
+        "so the result is the same on every machine. A search that runs out is reported as "
+        "UNKNOWN. Default: 60s."
+    ),
 )
 @click.option(
     "--report",
@@ -181,111 +236,152 @@ Exit codes:
     type=float,
     default=12.0,
     metavar="MB",
-    help="Keep the report within about this many megabytes. For a larger run, the report keeps the events around "
-    "violations, elections and faults. Default: 12.",
+    help=(
+        "Keep the report within about this many megabytes. "
+        "For a larger run, the report keeps the events around violations, elections and faults. "
+        "Default: 12."
+    ),
 )
 @click.option(
     "--report-lines",
     type=click.Choice(["used", "all", "none"]),
     default="used",
-    help="Choose which original lines the report lists: those that gave events, all (ignored lines may hold secrets), "
-    "or none. It always has the events' fields, and quotes the lines that a verdict rests on. Default: used.",
+    help=(
+        "Choose which original lines the report lists: those that gave events, "
+        "all (ignored lines may hold secrets), or none. "
+        "It always has the events' fields, and quotes the lines that a verdict rests on. "
+        "Default: used."
+    ),
 )
 @click.option(
     "--assets",
     type=click.Path(file_okay=False),
     metavar="DIR",
-    help="Write the report's styles and scripts to this folder, for web servers that block inline ones. Default: they "
-    "are embedded in the report.",
+    help=(
+        "Write the report's styles and scripts to this folder, for web servers that block inline "
+        "ones. Default: they are embedded in the report."
+    ),
 )
 @click.option(
     "--format",
     "outputs",
     multiple=True,
     metavar="NAME[=FILE]",
-    help=f"Choose the output format: {', '.join(OUTPUTS)}. NAME=FILE writes to a file instead of standard output, as "
-    "in junit=junit.xml (not for text or github). May be repeated. Default: text.",
+    help=(
+        f"Choose the output format: {', '.join(OUTPUTS)}. "
+        "NAME=FILE writes to a file instead of standard output, as in junit=junit.xml (not for "
+        "text or github). May be repeated. Default: text."
+    ),
     shell_complete=offer(lambda: OUTPUTS),
 )
 @click.option(
     "--join/--separate",
     default=None,
-    help="Treat several files as the logs of one run, or as separate runs. Default: files are joined if they record "
-    "different processes and either mention each other or are read with your mapping.",
+    help=(
+        "Treat several files as the logs of one run, or as separate runs. "
+        "Default: files are joined if they record different processes and either mention each "
+        "other or are read with your mapping."
+    ),
 )
 @click.option(
     "--complete",
     is_flag=True,
-    help="Declare that the files contain every event of the run, so that an event that is not recorded did not happen.",
+    help=(
+        "Declare that the files contain every event of the run, so that an event that is not "
+        "recorded did not happen."
+    ),
 )
 @click.option(
     "--repeats",
     type=click.Choice(["keep", "drop"]),
-    help="Treat identical lines as separate events (keep), or as one line that was shipped twice (drop). Default: "
-    "decided from sequence numbers and timestamps. If that is unclear and the verdict depends on it, the verdict is "
-    "UNKNOWN.",
+    help=(
+        "Treat identical lines as separate events (keep), or as one line that was shipped twice "
+        "(drop). Default: decided from sequence numbers and timestamps. "
+        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
+    ),
 )
 @click.option(
     "--settle",
     type=Seconds(),
-    help="Declare that the system was left idle for this long at the end of the run, such as 5s. This lets tracekit "
-    "check liveness properties, such as whether replicas converge.",
+    help=(
+        "Declare that the system was left idle for this long at the end of the run, such as 5s. "
+        "This lets tracekit check liveness properties, such as whether replicas converge."
+    ),
 )
 @click.option(
     "--max-memory",
     type=Bytes(),
-    help="Limit memory use to this size, such as 2GB. A run that needs more is checked in parts. Default: 85% of what "
-    "the machine or container allows.",
+    help=(
+        "Limit memory use to this size, such as 2GB. A run that needs more is checked in parts. "
+        "Default: 85% of what the machine or container allows."
+    ),
 )
 @click.option(
     "--engine",
     metavar="NAME",
-    help="Choose where the work runs: `local` in this process, `dask` or `dask:WORKERS` on workers started on this "
-    "machine, or `dask:tcp://HOST:PORT` on an existing Dask cluster. Default: local.",
+    help=(
+        "Choose where the work runs: `local` in this process, `dask` or `dask:WORKERS` on workers "
+        "started on this machine, or `dask:tcp://HOST:PORT` on an existing Dask cluster. "
+        "Default: local."
+    ),
 )
 @click.option(
     "--scratch",
     metavar="DIR",
-    help="Store the parts of a large run in this folder, or in s3://BUCKET/FOLDER. They are removed at the end. "
-    "Default: the system's temporary folder.",
+    help=(
+        "Store the parts of a large run in this folder, or in s3://BUCKET/FOLDER. "
+        "They are removed at the end. Default: the system's temporary folder."
+    ),
 )
 @click.option(
     "--horizon",
     type=int,
     metavar="EVENTS",
-    help="When a large or growing run is checked in time windows, carry this many recent events over from each window "
-    "to the next. Default: 5000.",
+    help=(
+        "When a large or growing run is checked in time windows, "
+        "carry this many recent events over from each window to the next. Default: 5000."
+    ),
 )
 @click.option(
     "--follow",
     is_flag=True,
-    help="Check logs as they grow, and print violations as they are found. Stops when the logs end or you "
-    "press Ctrl-C.",
+    help=(
+        "Check logs as they grow, and print violations as they are found. "
+        "Stops when the logs end or you press Ctrl-C."
+    ),
 )
 @click.option(
     "--state",
     type=click.Path(dir_okay=False),
-    help="Save the progress of --follow in this file, so that the same command can resume after it is killed. Default: "
-    "a file in ~/.local/state/tracekit.",
+    help=(
+        "Save the progress of --follow in this file, so that the same command can resume after it "
+        "is killed. Default: a file in ~/.local/state/tracekit."
+    ),
 )
 @click.option(
     "--baseline",
     type=click.Path(dir_okay=False),
-    help="Accept the known violations listed in this file, so that they do not affect the exit code. See `tracekit "
-    "explain ci`.",
+    help=(
+        "Accept the known violations listed in this file, so that they do not affect the exit "
+        "code. See `tracekit explain ci`."
+    ),
 )
 @click.option(
     "--update-baseline",
     is_flag=True,
-    help="Add all current violations to the baseline, and remove the entries whose check holds again. Creates the file "
-    "if it does not exist.",
+    help=(
+        "Add all current violations to the baseline, and remove the entries whose check holds "
+        "again. Creates the file if it does not exist."
+    ),
 )
 @click.option(
     "--config",
     "config_file",
     type=click.Path(dir_okay=False),
-    help="Read settings from this configuration file, and allow it to name Python files to run. Default: the nearest "
-    "tracekit.toml, or pyproject.toml with a [tool.tracekit] table.",
+    help=(
+        "Read settings from this configuration file, and allow it to name Python files to run. "
+        "Default: the nearest tracekit.toml, or pyproject.toml with a [tool.tracekit] table."
+    ),
 )
 @click.option("--no-config", is_flag=True, help="Do not look for a configuration file.")
 @colour_option
@@ -317,11 +413,12 @@ def command(
 ) -> int:
     """Check recorded runs, and show the events behind each violation.
 
-    TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you name a file whose
-    format is not in `tracekit list formats`, tracekit drafts a mapping for it. For a log in your own words, say what
-    its lines mean with --line.
+    TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you
+    name a file whose format is not in `tracekit list formats`, tracekit drafts a mapping for it.
+    For a log in your own words, say what its lines mean with --line.
 
-    Only required checks decide the verdict and the exit code. Other checks are measured, and never fail a run.
+    Only required checks decide the verdict and the exit code. Other checks are measured, and never
+    fail a run.
     """
     elapsed = stopwatch()
     from tracekit.analysis.analyst import Analyst, Resources
@@ -340,18 +437,38 @@ def command(
     if follow:
         from tracekit.cli.follow import followed, log_names, without_stories
 
-        unusable = {"--report": report, "--engine": engine not in (None, "local"), "--scratch": scratch}
+        unusable = {
+            "--report": report,
+            "--engine": engine not in (None, "local"),
+            "--scratch": scratch,
+        }
         logs = log_names(traces, unusable | {"--separate": settings["join"] is False})
-        _validate_outputs(logs, config, known, None, [*(file for _, file in files), *filter(None, [state])])
+        _validate_outputs(
+            logs, config, known, None, [*(file for _, file in files), *filter(None, [state])]
+        )
         avoid_pandas_import()
         resources = Resources(max_memory, horizon=horizon)
-        with limited_to(resources.memory), followed(logs, config, resources, state, shown, known) as last:
+        with (
+            limited_to(resources.memory),
+            followed(logs, config, resources, state, shown, known) as last,
+        ):
             line = shell.command(*sys.argv[1:])
-            run = CheckedRun(replace(last, command=line, rests_on=(*last.rests_on, *config.describe(*logs))), (*logs,))
+            run = CheckedRun(
+                replace(last, command=line, rests_on=(*last.rests_on, *config.describe(*logs))),
+                (*logs,),
+            )
             run = known.apply(run, widen=update_baseline) if known else run
-            _log(describe_run(run if verbose else without_stories(run), 1, style, verbose, width()), shown)
+            _log(
+                describe_run(run if verbose else without_stories(run), 1, style, verbose, width()),
+                shown,
+            )
             outcome = _deliver(Outcome([run], {}), known, update_baseline, shown, files)
-            _log(summarize(outcome, style, verbose, width(), "--report, without --follow", elapsed()), shown)
+            _log(
+                summarize(
+                    outcome, style, verbose, width(), "--report, without --follow", elapsed()
+                ),
+                shown,
+            )
         return outcome.exit_code
     if state:
         raise TracekitError("TK346", "--state requires --follow", at="--state", help="add --follow")
@@ -371,16 +488,22 @@ def command(
     for note in (*inputs.notes, *(f"note: {note}" for note in unused)):
         _warn(clean(note))
     if alone := unjoined_logs(runs, config):
-        _warn(f"note: {len(alone)} single-process logs are checked separately. If they are one run, add --join")
+        _warn(
+            f"note: {len(alone)} single-process logs are checked separately. If they are one run, "
+            "add --join"
+        )
     for error in inputs.errors.values():
-        if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:  # One such error speaks for all.
+        # One such error speaks for all.
+        if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:
             _warn(str(error))
     checked = []
     pages = []
     arguments = []
     among = len(runs) + len(inputs.errors)
     start_check = context.with_resource(check_progress(advance, named=len(runs) == 1))
-    for paths, result in analyst.check_all(runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped):
+    for paths, result in analyst.check_all(
+        runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped
+    ):
         advance("", 0, 0)
         if isinstance(result, TracekitError):  # the other runs still get their verdicts
             inputs.errors[paths[0]] = result
@@ -392,13 +515,17 @@ def command(
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         if report and execution:
             pages.append((result, execution))
-            arguments.append(shell.inputs(traces if among == 1 else paths, config.settings(*paths).from_))
+            arguments.append(
+                shell.inputs(traces if among == 1 else paths, config.settings(*paths).from_)
+            )
         if NOT_CHECKED not in result:
             _log(describe_run(checked[-1], among, style, verbose, width()), shown)
     _suggest_lines(checked, sources.paths)
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         _warn(f"interrupted: {count(left_out, 'run')} not checked")
-    outcome = _deliver(Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files)
+    outcome = _deliver(
+        Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files
+    )
     reported = None
     unwritten = list(outcome.unwritten)
     if report and pages:
@@ -406,7 +533,9 @@ def command(
             from tracekit.report.html import write_report
 
             size = round(report_size * 1e6)
-            write_report(pages, report, size=size, assets=assets, arguments=arguments, lines=report_lines)
+            write_report(
+                pages, report, size=size, assets=assets, arguments=arguments, lines=report_lines
+            )
             reported = report
     outcome = replace(outcome, unwritten=unwritten)
     if checked:
@@ -415,9 +544,16 @@ def command(
 
 
 def _deliver(
-    outcome: Outcome, known: Baseline | None, update_baseline: bool, shown: str, files: Sequence[tuple[str, str]]
+    outcome: Outcome,
+    known: Baseline | None,
+    update_baseline: bool,
+    shown: str,
+    files: Sequence[tuple[str, str]],
 ) -> Outcome:
-    """Writes the baseline and all formats but text. Returns the outcome with the files that could not be written."""
+    """Writes the baseline and all formats but text.
+
+    Returns the outcome with the files that could not be written.
+    """
     unwritten: list[TracekitError] = []
     if known and update_baseline:
         with _collect_error(unwritten):
@@ -449,20 +585,29 @@ def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
         name, to_file, file = output.partition("=")
         at = f"--format {output}"
         if name not in OUTPUTS:
-            raise TracekitError("TK345", f"unknown output format {name}", at=at, want=", ".join(OUTPUTS))
+            raise TracekitError(
+                "TK345", f"unknown output format {name}", at=at, want=", ".join(OUTPUTS)
+            )
         if to_file and name in LOGS:
             raise TracekitError(
-                "TK345", f"the {name} format can only go to standard output", at=at, want=f"--format {name}"
+                "TK345",
+                f"the {name} format can only go to standard output",
+                at=at,
+                want=f"--format {name}",
             )
         if to_file and not file:
-            raise TracekitError("TK345", "the file name is missing", at=at, want=f"--format {name}=FILE")
+            raise TracekitError(
+                "TK345", "the file name is missing", at=at, want=f"--format {name}=FILE"
+            )
         if file:
             files.append((name, file))
         else:
             shown.append(name)
     if len(shown) > 1:
         hint = "keep one, or send the others to files: --format junit=junit.xml"
-        raise TracekitError("TK345", "only one format can go to standard output", found=", ".join(shown), help=hint)
+        raise TracekitError(
+            "TK345", "only one format can go to standard output", found=", ".join(shown), help=hint
+        )
     return shown[0] if shown else "text", files
 
 
@@ -471,7 +616,11 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
     from tracekit.inputs.settings import Settings, with_lines
 
     source = click.get_current_context().get_parameter_source
-    given = {name: value for name, value in settings.items() if source(name) is not ParameterSource.DEFAULT}
+    given = {
+        name: value
+        for name, value in settings.items()
+        if source(name) is not ParameterSource.DEFAULT
+    }
     if "lines" in given:
         given["from_"] = with_lines(settings["from_"], given.pop("lines"))
     if file:
@@ -480,7 +629,9 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
         config = Config()
     else:
         config = find_config()
-    monitors = dict.fromkeys(name for section in config.sections for name in section.values.get("monitor", ()))
+    monitors = dict.fromkeys(
+        name for section in config.sections for name in section.values.get("monitor", ())
+    )
     Settings(**{"monitor": tuple(monitors) if "check" in given else (), **given}).validate()
     return replace(config, given=given)
 
@@ -489,7 +640,10 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
     if not file:
         if update:
             raise TracekitError(
-                "TK344", "no baseline file was given", at="--update-baseline", help="add --baseline FILE"
+                "TK344",
+                "no baseline file was given",
+                at="--update-baseline",
+                help="add --baseline FILE",
             )
         return None
     from tracekit.report.ci.baseline import read_baseline
@@ -500,33 +654,56 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
 
 
 def _validate_outputs(
-    paths: Sequence[str], config: Config, baseline: Baseline | None, report: str | None, files: Sequence[str]
+    paths: Sequence[str],
+    config: Config,
+    baseline: Baseline | None,
+    report: str | None,
+    files: Sequence[str],
 ) -> None:
     """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
     from tracekit.trace.output import same_file
 
     hint = "write to another file"
-    reads = {str(config.path), *paths, *(name for path in paths for name in config.settings(path).files)}
+    reads = {
+        str(config.path),
+        *paths,
+        *(name for path in paths for name in config.settings(path).files),
+    }
     reads |= {str(baseline.path)} if baseline else set()
     writes = [("--format", file) for file in files] + ([("--report", report)] if report else [])
     for k, (option, file) in enumerate(writes):
         writable(file, option)
         if any(same_file(file, source) for source in reads if source):
-            raise TracekitError("TK305", "the report would overwrite an input file", at=option, found=file, help=hint)
+            raise TracekitError(
+                "TK305",
+                "the report would overwrite an input file",
+                at=option,
+                found=file,
+                help=hint,
+            )
         if any(same_file(file, other) for _, other in writes[:k]):
             raise TracekitError(
-                "TK345", "two outputs would be written to the same file", at=option, found=file, help=hint
+                "TK345",
+                "two outputs would be written to the same file",
+                at=option,
+                found=file,
+                help=hint,
             )
 
 
 def _log(text: str, shown: str) -> None:
-    """Prints text for people. If standard output carries a CI host's format, the text goes to standard error."""
+    """Prints text for people.
+
+    If standard output carries a CI host's format, the text goes to standard error.
+    """
     if shown not in ("json", "jsonl"):
         emit(text, err=shown not in LOGS)
 
 
 def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
-    """Shows the shapes of the logs whose drafts decide nothing, unless READ has shown lines to start from."""
+    """Shows the shapes of the logs whose drafts decide nothing, unless READ has shown lines to
+    start from.
+    """
     from tracekit.results import Verdict
     from tracekit.trace.accounts import DRAFTED
 
@@ -539,7 +716,9 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
 
         own = [files[path] for path in run.files if path in files]
         is_idle = all(check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required)
-        if is_idle or (not any(account.templates for account in drafted) and Survey(own[:1]).is_prose):
+        if is_idle or (
+            not any(account.templates for account in drafted) and Survey(own[:1]).is_prose
+        ):
             logs += own
     if logs and (survey := Survey(logs)).shapes:
         _warn(f"\nThe draft gives no verdict. Instead, {survey.as_options()}")

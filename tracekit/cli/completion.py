@@ -13,7 +13,9 @@ Completion = Callable[[click.Context, click.Parameter, str], list[CompletionItem
 def offer(names: Callable[[], Iterable[str]] = list, *, files: bool = False) -> Completion:
     """Completes names. With `files`, it falls back to file names."""
 
-    def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    def complete(
+        ctx: click.Context, param: click.Parameter, incomplete: str
+    ) -> list[CompletionItem]:
         found = [CompletionItem(incomplete, type="file")] if files else []
         return found + [CompletionItem(name) for name in names() if name.startswith(incomplete)]
 

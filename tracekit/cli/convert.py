@@ -35,7 +35,9 @@ Examples:
   tracekit convert run.parquet --around n1:203 -o vote.mmd
   tracekit convert run.parquet --where '3 <= time < 3.1' -o window.dot""",
 )
-@click.argument("sources", metavar="IN...", nargs=-1, required=True, shell_complete=offer(files=True))
+@click.argument(
+    "sources", metavar="IN...", nargs=-1, required=True, shell_complete=offer(files=True)
+)
 @click.option(
     "-o",
     "--output",
@@ -47,7 +49,10 @@ Examples:
 @click.option(
     "--infer",
     is_flag=True,
-    help="Draft a mapping for the inputs and print it to standard output, instead of converting them.",
+    help=(
+        "Draft a mapping for the inputs and print it to standard output, "
+        "instead of converting them."
+    ),
 )
 @line_option
 @from_option
@@ -55,21 +60,27 @@ Examples:
     "--to",
     "target",
     metavar="FORMAT",
-    help="Write this format: parquet, tracekit-jsonl, tracekit-csv, shiviz, perfetto, otlp-json, jepsen-edn, graphml, "
-    "dot or mermaid. Default: chosen by the extension of OUT.",
+    help=(
+        "Write this format: parquet, tracekit-jsonl, tracekit-csv, shiviz, perfetto, otlp-json, "
+        "jepsen-edn, graphml, dot or mermaid. Default: chosen by the extension of OUT."
+    ),
     shell_complete=offer(exports),
 )
 @click.option(
     "--where",
     metavar="EXPR",
-    help="Export only the events that match EXPR, such as '3 <= time < 4'. Works with mermaid, dot, graphml and "
-    "perfetto.",
+    help=(
+        "Export only the events that match EXPR, such as '3 <= time < 4'. Works with mermaid, dot, "
+        "graphml and perfetto."
+    ),
 )
 @click.option(
     "--around",
     metavar="EVENT",
-    help="Export only this event, such as n1:203, with its nearest causes and effects. Works with the same formats as "
-    "--where.",
+    help=(
+        "Export only this event, such as n1:203, with its nearest causes and effects. "
+        "Works with the same formats as --where."
+    ),
 )
 def command(
     sources: tuple[str, ...],
@@ -83,7 +94,8 @@ def command(
 ) -> None:
     """Convert logs to another format, or draft a mapping for them.
 
-    Several inputs are joined as the logs of one run. The command prints what the output format cannot store.
+    Several inputs are joined as the logs of one run. The command prints what the output format
+    cannot store.
     """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
@@ -143,7 +155,12 @@ def _print_draft(sources: tuple[str, ...]) -> None:
     emit(f"note: {advice}", err=True)
     name, first = next(iter(files.paths.items()))
     if first.is_file() and (known := own_reader(first, head_of(first))):
-        emit(clean(f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."), err=True)
+        emit(
+            clean(
+                f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."
+            ),
+            err=True,
+        )
 
 
 def _window(trace: Trace, where: str, around: str | None) -> Rows:
@@ -160,7 +177,12 @@ def _window(trace: Trace, where: str, around: str | None) -> Rows:
         return np.array(neighbourhood(execution, row_of(execution, around)), np.int64)
     rows, unseen = events_where(trace, where)
     if not len(rows):
-        raise TracekitError("TK242", "no event matches the expression", at="--where", found="\n".join((where, *unseen)))
+        raise TracekitError(
+            "TK242",
+            "no event matches the expression",
+            at="--where",
+            found="\n".join((where, *unseen)),
+        )
     return rows
 
 
@@ -172,7 +194,13 @@ def _export(output: str, target: str | None) -> Export:
     if target is not None:
         if target not in known:
             near = nearest(target, known)
-            raise TracekitError("TK304", f"unknown output format {target}", at="--to", want=", ".join(known), near=near)
+            raise TracekitError(
+                "TK304",
+                f"unknown output format {target}",
+                at="--to",
+                want=", ".join(known),
+                near=near,
+            )
         return known[target]
     for export in known.values():
         if output.lower().endswith(export.endings):

@@ -36,11 +36,13 @@ Examples:
 )
 @line_option
 @from_option
-def command(one: str, other: str, report: str | None, lines: tuple[str, ...], from_: tuple[str, ...]) -> int:
+def command(
+    one: str, other: str, report: str | None, lines: tuple[str, ...], from_: tuple[str, ...]
+) -> int:
     """Show where two runs diverge, and what each process did next in each run.
 
-    Events are compared by their content, not by their times. The common prefix is a consistent cut of both runs, so it
-    includes the causes of all its events.
+    Events are compared by their content, not by their times. The common prefix is a consistent cut
+    of both runs, so it includes the causes of all its events.
     """
     from tracekit.execution import Execution
     from tracekit.inputs.settings import with_lines
@@ -48,7 +50,9 @@ def command(one: str, other: str, report: str | None, lines: tuple[str, ...], fr
 
     if report:
         writable(report, "--report")
-    names = (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
+    names = (
+        (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
+    )
     formats = with_lines(from_, lines)
     first = Execution(read_one([one], formats, report))
     second = Execution(read_one([other], formats, report))
@@ -71,12 +75,19 @@ def _text(divergence: Divergence) -> str:
     if divergence.first is None:
         return "\n".join(lines)
     lines += wrapped(clean(divergence.explanation), width())
-    forks = sorted((fork for fork in divergence.forks if any(fork.following)), key=lambda fork: fork.inherited)
+    forks = sorted(
+        (fork for fork in divergence.forks if any(fork.following)), key=lambda fork: fork.inherited
+    )
     for fork in forks[:SHOWN_PROCESSES] if divergence.total else ():
         last = f", ending with: {_event(fork.last)}" if fork.last else ""
         lines += ["", f"  {fork.process} has {count(fork.common, 'event')} in common{last}"]
-        lines += [f"    {name}: {_event(event)}" for name, event in zip(divergence.names, fork.following, strict=True)]
-        lines += ["    (a message that was sent after the runs had diverged)"] if fork.inherited else []
+        lines += [
+            f"    {name}: {_event(event)}"
+            for name, event in zip(divergence.names, fork.following, strict=True)
+        ]
+        lines += (
+            ["    (a message that was sent after the runs had diverged)"] if fork.inherited else []
+        )
     if divergence.total and len(forks) > SHOWN_PROCESSES:
         lines += ["", f"  and {len(forks) - SHOWN_PROCESSES:,} more"]
     return "\n".join(clean(line)[: width()] for line in lines)

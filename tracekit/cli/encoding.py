@@ -1,4 +1,6 @@
-"""Output in any encoding: text for people is approximated, and output for programs is always UTF-8."""
+"""Output in any encoding: text for people is approximated, and output for programs is always
+UTF-8.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,8 @@ import io
 import sys
 
 LOOKALIKES = dict(zip("→←▶◀↳│●◆↻✓✗×…⋮µ█▁▂▃▄▅▆▇", "><><>|o*^+xx~:u#__.--==", strict=True))
-"""ASCII for the signs in tracekit's own output. Each is one character, so that columns stay aligned."""
+"""ASCII for the signs in tracekit's own output. Each is one character, so that columns stay
+aligned."""
 
 
 def _approximate(error: UnicodeError) -> tuple[str, int]:
@@ -17,14 +20,21 @@ def _approximate(error: UnicodeError) -> tuple[str, int]:
 
 
 def escape_unencodable() -> None:
-    """From now on, a character that the encoding of the output lacks becomes a lookalike or an escape sequence."""
+    """From now on, a character that the encoding of the output lacks becomes a lookalike or an
+    escape sequence.
+    """
     codecs.register_error("tracekit", _approximate)
     for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper) and (stream.errors == "strict" or stream.encoding != "utf-8"):
+        if isinstance(stream, io.TextIOWrapper) and (
+            stream.errors == "strict" or stream.encoding != "utf-8"
+        ):
             stream.reconfigure(errors="tracekit")
 
 
 def write_for_programs() -> None:
-    """From now on, standard output is UTF-8 and its line ends are not translated. Call it before printing anything."""
+    """From now on, standard output is UTF-8 and its line ends are not translated.
+
+    Call it before printing anything.
+    """
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(encoding="utf-8", errors=sys.stdout.errors, newline="\n")

@@ -42,14 +42,17 @@ Examples:
 )
 @click.argument("name", required=False, shell_complete=completion.offer(completion.pages))
 def command(name: str | None) -> None:
-    """Show a page of the manual, or explain a check, anomaly, error code, format, model or protocol.
+    """Show a page of the manual, or explain a check, anomaly, error code, format, model or
+    protocol.
 
-    Without NAME, list the topics. Pages are formatted on a terminal, and printed as Markdown to a pipe or a file.
+    Without NAME, list the topics. Pages are formatted on a terminal, and printed as Markdown to a
+    pipe or a file.
     """
     if name is None:
         emit(_topics())
         return
-    group = name.partition(".")[0]  # a user's own check, such as monitor.one_leader, has no page of its own
+    # a user's own check, such as monitor.one_leader, has no page of its own
+    group = name.partition(".")[0]
     namesakes = find_pages(group if group in ("mapping", "monitor", "errors") else name)
     if entry := _entry(name):
         text, _, next_step = entry.rpartition("\n")
@@ -68,11 +71,16 @@ def command(name: str | None) -> None:
 
 def _topics() -> str:
     sections = {
-        title: {_shortest_name(page): label for page, label in listed.items()} for title, listed in contents().items()
+        title: {_shortest_name(page): label for page, label in listed.items()}
+        for title, listed in contents().items()
     }
     lines = ["Open a topic with tracekit explain NAME."]
     for title, topics in (sections | {"Also by name, for example": OTHER_TOPICS}).items():
-        lines += ["", style(title, "name"), *(f"  {name:<20}{label}" for name, label in topics.items())]
+        lines += [
+            "",
+            style(title, "name"),
+            *(f"  {name:<20}{label}" for name, label in topics.items()),
+        ]
     return "\n".join(lines)
 
 
@@ -80,15 +88,22 @@ def _shortest_name(page: str) -> str:
     """The shortest end of a page's full name that opens this page."""
     parts = page.split("/")
     endings = ("/".join(parts[start:]) for start in reversed(range(len(parts))))
-    return next((name for name in endings if find_pages(name)[0] == page and not _entry(name)), page)
+    return next(
+        (name for name in endings if find_pages(name)[0] == page and not _entry(name)), page
+    )
 
 
 def _with_links(text: str, page: Path) -> str:
-    """Some text of a page. A terminal cannot follow links, so there it ends with the names of the linked pages."""
+    """Some text of a page.
+
+    A terminal cannot follow links, so there it ends with the names of the linked pages.
+    """
     linked = linked_pages(text, page)
     if not linked or not sys.stdout.isatty():
         return _formatted(text)
-    related = textwrap.fill(", ".join(map(_shortest_name, linked)), width() - len(INDENT), break_on_hyphens=False)
+    related = textwrap.fill(
+        ", ".join(map(_shortest_name, linked)), width() - len(INDENT), break_on_hyphens=False
+    )
     return f"{_formatted(text)}\n{_section('Pages linked above (tracekit explain NAME)', related)}".rstrip()
 
 
@@ -110,15 +125,22 @@ def _entry(name: str) -> str | None:
     if name in checks():
         return _check_page(name)
     if name.upper() in pages("errors"):
-        return _with_links(f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors"))
-    if name in models():  # a workload may be named after the anomaly that it looks for, or after a check
+        return _with_links(
+            f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors")
+        )
+    # a workload may be named after the anomaly that it looks for, or after a check
+    if name in models():
         anomaly = pages("anomalies").get(name)
         namesakes = _section("The anomaly", _formatted(anomaly.summary, INDENT) if anomaly else "")
-        namesakes += _section("The check", "\n".join(shell.command("explain", check) for check in short))
+        namesakes += _section(
+            "The check", "\n".join(shell.command("explain", check) for check in short)
+        )
         return _model_page(name, namesakes)
     if name in pages("anomalies"):
         text = pages("anomalies")[name].summary
-        return _formatted(f"{name}: {text}") + "\n" + _next("explain", re.findall("`(.*?)`", text)[-1])
+        return (
+            _formatted(f"{name}: {text}") + "\n" + _next("explain", re.findall("`(.*?)`", text)[-1])
+        )
     if name in protocols():
         return _protocol_page(name)
     if name in formats():
@@ -136,7 +158,9 @@ def _family_page(family: str) -> str:
     from tracekit.registry import checks
 
     path = page_file(family)
-    introduction = path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else family
+    introduction = (
+        path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else family
+    )
     members = [check for check in checks().values() if check.family == family]
     listing = "".join(_section(check.name, _formatted(check.summary, INDENT)) for check in members)
     return _formatted(introduction.rstrip()) + "\n" + listing + _next("explain", members[0].name)
@@ -146,9 +170,17 @@ def _check_page(name: str) -> str:
     from tracekit.registry import checks
 
     entry = checks()[name]
-    parts = {title: text if title == "Example" else _formatted(text, INDENT) for title, text in entry.page.items()}
+    parts = {
+        title: text if title == "Example" else _formatted(text, INDENT)
+        for title, text in entry.page.items()
+    }
     sections = "".join(_section(title, text) for title, text in parts.items())
-    return _formatted(f"{name}: {entry.summary}") + "\n" + sections + _next("analyze", "TRACE", "--check", name)
+    return (
+        _formatted(f"{name}: {entry.summary}")
+        + "\n"
+        + sections
+        + _next("analyze", "TRACE", "--check", name)
+    )
 
 
 def _next(*words: str) -> str:
@@ -179,7 +211,8 @@ def _protocol_page(name: str) -> str:
 
     entry = protocols()[name]
     mutants = "\n".join(
-        f"{m.name}\n    breaks the rule that {m.breaks}\n    caught by {m.caught_by}" for m in entry.mutants
+        f"{m.name}\n    breaks the rule that {m.breaks}\n    caught by {m.caught_by}"
+        for m in entry.mutants
     )
     faults = "\n".join(f"{fault}: {meaning}" for fault, meaning in entry.faults.items())
     return (

@@ -1,4 +1,6 @@
-"""tracekit analyze --follow: opens the logs and the state, handles signals, and prints what is found."""
+"""tracekit analyze --follow: opens the logs and the state, handles signals, and prints what is
+found.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +46,8 @@ FINDING = "tracekit.finding/1"
 FIRST_LINE_S = 0.25
 """In a log, the pause between two status lines starts at this and doubles."""
 SAME_SIGNAL_S = 0.25
-"""Signals this close together count as one. `timeout` sends one to the process, and one to its group."""
+"""Signals this close together count as one. `timeout` sends one to the process, and one to its
+group."""
 
 
 def refuse(at: str, summary: str, advice: str) -> TracekitError:
@@ -53,7 +56,10 @@ def refuse(at: str, summary: str, advice: str) -> TracekitError:
 
 
 def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[str]:
-    """The logs that the arguments mean, each once. others: by name, the options that cannot be used with --follow."""
+    """The logs that the arguments mean, each once.
+
+    others: by name, the options that cannot be used with --follow.
+    """
     for option in filter(others.get, others):
         advice = "remove it, or analyze the logs without --follow once they are complete"
         raise refuse(option, f"{option} cannot be used with --follow", advice)
@@ -69,17 +75,24 @@ def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[st
             if isinstance(path, VirtualPath):
                 raise refuse(name, "a file in an archive cannot be followed", "remove --follow")
             if os.path.isdir(name):  # noqa: PTH112 (it never raises)
-                raise refuse(name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}")
+                raise refuse(
+                    name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}"
+                )
             names.setdefault(os.path.realpath(name), name)
     _refuse_rotated(names.values())
     return list(names.values())
 
 
 def _refuse_rotated(names: Iterable[str]) -> None:
-    """The next rotation would move the lines of one followed file into another, so they would be read twice."""
+    """The next rotation would move the lines of one followed file into another, so they would be
+    read twice.
+    """
     for log in filter(has_live_file, named_alike({name: Path(name) for name in names})):
         *older, live = log.files
-        advice = f"name only {live}, which is followed across rotations. To read the older files too, remove --follow"
+        advice = (
+            f"name only {live}, which is followed across rotations. To read the older files too, "
+            "remove --follow"
+        )
         raise refuse(older[0], f"this looks like a rotated file of {live}", advice)
 
 
@@ -118,7 +131,10 @@ class Terminal:
         emit(clean(f"note: {text}"), err=True)
 
     def status(self, status: Status) -> None:
-        """Rewrites the last line of a terminal. A log gets a line now and then, and when another log falls silent."""
+        """Rewrites the last line of a terminal.
+
+        A log gets a line now and then, and when another log falls silent.
+        """
         for name in sorted(set(status.missing) - self._told):
             self.note(f"waiting for {name}, which does not exist yet")
         self._told |= set(status.missing)
@@ -130,8 +146,12 @@ class Terminal:
             self._has_line = True
             return
         waiting = status.silent.keys() & status.holding_back.keys()
-        is_urgent = last is not None and bool(waiting - (last.silent.keys() & last.holding_back.keys()))
-        has_changed = (last is None or _gist(last) != _gist(status)) and bool(status.events or not status.is_behind)
+        is_urgent = last is not None and bool(
+            waiting - (last.silent.keys() & last.holding_back.keys())
+        )
+        has_changed = (last is None or _gist(last) != _gist(status)) and bool(
+            status.events or not status.is_behind
+        )
         if is_urgent or (has_changed and now >= self._due):
             emit(line, err=True)
             self._last = status
@@ -150,16 +170,26 @@ def _gist(status: Status) -> object:
 
 
 def describe_status(status: Status) -> str:
-    """The status line, such as ``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s``."""
+    """The status line, such as ``following: 1,200 events, no violations; n2.jsonl has been silent
+    for 12 s``.
+    """
     violations = count(status.violations, "violation") if status.violations else "no violations"
-    parts = [f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, {violations}"]
+    parts = [
+        (
+            f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, "
+            f"{violations}"
+        )
+    ]
     if status.missing:
         parts.append(f"waiting for {_some(status.missing)}")
     if status.silent:
         names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
         is_one = len(names) == 1
         waiting = status.holding_back.get(names[0])
-        part = f"{_some(names)} {'has' if is_one else 'have'} been silent for {min(status.silent.values()):,.0f} s"
+        part = (
+            f"{_some(names)} {'has' if is_one else 'have'} been silent for "
+            f"{min(status.silent.values()):,.0f} s"
+        )
         if waiting:
             held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for "
         else:
@@ -173,7 +203,9 @@ def _some(names: Sequence[str]) -> str:
 
 
 def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Violation], bool]:
-    """Returns whether the baseline accepts a violation together with the earlier ones of its check."""
+    """Returns whether the baseline accepts a violation together with the earlier ones of its
+    check.
+    """
     totals: dict[str, int] = {}
 
     def is_known(violation: Violation) -> bool:
@@ -186,16 +218,23 @@ def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Viol
 
 @contextmanager
 def followed(
-    names: Sequence[str], config: Config, resources: Resources, state: str | None, shown: str, known: Baseline | None
+    names: Sequence[str],
+    config: Config,
+    resources: Resources,
+    state: str | None,
+    shown: str,
+    known: Baseline | None,
 ) -> Iterator[RunResult]:
     """Follows logs until they end or a signal arrives, and yields the result.
 
-    The state is removed after the block, unless there is something to resume: after SIGTERM, after an error, or after
-    Ctrl-C if the user has named the file.
+    The state is removed after the block, unless there is something to resume: after SIGTERM, after
+    an error, or after Ctrl-C if the user has named the file.
     """
     resources.validate()
     for format in filter(is_function, config.settings(*names).from_):
-        raise refuse(f"--from {format}", "a reader function needs the finished file", "remove --follow")
+        raise refuse(
+            f"--from {format}", "a reader function needs the finished file", "remove --follow"
+        )
     horizon = HORIZON if resources.horizon is None else resources.horizon
     terminal = Terminal(shown, _known_to(known, names))
     with ExitStack() as stack:
@@ -207,7 +246,10 @@ def followed(
         progress, notes = _resume(file, state is not None, names, terminal)
         room = resources.memory - BASE
         formats = formats_by_file({name: _path_of(name) for name in names}, config, join=True)
-        inputs = [_open_log(log, formats[log.name], room / TEXT_FACTOR / len(names)) for log in progress.logs]
+        inputs = [
+            _open_log(log, formats[log.name], room / TEXT_FACTOR / len(names))
+            for log in progress.logs
+        ]
         for one in inputs:
             stack.callback(one.source.close)
         follower = Follower(inputs, Checker(progress, config, room, horizon), terminal, file)
@@ -223,11 +265,17 @@ def followed(
         is_over = has_ended or (state is None and signal.SIGTERM not in received)
 
 
-def _open_state(name: str | None, names: Sequence[str], task: Task, terminal: Terminal) -> StateFile | None:
+def _open_state(
+    name: str | None, names: Sequence[str], task: Task, terminal: Terminal
+) -> StateFile | None:
     pipes = [log for log in names if is_pipe(Path(log))]
     if name is not None:
         if pipes:
-            raise refuse(f"--state {name}", "a pipe cannot be read again, so it cannot be resumed", "follow a file")
+            raise refuse(
+                f"--state {name}",
+                "a pipe cannot be read again, so it cannot be resumed",
+                "follow a file",
+            )
         writable(name, "--state")
         return StateFile(Path(name), task)
     if pipes:
@@ -237,15 +285,24 @@ def _open_state(name: str | None, names: Sequence[str], task: Task, terminal: Te
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         return StateFile(path, task)
     except (OSError, TracekitError) as error:
-        why = error.summary if isinstance(error, TracekitError) else f"{error.filename}: {error.strerror}"
-        terminal.note(f"cannot save progress ({why}). To be able to resume after a kill, add --state FILE")
+        why = (
+            error.summary
+            if isinstance(error, TracekitError)
+            else f"{error.filename}: {error.strerror}"
+        )
+        terminal.note(
+            f"cannot save progress ({why}). To be able to resume after a kill, add --state FILE"
+        )
         return None
 
 
 def _resume(
     file: StateFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
 ) -> tuple[Progress, tuple[str, ...]]:
-    """Returns the saved progress or a new one, and a note about that. A state that nobody named is never an error."""
+    """Returns the saved progress or a new one, and a note about that.
+
+    A state that nobody named is never an error.
+    """
     fresh = Progress(list(map(Log, names)))
     note = ""
     try:
@@ -257,7 +314,9 @@ def _resume(
         note = f"starting from the beginning, because {error.summary}"
     if saved and not is_named and (gone := _replaced_logs(saved.logs)):
         saved = None
-        note = f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
+        note = (
+            f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
+        )
     if file and saved:
         for log, name in zip(saved.logs, names, strict=True):
             log.name = name
@@ -265,14 +324,20 @@ def _resume(
             log.has_ended = False
         events = sum(log.events for log in saved.logs)
         printed = len(saved.printed)
-        note = f"resuming after {count(events, 'event')} and {count(printed, 'violation')}, from {file.path}"
+        note = (
+            f"resuming after {count(events, 'event')} and {count(printed, 'violation')}, "
+            f"from {file.path}"
+        )
     if note:
         terminal.note(note)
     return saved or fresh, (note,) if note else ()
 
 
 def _replaced_logs(logs: Sequence[Log]) -> list[str]:
-    """The logs whose lines are gone, if this looks like a new run. If some log goes on, the others have lost lines."""
+    """The logs whose lines are gone, if this looks like a new run.
+
+    If some log goes on, the others have lost lines.
+    """
     gone = [log.name for log in logs if not _can_resume(log)]
     goes_on = any(log.events and log.name not in gone for log in logs)
     return [] if goes_on else gone
@@ -294,13 +359,18 @@ def _open_log(log: Log, formats: Sequence[str], max_text: float) -> Input:
     path = _path_of(log.name)
     if log.name == "-":
         return Input(path, Feed.of_pipe(None), formats, None, max_text)
-    source = Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
+    source = (
+        Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
+    )
     return Input(path, source, formats, log.position, max_text)
 
 
 @contextmanager
 def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
-    """The first Ctrl-C or SIGTERM stops following, and the next interrupts. Yields the signals that have arrived."""
+    """The first Ctrl-C or SIGTERM stops following, and the next interrupts.
+
+    Yields the signals that have arrived.
+    """
     received: list[int] = []
     times: list[float] = []
 
@@ -311,7 +381,11 @@ def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
         if times[-1] > times[0] + SAME_SIGNAL_S:
             raise KeyboardInterrupt
 
-    numbers = (signal.SIGINT, signal.SIGTERM) if threading.current_thread() is threading.main_thread() else ()
+    numbers = (
+        (signal.SIGINT, signal.SIGTERM)
+        if threading.current_thread() is threading.main_thread()
+        else ()
+    )
     before = {number: signal.signal(number, stop) for number in numbers}
     try:
         yield received
@@ -323,7 +397,9 @@ def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
 def without_stories(run: CheckedRun) -> CheckedRun:
     """The run with only the numbers of its violations, since each has been printed."""
     checks = (
-        replace(check, violations=(), violations_total=check.violations_total or len(check.violations))
+        replace(
+            check, violations=(), violations_total=check.violations_total or len(check.violations)
+        )
         for check in run.result.checks
     )
     return replace(run, result=replace(run.result, checks=tuple(checks)))

@@ -1,4 +1,6 @@
-"""Help for commands with many options: ``--help`` lists them under headings, and ``-h`` fits on one screen."""
+"""Help for commands with many options: ``--help`` lists them under headings, and ``-h`` fits on one
+screen.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,8 @@ from click.shell_completion import CompletionItem
 from tracekit.cli.output import emit
 
 NAME_WIDTH = 21
-"""The width of the column of options under every heading. A longer option gets a line of its own."""
+"""The width of the column of options under every heading. A longer option gets a line of its
+own."""
 HELP_HEADING = "Help"
 
 
@@ -33,11 +36,13 @@ class Brief(NamedTuple):
 class GroupedCommand(click.Command):
     """A command whose options are listed under headings.
 
-    groups: the options under each heading, in order. Those that the command does not have are ignored, so commands
-    that share options can share headings.
+    groups: the options under each heading, in order. Those that the command does not have are
+        ignored, so commands that share options can share headings.
     """
 
-    def __init__(self, *args: Any, groups: Mapping[str, Sequence[str]], brief: Brief, **more: Any) -> None:
+    def __init__(
+        self, *args: Any, groups: Mapping[str, Sequence[str]], brief: Brief, **more: Any
+    ) -> None:
         super().__init__(*args, **more)
         self.groups = groups
         self.brief = brief
@@ -56,7 +61,8 @@ class GroupedCommand(click.Command):
         """Returns the options by heading, without those for help."""
         options = self._options_by_name()
         groups = {
-            heading: [options[name] for name in names if name in options] for heading, names in self.groups.items()
+            heading: [options[name] for name in names if name in options]
+            for heading, names in self.groups.items()
         }
         return {heading: group for heading, group in groups.items() if group}
 
@@ -66,7 +72,9 @@ class GroupedCommand(click.Command):
             _write_options(formatter, heading, records)
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Writes the examples and exit codes. click would indent them, as if they belonged to the last heading."""
+        """Writes the examples and exit codes. click would indent them, as if they belonged to the
+        last heading.
+        """
         if self.epilog:
             formatter.write_paragraph()
             formatter.write_text(self.epilog)
@@ -78,7 +86,10 @@ class GroupedCommand(click.Command):
         for heading, options in self._sections(ctx).items():
             for option in options:
                 names = [name for name in (*option.opts, *option.secondary_opts) if name in offered]
-                items += [CompletionItem(name, help=f"{heading}: {offered.pop(name).help}") for name in names]
+                items += [
+                    CompletionItem(name, help=f"{heading}: {offered.pop(name).help}")
+                    for name in names
+                ]
         return [*items, *offered.values()]
 
     def brief_help(self, ctx: click.Context) -> str:
@@ -105,10 +116,17 @@ class GroupedCommand(click.Command):
             ctx.exit()
 
     def _options_by_name(self) -> dict[str, click.Option]:
-        return {name: option for option in self.params if isinstance(option, click.Option) for name in option.opts}
+        return {
+            name: option
+            for option in self.params
+            if isinstance(option, click.Option)
+            for name in option.opts
+        }
 
     def _sections(self, ctx: click.Context) -> dict[str, list[click.Option]]:
-        help_options = [option for option in (self._brief_option, self.get_help_option(ctx)) if option]
+        help_options = [
+            option for option in (self._brief_option, self.get_help_option(ctx)) if option
+        ]
         return self.grouped_options() | {HELP_HEADING: help_options}
 
 
@@ -118,8 +136,11 @@ def _usage(option: click.Option, ctx: click.Context) -> str:
     return record[0]
 
 
-def _write_options(formatter: click.HelpFormatter, heading: str, records: Iterable[tuple[str, str]]) -> None:
-    # click sizes the column by its longest entry, so padding lines up the descriptions of all sections.
+def _write_options(
+    formatter: click.HelpFormatter, heading: str, records: Iterable[tuple[str, str]]
+) -> None:
+    # click sizes the column by its longest entry, so padding lines up the descriptions of all
+    # sections.
     padded = [(usage.ljust(NAME_WIDTH), text) for usage, text in records]
     with formatter.section(heading):
         formatter.write_dl(padded, col_max=NAME_WIDTH)

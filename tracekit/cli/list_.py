@@ -10,7 +10,11 @@ from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
 from tracekit.cli.text import style
 
-NATIVE = {"name": "parquet", "summary": "tracekit's own trace format (tracekit explain trace-format)", "example": ""}
+NATIVE = {
+    "name": "parquet",
+    "summary": "tracekit's own trace format (tracekit explain trace-format)",
+    "example": "",
+}
 """The native format has no module in `tracekit.formats`."""
 
 
@@ -89,7 +93,10 @@ def _checks() -> list[dict[str, Any]]:
 def _formats() -> list[dict[str, Any]]:
     from tracekit.registry import formats
 
-    return [dict(NATIVE), *({"name": f.name, "summary": f.summary, "example": f.example} for f in formats().values())]
+    return [
+        dict(NATIVE),
+        *({"name": f.name, "summary": f.summary, "example": f.example} for f in formats().values()),
+    ]
 
 
 def _protocols() -> list[dict[str, Any]]:
@@ -102,7 +109,9 @@ def _protocols() -> list[dict[str, Any]]:
             "reference": p.reference,
             "claims": list(p.claims),
             "faults": dict(p.faults),
-            "mutants": [{"name": m.name, "breaks": m.breaks, "caught_by": m.caught_by} for m in p.mutants],
+            "mutants": [
+                {"name": m.name, "breaks": m.breaks, "caught_by": m.caught_by} for m in p.mutants
+            ],
         }
         for p in protocols().values()
     ]
@@ -117,7 +126,10 @@ def _models() -> list[dict[str, Any]]:
             "summary": m.summary,
             "functions": sorted(m.functions or ()),
             "values": m.values,
-            "options": {name: "N" if values == ("1",) else "|".join(values) for name, values in m.options.items()},
+            "options": {
+                name: "N" if values == ("1",) else "|".join(values)
+                for name, values in m.options.items()
+            },
         }
         for m in models().values()
     ]
@@ -140,6 +152,9 @@ _NEXT = {
     "checks": "next: tracekit explain NAME",
     "formats": "next: tracekit analyze FILE, or tracekit explain NAME",
     "protocols": "next: tracekit simulate NAME -o run.parquet",
-    "models": "next: tracekit analyze FILE --model NAME, or --model file.py:NAME (tracekit explain models)",
+    "models": (
+        "next: tracekit analyze FILE --model NAME, or --model file.py:NAME (tracekit explain "
+        "models)"
+    ),
     "samples": "next: tracekit analyze NAME, or tracekit explain tour for a guided tour",
 }

@@ -1,4 +1,7 @@
-"""The command line. Each command is a module of this package, and is imported only when it is used."""
+"""The command line.
+
+Each command is a module of this package, and is imported only when it is used.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +28,24 @@ from tracekit.version import TOOL
 EXIT_USAGE = 2
 EXIT_INTERNAL = 101
 EXIT_BROKEN_PIPE = 141
-HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "output", "reading_options", "text"}
+HELPERS = {
+    "completion",
+    "encoding",
+    "follow",
+    "grouped",
+    "main",
+    "one_run",
+    "output",
+    "reading_options",
+    "text",
+}
 
 
 class Commands(click.Group):
-    """A group with one command per module of a package. The module's function ``command`` implements it."""
+    """A group with one command per module of a package.
+
+    The module's function ``command`` implements it.
+    """
 
     def __init__(self, *args: Any, package: str = tracekit.cli.__name__, **more: Any) -> None:
         super().__init__(*args, **more)
@@ -42,7 +58,9 @@ class Commands(click.Group):
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         found = [name.removesuffix("_") for name in self.modules]
-        return sorted(found, key=lambda name: (ORDER.index(name) if name in ORDER else len(ORDER), name))
+        return sorted(
+            found, key=lambda name: (ORDER.index(name) if name in ORDER else len(ORDER), name)
+        )
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in self.list_commands(ctx):
@@ -68,7 +86,9 @@ class Commands(click.Group):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Runs the command. If the output pipe is closed (``| head``), it exits with 141 as a shell would.
+        """Runs the command.
+
+        If the output pipe is closed (``| head``), it exits with 141 as a shell would.
 
         click's own code, 1, would mean that a check is violated, and 0 that all hold.
         """
@@ -76,14 +96,28 @@ class Commands(click.Group):
             return super().invoke(ctx)
         except OSError as error:
             # Windows reports a closed pipe as an invalid argument.
-            is_closed_on_windows = os.name == "nt" and error.errno == errno.EINVAL and error.filename is None
+            is_closed_on_windows = (
+                os.name == "nt" and error.errno == errno.EINVAL and error.filename is None
+            )
             if not isinstance(error, BrokenPipeError) and not is_closed_on_windows:
                 raise
             _drop_output()
             return EXIT_BROKEN_PIPE
 
 
-ORDER = ["simulate", "record", "convert", "analyze", "verify", "show", "diff", "shrink", "sql", "list", "explain"]
+ORDER = [
+    "simulate",
+    "record",
+    "convert",
+    "analyze",
+    "verify",
+    "show",
+    "diff",
+    "shrink",
+    "sql",
+    "list",
+    "explain",
+]
 
 
 @click.command(
@@ -104,7 +138,9 @@ Run `tracekit COMMAND --help` for a command's options and exit codes, or `tracek
 )
 @click.version_option(TOOL.partition(" ")[2], prog_name="tracekit")
 def tracekit_command() -> None:
-    """Check whether a recorded run of a distributed system was correct, and if it was not, show why."""
+    """Check whether a recorded run of a distributed system was correct, and if it was not, show
+    why.
+    """
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -113,10 +149,17 @@ def main(arguments: Sequence[str] | None = None) -> None:
         escape_unencodable()
         save_address_space()
         colours = False if os.environ.get("NO_COLOR") else None  # None: only on a terminal
-        startup_s = time.thread_time() if arguments is None else 0.0  # Starting Python keeps the processor busy.
-        # On Windows, click would expand wildcards and variables in every argument, even in --check raft.* or in SQL.
+        # Starting Python keeps the processor busy.
+        startup_s = time.thread_time() if arguments is None else 0.0
+        # On Windows, click would expand wildcards and variables in every argument, even in --check
+        # raft.* or in SQL.
         code = tracekit_command.main(
-            arguments, "tracekit", standalone_mode=False, windows_expand_args=False, color=colours, obj=startup_s
+            arguments,
+            "tracekit",
+            standalone_mode=False,
+            windows_expand_args=False,
+            color=colours,
+            obj=startup_s,
         )
         sys.exit(code if isinstance(code, int) else 0)
     except TracekitError as error:
@@ -135,7 +178,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
             _drop_output()
             _fail(
-                str(unwritable("the output", error.filename or "standard output or a temporary file", error)),
+                str(
+                    unwritable(
+                        "the output", error.filename or "standard output or a temporary file", error
+                    )
+                ),
                 EXIT_USAGE,
             )
         _fail(_describe_bug(error), EXIT_INTERNAL)
@@ -160,8 +207,15 @@ def _describe_bug(error: Exception) -> str:
     import traceback
 
     kept = "the command that you ran"
-    with suppress(OSError), tempfile.NamedTemporaryFile(prefix="tracekit-", suffix=".txt", delete=False) as file:
-        file.write(f"{TOOL}\n{' '.join(sys.argv)}\n\n{traceback.format_exc()}".encode(errors="backslashreplace"))
+    with (
+        suppress(OSError),
+        tempfile.NamedTemporaryFile(prefix="tracekit-", suffix=".txt", delete=False) as file,
+    ):
+        file.write(
+            f"{TOOL}\n{' '.join(sys.argv)}\n\n{traceback.format_exc()}".encode(
+                errors="backslashreplace"
+            )
+        )
         file.flush()
         kept = file.name
     frame: Any = traceback.extract_tb(error.__traceback__)[-1]

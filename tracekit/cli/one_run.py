@@ -44,14 +44,17 @@ def given_options(names: Iterable[str]) -> list[str]:
     return [
         option.opts[0]
         for option in context.command.params
-        if option.name in wanted and context.get_parameter_source(option.name) is not ParameterSource.DEFAULT
+        if option.name in wanted
+        and context.get_parameter_source(option.name) is not ParameterSource.DEFAULT
     ]
 
 
 def read_with_settings(
     sources: Sequence[str], options: dict[str, Any], output: str | None = None
 ) -> tuple[Trace, Settings]:
-    """Reads one run as `analyze` would, under the options and the settings file. Raises as `read_run`.
+    """Reads one run as `analyze` would, under the options and the settings file.
+
+    Raises as `read_run`.
 
     output: a file that the caller is going to write. It must not be one that is read.
     """
@@ -65,9 +68,13 @@ def read_with_settings(
 
     def gather(files: Files, joining: Config, read: Reader, **more: Any) -> Inputs:
         paths.extend(files.paths)
-        if output and any(same_file(file, output) for file in (str(config.path), *config.settings(*paths).files)):
+        if output and any(
+            same_file(file, output) for file in (str(config.path), *config.settings(*paths).files)
+        ):
             hint = "write to another file"
-            raise TracekitError("TK305", "the output would overwrite an input file", at=output, help=hint)
+            raise TracekitError(
+                "TK305", "the output would overwrite an input file", at=output, help=hint
+            )
         join = {"join": True} if joining.given["join"] else {}
         return read_runs(files, replace(config, given={**config.given, **join}), read, **more)
 

@@ -1,4 +1,6 @@
-"""The one way to standard output and standard error. tests/cli/test_output.py checks that nothing else prints."""
+"""The one way to standard output and standard error. tests/cli/test_output.py checks that nothing
+else prints.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,9 @@ from tracekit.base.ci_commands import defuse, defuse_json, defuse_toml, defuse_x
 
 
 def _defuse_styled(text: str) -> str:
-    """A log gets the text without its colors, and removing them could join the halves of a command."""
+    """A log gets the text without its colors, and removing them could join the halves of a
+    command.
+    """
     text = defuse(text)
     plain = click.unstyle(text)
     return text if defuse(plain) == plain else defuse(plain)
@@ -27,10 +31,12 @@ ESCAPES: Mapping[str, Callable[[str], str]] = {
 
 
 def emit(text: str = "", *, format: str = "text", err: bool = False, end: str = "\n") -> None:
-    """Prints text so that a CI host finds no command in it, and a parser of its format finds the same values.
+    """Prints text so that a CI host finds no command in it, and a parser of its format finds the
+    same values.
 
     err: print to standard error.
     """
-    # click removes escape sequences where it shows no colors. Data, and a line that is redrawn, must keep theirs.
+    # click removes escape sequences where it shows no colors. Data, and a line that is redrawn,
+    # must keep theirs.
     keeps_sequences = format != "text" or text.startswith("\r")
     click.echo(ESCAPES[format](text) + end, err=err, nl=False, color=keeps_sequences or None)

@@ -17,15 +17,21 @@ line_option = click.option(
     "lines",
     multiple=True,
     metavar="'TEXT => VERB'",
-    help="Say what a line of your log means. Copy the line, mark its values and add a verb, as in '{process} leads "
-    "term {term} => leader'. Repeat the option for each kind of line. See `tracekit explain lines`.",
+    help=(
+        "Say what a line of your log means. Copy the line, mark its values and add a verb, "
+        "as in '{process} leads term {term} => leader'. Repeat the option for each kind of line. "
+        "See `tracekit explain lines`."
+    ),
 )
 from_option = click.option(
     "--from",
     "from_",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping, or FILE.py:NAME for "
-    "your own reader function. Repeat the option for each kind of file. Default: detected from each file's content.",
+    help=(
+        "Read the files in this format, or with this mapping. "
+        "Use `infer` to draft a mapping, or FILE.py:NAME for your own reader function. "
+        "Repeat the option for each kind of file. Default: detected from each file's content."
+    ),
     shell_complete=offer(formats, files=True),
 )

@@ -30,8 +30,10 @@ ALWAYS_USED = ("--line", "--from", "--skew", "--budget")
 """The options of `analyze` that have an effect without ``--why``."""
 
 BRIEF = Brief(
-    about="Inspect a recorded run. Without options, print an overview. Name an EVENT as PROCESS:SEQ (n1:203) or "
-    "FILE:LINE (n1.log:912).",
+    about=(
+        "Inspect a recorded run. Without options, print an overview. "
+        "Name an EVENT as PROCESS:SEQ (n1:203) or FILE:LINE (n1.log:912)."
+    ),
     options={
         "--around": "Show an event with its nearest causes and effects.",
         "--at": "Show the state of every process after an event.",
@@ -50,7 +52,10 @@ BRIEF = Brief(
 
 @click.command(
     cls=GroupedCommand,
-    groups={"What to show": ("--around", "--at", "--why", "--where", "--possibly", "--browser"), **GROUPS},
+    groups={
+        "What to show": ("--around", "--at", "--why", "--where", "--possibly", "--browser"),
+        **GROUPS,
+    },
     brief=BRIEF,
     short_help="Inspect a run, its events, or its possible states.",
     epilog="""\b
@@ -71,41 +76,57 @@ Exit codes:
   2  The arguments are wrong, or the input cannot be read.
   3  --possibly could not decide, or --why found no explanation.""",
 )
-@click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
+@click.argument(
+    "traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True)
+)
 @click.option(
     "--around",
     metavar="EVENT",
-    help="Show this event with its nearest causes and effects. Name it as PROCESS:SEQ (n1:203) or FILE:LINE "
-    "(n1.log:912).",
+    help=(
+        "Show this event with its nearest causes and effects. "
+        "Name it as PROCESS:SEQ (n1:203) or FILE:LINE (n1.log:912)."
+    ),
 )
 @click.option(
     "--at",
     metavar="EVENT",
-    help="Show the state of every process after this event, as the report does. Name the event as for --around.",
+    help=(
+        "Show the state of every process after this event, as the report does. "
+        "Name the event as for --around."
+    ),
 )
 @click.option(
     "--why",
     metavar="EVENT",
-    help="Explain why the response to a client's operation is allowed, or show the rule that it breaks. Name the event "
-    "as for --around.",
+    help=(
+        "Explain why the response to a client's operation is allowed, "
+        "or show the rule that it breaks. Name the event as for --around."
+    ),
 )
 @click.option(
     "--where",
     metavar="EXPR",
-    help="List the events that match EXPR. The expression can use any field, as well as process, kind, seq and time "
-    "(in seconds).",
+    help=(
+        "List the events that match EXPR. The expression can use any field, as well as process, "
+        "kind, seq and time (in seconds)."
+    ),
 )
 @click.option(
     "--possibly",
     "expression",
     metavar="EXPR",
-    help="Look for a global state that the run could have passed through and in which EXPR is true. See `tracekit "
-    "explain predicates`.",
+    help=(
+        "Look for a global state that the run could have passed through and in which EXPR is true. "
+        "See `tracekit explain predicates`."
+    ),
 )
 @click.option(
     "--browser",
     is_flag=True,
-    help="Serve the interactive report on 127.0.0.1 and open it in a browser. Press Ctrl-C to stop the server.",
+    help=(
+        "Serve the interactive report on 127.0.0.1 and open it in a browser. "
+        "Press Ctrl-C to stop the server."
+    ),
 )
 @run_options
 def command(
@@ -122,22 +143,30 @@ def command(
 
     Several files are joined as the logs of one run.
 
-    Of the options that this command shares with `tracekit analyze`, all except --line, --from, --skew and --budget
-    require --why. Only --why reads the configuration file.
+    Of the options that this command shares with `tracekit analyze`, all except --line, --from,
+    --skew and --budget require --why. Only --why reads the configuration file.
     """
     from tracekit.execution import Execution, Options
     from tracekit.inputs.settings import with_lines
     from tracekit.order.predicates import possibly
 
-    if at is not None and any(question is not None for question in (around, why, where, expression)):
-        raise click.UsageError("--at cannot be combined with --around, --why, --where or --possibly")
+    if at is not None and any(
+        question is not None for question in (around, why, where, expression)
+    ):
+        raise click.UsageError(
+            "--at cannot be combined with --around, --why, --where or --possibly"
+        )
     if sum(question is not None for question in (around, where, expression)) > 1:
         raise click.UsageError("--around, --where and --possibly cannot be combined")
     if browser and (where is not None or expression is not None):
-        raise click.UsageError("--browser cannot be combined with --where or --possibly; the page has its own search")
+        raise click.UsageError(
+            "--browser cannot be combined with --where or --possibly; the page has its own search"
+        )
     if why is not None:
         if browser or any(question is not None for question in (around, where, expression)):
-            raise click.UsageError("--why cannot be combined with --around, --where, --possibly or --browser")
+            raise click.UsageError(
+                "--why cannot be combined with --around, --where, --possibly or --browser"
+            )
         return _explain(traces, why, settings)
     if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
@@ -156,7 +185,9 @@ def command(
         return 0
     if expression is not None:
         with status("looking for a state") as _:
-            found = possibly(execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget)
+            found = possibly(
+                execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget
+            )
         emit(_state(execution, expression, found))
         return 3 if found.answer is None else 0
     emit(_overview(execution, traces, formats) if around is None else _around(execution, around))
@@ -174,7 +205,9 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
     execution = Execution(trace, settings.options)
     row = row_of(execution, event, "--why")
     with status("checking") as say:
-        result = check_whole(execution, settings, lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))
+        result = check_whole(
+            execution, settings, lambda name, done, total: say(f"{name}   ({done + 1} of {total})")
+        )
         say("looking for an order")
         explanation = explain(execution, result, [row], thorough=True)[row]
     emit(explanation_text(explanation, width(), style))
@@ -188,7 +221,10 @@ def _overview(execution: Execution, paths: Sequence[str], formats: Sequence[str]
 
     trace = execution.trace
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
-    head = f"{', '.join(Path(path).name for path in paths)}   {title(trace)}   {count(len(trace), 'event')}{aside}"
+    head = (
+        f"{', '.join(Path(path).name for path in paths)}   {title(trace)}   "
+        f"{count(len(trace), 'event')}{aside}"
+    )
     some = trace.event(len(trace) // 2) if len(trace) else "EVENT"
     return "\n".join(
         [
@@ -217,12 +253,22 @@ def _around(execution: Execution, event: str) -> str:
     head = [
         clean(f"{trace.event(row)}   {execution.text(row)}" + (f"   ({place})" if place else "")),
         *(f"  {line}" for line in wrapped(clean(fields), width() - 2)),
-        f"  {count(before, 'event')} happened before it, {after:,} after it, {beside:,} concurrently",
+        (
+            f"  {count(before, 'event')} happened before it, {after:,} after it, "
+            f"{beside:,} concurrently"
+        ),
     ]
     drawn = lanes(execution, neighbourhood(execution, row), row, style, width())
     rests = clean(execution.happens_before.words)
     return "\n".join(
-        [*head, "", drawn, "", "▶ sends   ◀ receives   ● other   × crashes   ↻ restarts   ◆ this event", rests]
+        [
+            *head,
+            "",
+            drawn,
+            "",
+            "▶ sends   ◀ receives   ● other   × crashes   ↻ restarts   ◆ this event",
+            rests,
+        ]
     )
 
 
@@ -236,7 +282,9 @@ def _state_at(execution: Execution, event: str) -> str:
     execution = with_server_events(execution, ())
     row = row_of(execution, event, "--at")
     place = execution.trace.source(row)
-    head = f"after {execution.trace.event(row)}   {execution.text(row)}" + (f"   ({place})" if place else "")
+    head = f"after {execution.trace.event(row)}   {execution.text(row)}" + (
+        f"   ({place})" if place else ""
+    )
     tables = format_state(execution, execution.derive(Numbering).position, row, width())
     return f"{clean(head)}\n\n{tables}\n{describe_caveats(execution)}".rstrip()
 
@@ -252,7 +300,9 @@ def _matching_events(execution: Execution, expression: str) -> str:
         return clean("\n".join(["no event matches", *unseen]), lines=True)
     names = [trace.processes[code] for code in sorted(set(trace.process[rows].tolist()))]
     many = (
-        [*names[:SHOWN_PROCESSES], f"{len(names) - SHOWN_PROCESSES:,} more"] if len(names) > SHOWN_PROCESSES else names
+        [*names[:SHOWN_PROCESSES], f"{len(names) - SHOWN_PROCESSES:,} more"]
+        if len(names) > SHOWN_PROCESSES
+        else names
     )
     return f"{listing(execution, rows)}\n\n{count(len(rows), 'event')} from {clean(listed(many))}"
 
@@ -275,22 +325,36 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
         lines += [clean(f"              but {doubt}")] if doubt else []
     cut = found.cut or found.asynchronous
     if cut is not None:
-        states = {name: s for name, s in replace(found, cut=cut).states().items() if name != NEMESIS}
+        states = {
+            name: s for name, s in replace(found, cut=cut).states().items() if name != NEMESIS
+        }
         wanted = fields_of(parse(expression))
         widest = max(7, *(len(clean(name)) for name in states)) + 2
         room = max(width() - widest - 16, 24)
         lines += ["", f"  {'process':<{widest}}{'after':<14}state"]
         for name, state in list(states.items())[:SHOWN_PROCESSES]:
-            fields = [*(key for key in wanted if key in state), *(key for key in state if key not in wanted)]
-            text = clean(", ".join(f"{key} {state[key]}" for key in fields if key not in ("event", "in_flight")))
+            fields = [
+                *(key for key in wanted if key in state),
+                *(key for key in state if key not in wanted),
+            ]
+            text = clean(
+                ", ".join(
+                    f"{key} {state[key]}" for key in fields if key not in ("event", "in_flight")
+                )
+            )
             text = text if len(text) <= room else text[: room - 4] + " ..."
-            lines.append(f"  {clean(name):<{widest}}{clean(str(state['event'] or 'its start')):<14}{text}".rstrip())
+            lines.append(
+                f"  {clean(name):<{widest}}{clean(str(state['event'] or 'its start')):<14}{text}".rstrip()
+            )
         if len(states) > SHOWN_PROCESSES:
             lines.append(f"  {len(states) - SHOWN_PROCESSES:,} more processes are not shown")
         channels = [f"{a} to {b}: {n:,}" for (a, b), n in cut.channels().items()]
         total = sum(cut.channels().values())
         shown = ", ".join(channels[:8]) + (", ..." if len(channels) > 8 else "")
-        lines += ["", clean(f"  {count(total, 'message')} in flight" + (f" ({shown})" if shown else ""))]
+        lines += [
+            "",
+            clean(f"  {count(total, 'message')} in flight" + (f" ({shown})" if shown else "")),
+        ]
     lines += ["", clean(f"method: {found.method}; {execution.happens_before.words}")]
     return "\n".join(lines)
 
@@ -305,7 +369,11 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
     near = nearest(name, trace.processes)
     code = trace.process_code(near[0]) if near else -1
     rows = (trace.process == code).nonzero()[0] if code >= 0 else []
-    want = f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}" if len(rows) else "process:seq"
+    want = (
+        f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}"
+        if len(rows)
+        else "process:seq"
+    )
     raise TracekitError(
         "TK310",
         f"the trace has no event {event}",
@@ -332,11 +400,15 @@ def _serve(execution: Execution, event: str | None, option: str) -> None:
         name = drawn.trace.event(row_of(drawn, event, option))
         view = f"#run?e={quote(name, safe=':')}"
     with status("checking and drawing") as say:
-        result = analyze(execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))
+        result = analyze(
+            execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})")
+        )
         say("drawing")
         server = ReportServer(Report(result, execution))
     with server, suppress(KeyboardInterrupt):
-        emit(f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server.")
+        emit(
+            f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server."
+        )
         # may block until the browser closes
         Thread(target=webbrowser.open, args=(server.url + view,), daemon=True).start()
         server.serve_forever()

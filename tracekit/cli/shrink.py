@@ -21,7 +21,10 @@ if TYPE_CHECKING:
     from tracekit.explain.shrinking import Excerpt
 
 BRIEF = Brief(
-    about="Shrink a run to a minimal excerpt that still shows its first violation, for a bug report or a test.",
+    about=(
+        "Shrink a run to a minimal excerpt that still shows its first violation, "
+        "for a bug report or a test."
+    ),
     options={
         "--output": "Write the excerpt to this file. Required.",
         "--anonymize": "Replace names, keys and values.",
@@ -52,7 +55,9 @@ Exit codes:
   0  The excerpt was written.
   2  The arguments are wrong, the input cannot be read, or the run has no violation.""",
 )
-@click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
+@click.argument(
+    "traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True)
+)
 @click.option(
     "-o",
     "--output",
@@ -63,15 +68,19 @@ Exit codes:
 @click.option(
     "--anonymize",
     is_flag=True,
-    help="Replace names, keys and values, and drop all columns that tracekit does not know. Read the excerpt before "
-    "you publish it.",
+    help=(
+        "Replace names, keys and values, and drop all columns that tracekit does not know. "
+        "Read the excerpt before you publish it."
+    ),
 )
 @run_options
 def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: Any) -> None:
-    """Shrink a run to a minimal excerpt that still shows its first violation, for a bug report or a test.
+    """Shrink a run to a minimal excerpt that still shows its first violation, for a bug report or a
+    test.
 
-    Several files are joined as the logs of one run. Use --check to choose another violation. --budget also limits the
-    shrinking itself. If you press Ctrl-C while it shrinks, tracekit writes the smallest excerpt found so far.
+    Several files are joined as the logs of one run. Use --check to choose another violation.
+    --budget also limits the shrinking itself. If you press Ctrl-C while it shrinks, tracekit writes
+    the smallest excerpt found so far.
     """
     from tracekit.execution import Execution
     from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
@@ -95,18 +104,31 @@ def _summary(excerpt: Excerpt, output: str) -> str:
         *excerpt.notes,
     ]
     if not excerpt.minimal:
-        notes.append("Shrinking stopped early. To continue, shrink the excerpt again, or raise --budget.")
+        notes.append(
+            "Shrinking stopped early. To continue, shrink the excerpt again, or raise --budget."
+        )
     if excerpt.needs:
-        notes.append("The excerpt does not include your Python code, so share that code along with it.")
+        notes.append(
+            "The excerpt does not include your Python code, so share that code along with it."
+        )
     return "\n".join(
         [
             clean(
-                f"{output}   {len(excerpt.trace):,} of {count(excerpt.original_events, 'event')}   {violation.check}"
+                f"{output}   {len(excerpt.trace):,} of {count(excerpt.original_events, 'event')}   "
+                f"{violation.check}"
             ),
             "",
-            *(f"  {line}" for sentence in sentences for line in wrapped(clean(sentence), width() - 2)),
+            *(
+                f"  {line}"
+                for sentence in sentences
+                for line in wrapped(clean(sentence), width() - 2)
+            ),
             "",
             *(line for note in notes for line in wrapped(clean(note), width())),
-            clean(" ".join(["next:", shell.command("analyze", shell.as_argument(output)), *excerpt.needs])),
+            clean(
+                " ".join(
+                    ["next:", shell.command("analyze", shell.as_argument(output)), *excerpt.needs]
+                )
+            ),
         ]
     )

@@ -80,22 +80,34 @@ def _command(protocol: Protocol) -> click.Command:
             type=click.IntRange(0),
             default=0,
             metavar="N",
-            help="Use this random seed. In the simulator, the same seed always gives the same trace. Default: 0.",
+            help=(
+                "Use this random seed. In the simulator, the same seed always gives the same "
+                "trace. Default: 0."
+            ),
         ),
         click.Option(
             ["--network"],
             type=click.Choice(["sync", "async", "partial-sync"]),
             default=protocol.networks[0],
-            help="Choose whether message delays are bounded (sync), unbounded (async), or bounded only after an "
-            "unknown time (partial-sync)."
-            + ("" if len(protocol.networks) > 2 else f" The protocol assumes {' or '.join(protocol.networks)}.")
+            help=(
+                "Choose whether message delays are bounded (sync), unbounded (async), "
+                "or bounded only after an unknown time (partial-sync)."
+            )
+            + (
+                ""
+                if len(protocol.networks) > 2
+                else f" The protocol assumes {' or '.join(protocol.networks)}."
+            )
             + f" Default: {protocol.networks[0]}.",
         ),
         click.Option(
             ["--faults"],
             metavar="NAMES|FILE",
-            help="Inject these faults. Give a comma-separated list of names, `none`, or a schedule in FILE.toml. "
-            "Default: nemesis, which uses the seed to pick some of the faults that the protocol tolerates.",
+            help=(
+                "Inject these faults. Give a comma-separated list of names, `none`, "
+                "or a schedule in FILE.toml. Default: nemesis, which uses the seed to pick some of "
+                "the faults that the protocol tolerates."
+            ),
             shell_complete=offer(lambda: [*protocol.faults, *protocol.other_faults], files=True),
         ),
         click.Option(
@@ -105,7 +117,11 @@ def _command(protocol: Protocol) -> click.Command:
             shell_complete=offer(lambda: [mutant.name for mutant in protocol.mutants]),
         ),
         click.Option(
-            ["--clients"], type=click.IntRange(0), default=4, metavar="N", help="Run this many clients. Default: 4."
+            ["--clients"],
+            type=click.IntRange(0),
+            default=4,
+            metavar="N",
+            help="Run this many clients. Default: 4.",
         ),
         click.Option(
             ["--operations"],
@@ -118,8 +134,11 @@ def _command(protocol: Protocol) -> click.Command:
             ["--runs"],
             type=click.IntRange(1),
             metavar="N",
-            help="Simulate and analyze up to this many runs with consecutive seeds, and stop at the first one that "
-            "does not hold. Only the last run is written. Default: one run, which is not analyzed.",
+            help=(
+                "Simulate and analyze up to this many runs with consecutive seeds, "
+                "and stop at the first one that does not hold. Only the last run is written. "
+                "Default: one run, which is not analyzed."
+            ),
         ),
         click.Option(
             ["-o", "--output"],
@@ -130,8 +149,9 @@ def _command(protocol: Protocol) -> click.Command:
     ]
     if len(protocol.transports) > 1:
         help_text = (
-            "Run in the simulator (sim), or run each node as a real process on this machine (tcp). Over TCP, the seed "
-            "fixes the workload and the faults, but timing differs from run to run. Default: sim."
+            "Run in the simulator (sim), or run each node as a real process on this machine (tcp). "
+            "Over TCP, the seed fixes the workload and the faults, but timing differs from run to "
+            "run. Default: sim."
         )
         choice = click.Choice(protocol.transports)
         options.insert(3, click.Option(["--transport"], type=choice, default="sim", help=help_text))
@@ -139,7 +159,10 @@ def _command(protocol: Protocol) -> click.Command:
         flag = click.Option(
             [f"--{name}", f"setting_{name}"],
             type=click.Choice(setting.values),
-            help=f"{setting.meaning} Default: {setting.default}, unless the mutant needs another value.",
+            help=(
+                f"{setting.meaning} Default: {setting.default}, unless the mutant needs another "
+                "value."
+            ),
         )
         options.insert(-2, flag)
     return click.Command(
@@ -158,7 +181,10 @@ def _page(protocol: Protocol) -> str:
     for title, entries in (
         ("Tolerated faults", protocol.faults),
         ("Faults that break the protocol's assumptions", protocol.other_faults),
-        ("Mutants, and the rule that each one breaks", {m.name: m.breaks for m in protocol.mutants}),
+        (
+            "Mutants, and the rule that each one breaks",
+            {m.name: m.breaks for m in protocol.mutants},
+        ),
     ):
         width = max(map(len, entries), default=0) + 2
         lines = [f"  {name:<{width}}{text}" for name, text in entries.items()]
@@ -167,8 +193,9 @@ def _page(protocol: Protocol) -> str:
         blocks.append(_schedules(protocol))
     if "tcp" in protocol.transports:
         blocks.append(
-            "Over TCP, a run takes a few seconds, plus one or two for every 100 operations. The faults "
-            f"{' and '.join(protocol.simulated_faults)} are only available in the simulator."
+            "Over TCP, a run takes a few seconds, plus one or two for every 100 operations. "
+            f"The faults {' and '.join(protocol.simulated_faults)} are only available in the "
+            "simulator."
         )
     blocks.append("\b\nChecks that the protocol claims to pass:\n  " + "\n  ".join(protocol.claims))
     example = shell.command("simulate", protocol.name, "--seed", 7, "-o", "run.parquet")
@@ -197,7 +224,9 @@ def _schedules(protocol: Protocol) -> str:
     )
 
 
-def _run(protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any) -> int:
+def _run(
+    protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any
+) -> int:
     from tracekit.protocols import Simulation
 
     writable(output, "--output")
@@ -208,13 +237,28 @@ def _run(protocol: Protocol, faults: str | None, runs: int | None, output: str, 
             at="--output",
             found=output,
             want="a name that ends in .parquet",
-            help=f"{shell.command('convert', 'run.parquet', '-o', output)} converts it to other formats",
+            help=(
+                f"{shell.command('convert', 'run.parquet', '-o', output)} converts it to other "
+                "formats"
+            ),
         )
-    wanted = None if faults is None else tuple(f.strip() for f in faults.split(",") if f.strip() not in ("", "none"))
-    settings = {name.removeprefix("setting_"): values.pop(name) for name in list(values) if name.startswith("setting_")}
+    wanted = (
+        None
+        if faults is None
+        else tuple(f.strip() for f in faults.split(",") if f.strip() not in ("", "none"))
+    )
+    settings = {
+        name.removeprefix("setting_"): values.pop(name)
+        for name in list(values)
+        if name.startswith("setting_")
+    }
     chosen = {name: value for name, value in settings.items() if value is not None}
     simulation = Simulation(faults=wanted, settings=chosen, **values)
-    return _run_once(protocol, simulation, output) if runs is None else _run_seeds(protocol, simulation, runs, output)
+    return (
+        _run_once(protocol, simulation, output)
+        if runs is None
+        else _run_seeds(protocol, simulation, runs, output)
+    )
 
 
 def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
@@ -229,7 +273,10 @@ def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
 
 
 def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: str) -> int:
-    """Tries one seed after another until a run does not hold. Writes that run, or else the last one."""
+    """Tries one seed after another until a run does not hold.
+
+    Writes that run, or else the last one.
+    """
     from dataclasses import replace
 
     from tracekit.analysis.whole import analyze
@@ -251,7 +298,10 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     write_parquet(trace, output)
     emit(f"{protocol.name}: {done} of {runs} runs, {events:,} events; {_outcome(result)}")
     if not result.exit_code and simulation.mutant:
-        emit(f"{simulation.mutant} had no visible effect: try more --runs or --operations, or other --faults")
+        emit(
+            f"{simulation.mutant} had no visible effect: try more --runs or --operations, "
+            "or other --faults"
+        )
     if result.exit_code:
         emit(f"again: {(result.again or '').removesuffix('run.parquet')}{shell.quoted(output)}")
     emit(f"next: {shell.command('analyze', shell.as_argument(output))}")

@@ -53,21 +53,28 @@ Examples:
     "checks",
     multiple=True,
     metavar="GLOB",
-    help="Require the checks that match this name or glob when filling the violations view, as in `tracekit analyze`. "
-    "May be repeated.",
+    help=(
+        "Require the checks that match this name or glob when filling the violations view, "
+        "as in `tracekit analyze`. May be repeated."
+    ),
     shell_complete=offer(checks),
 )
 @click.option(
     "--model",
     metavar="NAME",
-    help="Interpret client operations with this model, such as kv or queue, as in `tracekit analyze`.",
+    help=(
+        "Interpret client operations with this model, such as kv or queue, "
+        "as in `tracekit analyze`."
+    ),
     shell_complete=offer(models, files=True),
 )
 @click.option(
     "--expect",
     metavar="MODEL|LEVEL",
-    help="Require this consistency model or isolation level when filling the violations view, as in `tracekit "
-    "analyze`.",
+    help=(
+        "Require this consistency model or isolation level when filling the violations view, "
+        "as in `tracekit analyze`."
+    ),
     shell_complete=offer(consistency),
 )
 @click.option(
@@ -75,17 +82,25 @@ Examples:
     "monitors",
     multiple=True,
     metavar="FILE.py",
-    help="Also run the monitors in this Python file when filling the violations view. May be repeated.",
+    help=(
+        "Also run the monitors in this Python file when filling the violations view. "
+        "May be repeated."
+    ),
     shell_complete=offer(files=True),
 )
 def command(
-    traces: tuple[str, ...], query: str, output: str, lines: tuple[str, ...], from_: tuple[str, ...], **settings: Any
+    traces: tuple[str, ...],
+    query: str,
+    output: str,
+    lines: tuple[str, ...],
+    from_: tuple[str, ...],
+    **settings: Any,
 ) -> None:
     """Query a run with SQL.
 
-    QUERY uses DuckDB's dialect. It can read the views events, messages, operations, transactions and violations. The
-    functions precedes(a, b) and concurrent(a, b) compare two events by happens-before. Several files, or the files in
-    a folder, are joined as the logs of one run.
+    QUERY uses DuckDB's dialect. It can read the views events, messages, operations, transactions
+    and violations. The functions precedes(a, b) and concurrent(a, b) compare two events by
+    happens-before. Several files, or the files in a folder, are joined as the logs of one run.
     """
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
@@ -103,17 +118,24 @@ def command(
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 emit(clean(text, lines=True) if is_terminal else text, format=format, end="")
     except TracekitError as error:
-        error.at = next((option for option, keyword in KEYWORDS.items() if keyword == error.at), error.at)
+        error.at = next(
+            (option for option, keyword in KEYWORDS.items() if keyword == error.at), error.at
+        )
         raise
 
 
 def _table(answer: DuckDBPyRelation) -> Iterator[str]:
     rows = answer.project(AS_TEXT).limit(SHOWN + 1).fetchall()
-    head, *body = (["NULL" if cell is None else clean(cell) for cell in row] for row in (answer.columns, *rows[:SHOWN]))
+    head, *body = (
+        ["NULL" if cell is None else clean(cell) for cell in row]
+        for row in (answer.columns, *rows[:SHOWN])
+    )
     widths = [max(map(len, column)) for column in zip(head, *body, strict=True)]
     sides = [">" if NUMBER.fullmatch(str(kind)) else "<" for kind in answer.types]
     for row in (head, ["-" * width for width in widths], *body):
-        cells = (f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True))
+        cells = (
+            f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True)
+        )
         yield "  ".join(cells).rstrip() + "\n"
     yield (
         f"showing the first {SHOWN} rows; --format csv prints all of them\n"
@@ -152,7 +174,10 @@ def _json(answer: DuckDBPyRelation) -> Iterator[str]:
     objects = answer.set_alias("_row").project("to_json(_row)::varchar").to_arrow_table()[0]
     yield "["
     for start in range(0, len(objects), BATCH):
-        lines = (clean_json(_replace_non_finite(text)) for text in objects.slice(start, BATCH).to_pylist())
+        lines = (
+            clean_json(_replace_non_finite(text))
+            for text in objects.slice(start, BATCH).to_pylist()
+        )
         yield (",\n " if start else "") + ",\n ".join(lines)
     yield "]\n"
 

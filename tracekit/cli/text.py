@@ -50,7 +50,9 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]  # older releases of c
 
     name = "duration"
 
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
         if isinstance(value, float):
             return value
         try:
@@ -86,7 +88,10 @@ colour_option = click.option(
     default="auto",
     expose_value=False,
     callback=_choose_colours,
-    help="Choose when to use color. Default: auto, which uses color on a terminal unless NO_COLOR is set.",
+    help=(
+        "Choose when to use color. Default: auto, which uses color on a terminal unless NO_COLOR "
+        "is set."
+    ),
 )
 
 
@@ -99,9 +104,12 @@ def progress(what: str) -> Iterator[Callable[[int, int], None]]:
 
 @contextmanager
 def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int], None]]:
-    """Shows on stderr how far long work has come. Yields ``advance(what, done, total)``; an empty name clears it.
+    """Shows on stderr how far long work has come.
 
-    A terminal gets a bar, after a delay. A log gets a line now and then. A total of 0 means that it is unknown.
+    Yields ``advance(what, done, total)``; an empty name clears it.
+
+    A terminal gets a bar, after a delay. A log gets a line now and then. A total of 0 means that it
+    is unknown.
     """
     display = _Bar(delay_s) if sys.stderr.isatty() else _Lines()
     try:
@@ -116,7 +124,10 @@ def _as_markup(text: str) -> str:
 
 
 class _Bar:
-    """Appears once work has gone on for a while. Importing and drawing it takes longer than checking a small run."""
+    """Appears once work has gone on for a while.
+
+    Importing and drawing it takes longer than checking a small run.
+    """
 
     def __init__(self, delay_s: float) -> None:
         self.delay_s = delay_s
@@ -156,12 +167,17 @@ class _Bar:
         what, done, total = self.stage
         description = _as_markup(what)
         if not restart:
-            self.bar.update(self.bar.task_ids[0], description=description, completed=done, total=total or None)
+            self.bar.update(
+                self.bar.task_ids[0], description=description, completed=done, total=total or None
+            )
             return
         if self.bar is not None:
             self.bar.stop()
         self.bar = Progress(
-            SpinnerColumn(), *Progress.get_default_columns(), console=Console(stderr=True), transient=True
+            SpinnerColumn(),
+            *Progress.get_default_columns(),
+            console=Console(stderr=True),
+            transient=True,
         )
         self.bar.add_task(description, total=total or None, completed=done)
         self.bar.start()
@@ -177,7 +193,9 @@ class _Bar:
 
 
 class _Lines:
-    """Estimates the time left from the current stage alone, since other stages say nothing about its speed."""
+    """Estimates the time left from the current stage alone, since other stages say nothing about
+    its speed.
+    """
 
     def __init__(self) -> None:
         self.stage = ""
@@ -199,8 +217,12 @@ class _Lines:
 
 
 @contextmanager
-def check_progress(advance: Callable[[str, int, int], None], named: bool) -> Iterator[Callable[[str, int, int], None]]:
-    """Shows how much of its budget a long search has used. Yields the function to call before each check.
+def check_progress(
+    advance: Callable[[str, int, int], None], named: bool
+) -> Iterator[Callable[[str, int, int], None]]:
+    """Shows how much of its budget a long search has used.
+
+    Yields the function to call before each check.
 
     Checks differ too much in cost for their number to measure progress.
     named: whether the other checks are shown too, by name alone.
@@ -218,7 +240,11 @@ def check_progress(advance: Callable[[str, int, int], None], named: bool) -> Ite
     def show_search(budget: Budget) -> None:
         if current and math.isfinite(budget.seconds):
             allowed = int(budget.seconds * STEPS_PER_SECOND)
-            advance(f"{current}, searching within its {budget.seconds:g} s budget", budget.steps, allowed)
+            advance(
+                f"{current}, searching within its {budget.seconds:g} s budget",
+                budget.steps,
+                allowed,
+            )
 
     with watching_budgets(show_search):
         yield start_check
@@ -226,9 +252,11 @@ def check_progress(advance: Callable[[str, int, int], None], named: bool) -> Ite
 
 @contextmanager
 def interruptible() -> Iterator[Callable[[], bool]]:
-    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict is printed.
+    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict
+    is printed.
 
-    Yields a function that says whether either has come, since a check that is interrupted still returns a result.
+    Yields a function that says whether either has come, since a check that is interrupted still
+    returns a result.
     """
     received: list[int] = []
 
@@ -237,14 +265,17 @@ def interruptible() -> Iterator[Callable[[], bool]]:
         raise KeyboardInterrupt
 
     numbers = [signal.SIGTERM]
-    if signal.getsignal(signal.SIGINT) is signal.default_int_handler:  # A background job ignores it.
+    # A background job ignores it.
+    if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         numbers.append(signal.SIGINT)
     with handling(numbers, interrupt):
         yield lambda: bool(received)
 
 
 def stopwatch() -> Callable[[], float]:
-    """Returns a function that gives the seconds since now, plus those that `main` found the start of Python to take."""
+    """Returns a function that gives the seconds since now, plus those that `main` found the start
+    of Python to take.
+    """
     started = time.perf_counter() - (click.get_current_context().obj or 0.0)
     return lambda: time.perf_counter() - started
 
@@ -290,7 +321,8 @@ class _NoPandas:
 
 
 def avoid_pandas_import() -> None:
-    """Stops Arrow from importing pandas when it builds its first array, which takes as long as a small analysis.
+    """Stops Arrow from importing pandas when it builds its first array, which takes as long as a
+    small analysis.
 
     No array here has a pandas type. pandas can still be imported later.
     """
@@ -313,9 +345,14 @@ def read_with_progress(path: Path, format_names: Sequence[str]) -> list[Trace]:
 
 
 def read_one(
-    sources: list[str] | tuple[str, ...], format_names: Sequence[str] = (), output: str | None = None
+    sources: list[str] | tuple[str, ...],
+    format_names: Sequence[str] = (),
+    output: str | None = None,
 ) -> Trace:
-    """The one run in some files, with progress and notes on standard error. Raises as `read_run`."""
+    """The one run in some files, with progress and notes on standard error.
+
+    Raises as `read_run`.
+    """
     from tracekit.inputs.drafting import how_to_save
     from tracekit.inputs.reading import stored_history
     from tracekit.inputs.runs import read_run

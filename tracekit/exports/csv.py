@@ -29,7 +29,10 @@ LISTS = pa.list_(pa.string())
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes the trace without most metadata. Vector clocks become JSON objects, other lists JSON arrays. O(bytes)."""
+    """Writes the trace without most metadata.
+
+    Vector clocks become JSON objects, other lists JSON arrays. O(bytes).
+    """
     nested = {name: _nested(name, column, trace) for name, column in trace.columns.items()}
 
     doubts = _doubts(trace) if len(trace) else ""
@@ -38,7 +41,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             [None if start else doubts, *[None] * (end - start - 1)], pa.string()
         )
 
-    is_escaped = CSV_ESCAPED in nested or any(map(spreadsheet.has_formulas, _strings(trace, doubts)))
+    is_escaped = CSV_ESCAPED in nested or any(
+        map(spreadsheet.has_formulas, _strings(trace, doubts))
+    )
     if is_escaped:
         nested[CSV_ESCAPED] = lambda start, end: pa.nulls(end - start, pa.string())
     protect = spreadsheet.escape if is_escaped else lambda cells: cells
@@ -46,7 +51,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     def table(file: BinaryIO) -> None:
         names = ["process", "seq", "kind", *nested]
         headings = protect(pa.array(names)).to_pylist()
-        writer = pyarrow.csv.CSVWriter(file, pa.schema([(heading, pa.string()) for heading in headings]))
+        writer = pyarrow.csv.CSVWriter(
+            file, pa.schema([(heading, pa.string()) for heading in headings])
+        )
         for start, end in batches(len(trace)):
             part = to_table(trace.select(np.arange(start, end)))
             cells = [
@@ -59,8 +66,16 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         writer.close()
 
     write_whole(path, table)
-    declared = ["the run's declarations"] if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other else []
-    aside = [f"the list of skipped rows ({trace.set_aside.count:,})"] if trace.set_aside.count and not doubts else []
+    declared = (
+        ["the run's declarations"]
+        if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other
+        else []
+    )
+    aside = (
+        [f"the list of skipped rows ({trace.set_aside.count:,})"]
+        if trace.set_aside.count and not doubts
+        else []
+    )
     return tuple(f"{what}, which CSV cannot store" for what in (*declared, *aside))
 
 
@@ -74,15 +89,36 @@ def _strings(trace: Trace, doubts: str) -> Iterator[pa.Array]:
 
 
 def _doubts(trace: Trace) -> str:
-    """Returns the metadata without which the file could pass although its source cannot. It is usually empty."""
-    suspicious = tuple(account for account in trace.accounts if any(shape.fields for shape in account.shapes))
-    metadata = {name: json.loads(text) for name, text in metadata_of(replace(trace, accounts=suspicious)).items()}
+    """Returns the metadata without which the file could pass although its source cannot.
+
+    It is usually empty.
+    """
+    suspicious = tuple(
+        account for account in trace.accounts if any(shape.fields for shape in account.shapes)
+    )
+    metadata = {
+        name: json.loads(text)
+        for name, text in metadata_of(replace(trace, accounts=suspicious)).items()
+    }
     if EXCERPT in trace.run.other:
         return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
-    questions = {name: value for name, value in metadata["tracekit.run"].items() if name in ("unsure", "unread")}
-    if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE) or trace.set_aside.losses.count):
+    questions = {
+        name: value
+        for name, value in metadata["tracekit.run"].items()
+        if name in ("unsure", "unread")
+    }
+    if not (
+        suspicious
+        or questions
+        or trace.set_aside.count_of(SkipKind.UNREADABLE)
+        or trace.set_aside.losses.count
+    ):
         return ""
-    kept = {name: metadata[name] for name in ("tracekit.set_aside", "tracekit.accounts") if name in metadata}
+    kept = {
+        name: metadata[name]
+        for name in ("tracekit.set_aside", "tracekit.accounts")
+        if name in metadata
+    }
     return json.dumps({"tracekit.run": questions, **kept})
 
 
@@ -90,7 +126,12 @@ def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
     if name in VECTORS and isinstance(column, ListColumn):
         return clock_texts(column, trace)
     field = domain_fields().get(name)
-    if isinstance(column, ListColumn) and isinstance(column.items, Column) and field and field.type is Type.TEXTS:
+    if (
+        isinstance(column, ListColumn)
+        and isinstance(column.items, Column)
+        and field
+        and field.type is Type.TEXTS
+    ):
         strings = column.items.to_arrow().cast(pa.string())  # The reader goes by the field's type.
         column = ListColumn(column.offsets, cast(Column, from_arrow(strings)), column.valid)
     return json_texts(column) if isinstance(column, ListColumn) else None
@@ -109,9 +150,13 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
         high = int(offsets[end])
         first = np.repeat(offsets[start:end], np.diff(offsets[start : end + 1]))
         labels = pc.take(names, pa.array(np.arange(low, high) - first))
-        entries = pc.binary_join_element_wise(labels, pa.array(values[low:high]).cast(pa.string()), "")
+        entries = pc.binary_join_element_wise(
+            labels, pa.array(values[low:high]).cast(pa.string()), ""
+        )
         lists = pa.ListArray.from_arrays(
-            pa.array((offsets[start : end + 1] - low).astype(np.int32)), entries, mask=pa.array(~present[start:end])
+            pa.array((offsets[start : end + 1] - low).astype(np.int32)),
+            entries,
+            mask=pa.array(~present[start:end]),
         )
         return enclose("{", pc.binary_join(lists, ","), "}")
 

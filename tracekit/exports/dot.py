@@ -16,13 +16,21 @@ ESCAPES = str.maketrans({"\\": "\\\\", '"': "&quot;", "&": "&amp;"})
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Gives each process a color, and dashes the messages. Raises TracekitError TK241 above `MAX_EVENTS`."""
+    """Gives each process a color, and dashes the messages.
+
+    Raises TracekitError TK241 above `MAX_EVENTS`.
+    """
     from networkx.drawing.nx_pydot import to_pydot
 
     window.limit(MAX_EVENTS, "Graphviz")
     graph = graph_of(window)
     trace = window.trace
-    graph.graph["node"] = {"shape": "box", "style": "filled", "colorscheme": f"pastel1{COLOURS}", "fontname": "Arial"}
+    graph.graph["node"] = {
+        "shape": "box",
+        "style": "filled",
+        "colorscheme": f"pastel1{COLOURS}",
+        "fontname": "Arial",
+    }
     for row, node in graph.nodes.items():
         lines = [clean(trace.event(row)), *wrapped(clean(shorten(window.execution.text(row))), 30)]
         label = "\\n".join(line.translate(ESCAPES) for line in lines)
@@ -31,7 +39,12 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     for edge in graph.edges.values():
         edge.update({"style": "dashed"} if edge.pop("reason") == "message" else {"weight": 100})
     write_whole(path, lambda file: file.write(to_pydot(graph).to_string().encode()))
-    return ("times, and fields that are not in an event's description (graphml has them)", DECLARATIONS)
+    return (
+        "times, and fields that are not in an event's description (graphml has them)",
+        DECLARATIONS,
+    )
 
 
-EXPORT = diagram("dot", "the happens-before graph, for Graphviz", (".dot", ".gv"), draw, "dot -Tsvg -O {}")
+EXPORT = diagram(
+    "dot", "the happens-before graph, for Graphviz", (".dot", ".gv"), draw, "dot -Tsvg -O {}"
+)

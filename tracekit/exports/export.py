@@ -12,13 +12,16 @@ from tracekit.trace.trace import Trace
 
 @immutable_value
 class Export:
-    """A file format that a trace can be written in. Its module in ``exports`` defines it as ``EXPORT``.
+    """A file format that a trace can be written in.
+
+    Its module in ``exports`` defines it as ``EXPORT``.
 
     Attributes
     ----------
     name: the name used with ``--to``. A reader of the same name can read the output.
     endings: the file extensions that select it, such as ``.csv``.
-    write: writes a trace to a path, and returns a phrase for each thing that it left out. Raises TracekitError TK1xx.
+    write: writes a trace to a path, and returns a phrase for each thing that it left out. Raises
+        TracekitError TK1xx.
     window: for diagrams, does what `write` does for the events at the given rows.
     next_step: what to do with the file. Its name, quoted for a shell, replaces the braces.
     """

@@ -19,7 +19,10 @@ MAX_EVENTS = 100_000
 
 
 def graph_of(window: Window) -> nx.DiGraph[int]:
-    """Returns a graph whose nodes are row numbers. An edge's `reason` is ``same process`` or ``message``."""
+    """Returns a graph whose nodes are row numbers.
+
+    An edge's `reason` is ``same process`` or ``message``.
+    """
     import networkx as nx
 
     graph: nx.DiGraph[int] = nx.DiGraph()
@@ -30,12 +33,17 @@ def graph_of(window: Window) -> nx.DiGraph[int]:
         if process in last:
             graph.add_edge(last[process], row, reason="same process")
         last[process] = row
-    graph.add_edges_from(zip(window.sends.tolist(), window.receives.tolist(), strict=True), reason="message")
+    graph.add_edges_from(
+        zip(window.sends.tolist(), window.receives.tolist(), strict=True), reason="message"
+    )
     return graph
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Gives each node its event's name and fields. Raises TracekitError TK241 above `MAX_EVENTS`."""
+    """Gives each node its event's name and fields.
+
+    Raises TracekitError TK241 above `MAX_EVENTS`.
+    """
     import networkx as nx
 
     window.limit(MAX_EVENTS, "GraphML")

@@ -1,7 +1,7 @@
 """Writes the clients' history in Jepsen's format, for Knossos and Elle.
 
-These tools treat line order as real time. They expect numbered processes that have one open operation at a time and
-never continue after an unknown outcome.
+These tools treat line order as real time. They expect numbered processes that have one open
+operation at a time and never continue after an unknown outcome.
 """
 
 from __future__ import annotations
@@ -39,7 +39,9 @@ ELLE = {"read": ":r", "write": ":w", "append": ":append"}
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes two maps for each operation, with keys in the style of ``jepsen.independent``. O(n log n).
+    """Writes two maps for each operation, with keys in the style of ``jepsen.independent``.
+
+    O(n log n).
 
     Raises
     ------
@@ -52,10 +54,16 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             "TK242",
             "the run has no client operations, and a Jepsen history holds nothing else",
             at=trace.path,
-            help="use a mapping to say which lines or spans are operations; see tracekit explain mapping",
+            help=(
+                "use a mapping to say which lines or spans are operations; "
+                "see tracekit explain mapping"
+            ),
         )
-    # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch are concurrent.
-    times = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
+    # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch
+    # are concurrent.
+    times = np.stack(
+        [operations.start, np.maximum(operations.start, operations.end)], axis=1
+    ).ravel()
     order = order_by(times, np.arange(len(times)) % 2)
     process = np.empty(len(operations), np.int64)
     free = np.full(len(trace.processes), -1)
@@ -71,20 +79,37 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             which = order[start:end] // 2
             completes = order[start:end] % 2 == 1
             members = _members(trace, steps, operations, which, completes)
-            write_lines(file, concatenate("{:index ", np.arange(start, end), ", :process ", process[which], members))
+            write_lines(
+                file,
+                concatenate(
+                    "{:index ", np.arange(start, end), ", :process ", process[which], members
+                ),
+            )
 
     write_whole(path, history)
-    return (*_left_out(trace, operations, split=used > len(np.unique(owner))), *_unknown_to_elle(steps, operations))
+    return (
+        *_left_out(trace, operations, split=used > len(np.unique(owner))),
+        *_unknown_to_elle(steps, operations),
+    )
 
 
-def _members(trace: Trace, steps: ListColumn | None, operations: Operations, which: Int64, completes: Any) -> pa.Array:
+def _members(
+    trace: Trace, steps: ListColumn | None, operations: Operations, which: Int64, completes: Any
+) -> pa.Array:
     invoke = operations.invoke[which]
     completion = operations.completion[which]
     outcome = operations.outcome[which]
-    f, key = (pc.coalesce(cells(trace, name, invoke), cells(trace, name, completion)) for name in ("f", "key"))
+    f, key = (
+        pc.coalesce(cells(trace, name, invoke), cells(trace, name, completion))
+        for name in ("f", "key")
+    )
     reported = completion
-    if steps is not None:  # After an error, clients list only the steps that they finished. Elle needs all the writes.
-        asked, finished = (np.where(at >= 0, steps.offsets[at + 1] - steps.offsets[at], 0) for at in (invoke, reported))
+    # After an error, clients list only the steps that they finished. Elle needs all the writes.
+    if steps is not None:
+        asked, finished = (
+            np.where(at >= 0, steps.offsets[at + 1] - steps.offsets[at], 0)
+            for at in (invoke, reported)
+        )
         reported = np.where((outcome != Outcome.OK) & (finished < asked), invoke, completion)
     given = _values(trace, steps, invoke)
     got = _values(trace, steps, reported)
@@ -103,7 +128,9 @@ def _members(trace: Trace, steps: ListColumn | None, operations: Operations, whi
         ", :value ",
         pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
         concatenate(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
-        concatenate(", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"),
+        concatenate(
+            ", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"
+        ),
     )
 
 
@@ -114,9 +141,14 @@ def _values(trace: Trace, transactions: ListColumn | None, rows: Int64) -> pa.Ar
         return values
     lists = transactions.take(np.maximum(rows, 0)).to_arrow()
     f, key, value = (lists.values.field(name) for name in ("f", "key", "value"))
-    f, key, value = (texts.fill_null("nil") for texts in (_each(f, _step_name), as_json(key), _each(value, _of_json)))
+    f, key, value = (
+        texts.fill_null("nil")
+        for texts in (_each(f, _step_name), as_json(key), _each(value, _of_json))
+    )
     steps = concatenate("[", f, " ", key, " ", value, "]")
-    whole = concatenate("[", pc.binary_join(pa.ListArray.from_arrays(lists.offsets, steps), " "), "]")
+    whole = concatenate(
+        "[", pc.binary_join(pa.ListArray.from_arrays(lists.offsets, steps), " "), "]"
+    )
     return pc.if_else(pc.and_(lists.is_valid(), rows >= 0), whole, values)
 
 
@@ -125,7 +157,9 @@ def _each(values: pa.Array, translate: Callable[[str], str]) -> pa.Array:
     if values.type != pa.string():
         return values.cast(pa.string())
     coded = values.dictionary_encode()
-    return pa.array([translate(text) for text in coded.dictionary.to_pylist()], pa.string()).take(coded.indices)
+    return pa.array([translate(text) for text in coded.dictionary.to_pylist()], pa.string()).take(
+        coded.indices
+    )
 
 
 def _keyword(name: str) -> str:
@@ -147,20 +181,29 @@ def _edn(value: Any) -> str:
     if isinstance(value, list):
         return f"[{' '.join(map(_edn, value))}]"
     if isinstance(value, dict):
-        return "{" + ", ".join(f"{_keyword(key)} {_edn(inner)}" for key, inner in value.items()) + "}"
+        return (
+            "{" + ", ".join(f"{_keyword(key)} {_edn(inner)}" for key, inner in value.items()) + "}"
+        )
     return "nil" if value is None else exact_json.dumps(value)
 
 
 def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str, ...]:
     rows = np.concatenate([operations.invoke, operations.completion])
     rows = rows[rows >= 0]
-    fields = [name for name, column in trace.columns.items() if name not in WRITTEN and column.present[rows].any()]
-    lacks_lines = trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
+    fields = [
+        name
+        for name, column in trace.columns.items()
+        if name not in WRITTEN and column.present[rows].any()
+    ]
+    lacks_lines = (
+        trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
+    )
     unsure = operations.doubtful.any() or lacks_lines
     early = int((operations.invoke < 0).sum())
     risk = "a checker may report violations that never happened"
     notes = {
-        f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows) < len(trace),
+        f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows)
+        < len(trace),
         f"these fields: {listed(fields)}": fields,
         "full sessions (a client gets a new process number after an unknown outcome or an overlapping call)": split,
         f"the start of {count(early, 'operation')} without an invocation (the start of the run is used instead)": early,

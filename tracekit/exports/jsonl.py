@@ -33,7 +33,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         **trace.columns,
     }
     types = {name: _type(name, column) for name, column in trace.columns.items()}
-    rows = json_objects({name: json_texts(column, types.get(name) == "json") for name, column in whole.items()})
+    rows = json_objects(
+        {name: json_texts(column, types.get(name) == "json") for name, column in whole.items()}
+    )
 
     def lines(file: BinaryIO) -> None:
         file.write(json.dumps(_metadata(trace, types), separators=(",", ":")).encode() + b"\n")
@@ -48,10 +50,21 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 def _metadata(trace: Trace, types: dict[str, Any]) -> dict[str, Any]:
     """Returns the native metadata, plus the column types, which JSON does not always show."""
-    native = {key.decode(): value for key, value in to_table(trace.select(trace.kind < 0)).schema.metadata.items()}
+    native = {
+        key.decode(): value
+        for key, value in to_table(trace.select(trace.kind < 0)).schema.metadata.items()
+    }
     native.pop("tracekit.complete")
-    order = ["tracekit.version", "tracekit.run", "tracekit.processes", "tracekit.set_aside", "tracekit.accounts"]
-    return {key: json.loads(native[key]) for key in order if key in native} | {"tracekit.columns": types}
+    order = [
+        "tracekit.version",
+        "tracekit.run",
+        "tracekit.processes",
+        "tracekit.set_aside",
+        "tracekit.accounts",
+    ]
+    return {key: json.loads(native[key]) for key in order if key in native} | {
+        "tracekit.columns": types
+    }
 
 
 def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
@@ -59,7 +72,8 @@ def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
         return "json" if name == "value" and _is_json(column) else describe(column)
     if isinstance(column.items, Column):
         return describe(column)
-    # The values of micro-operations are always written as JSON, even if all are integers or some are null.
+    # The values of micro-operations are always written as JSON, even if all are integers or some
+    # are null.
     return {
         member: "json" if member == "value" and items.texts is not None else describe(items)
         for member, items in column.items.items()
@@ -67,13 +81,20 @@ def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
 
 
 def _is_json(column: Column) -> bool:
-    """Whether the strings can be embedded directly: all are canonical JSON, and not all are integers."""
+    """Whether the strings can be embedded directly: all are canonical JSON, and not all are
+    integers.
+    """
     if column.texts is None or not len(column.texts):
         return False
     texts = column.texts
     if pc.all(pc.match_substring_regex(texts, INTEGER)).as_py():
         return False
-    return all(map(_is_canonical, texts.filter(pc.invert(pc.match_substring_regex(texts, SIMPLE))).to_pylist()))
+    return all(
+        map(
+            _is_canonical,
+            texts.filter(pc.invert(pc.match_substring_regex(texts, SIMPLE))).to_pylist(),
+        )
+    )
 
 
 def _is_canonical(text: str) -> bool:

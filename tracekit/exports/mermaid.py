@@ -1,4 +1,6 @@
-"""Writes a window of a run as a Mermaid sequence diagram, which GitHub and GitLab render in Markdown."""
+"""Writes a window of a run as a Mermaid sequence diagram, which GitHub and GitLab render in
+Markdown.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,10 @@ LABEL_WIDTHS = (90, 60, 36)
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Writes the diagram. Raises TracekitError TK241 above `MAX_EVENTS`, or if it cannot fit `MAX_CHARACTERS`."""
+    """Writes the diagram.
+
+    Raises TracekitError TK241 above `MAX_EVENTS`, or if it cannot fit `MAX_CHARACTERS`.
+    """
     window.limit(MAX_EVENTS, "a sequence diagram")
     rows = window.rows[window.trace.kind[window.rows] != Kind.FAULT]
     for width in LABEL_WIDTHS:
@@ -30,24 +35,32 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
         if length <= MAX_CHARACTERS:
             break
     else:
-        raise window.too_large("the diagram is too long for Mermaid", count(length, "character"), MAX_CHARACTERS)
+        raise window.too_large(
+            "the diagram is too long for Mermaid", count(length, "character"), MAX_CHARACTERS
+        )
     write_whole(path, lambda file: file.write(text.encode()))
     left_out = ["times, and fields that are not in an event's description", DECLARATIONS]
     if faults := len(window.rows) - len(rows):
         left_out.append(f"{count(faults, 'fault')} (faults are not part of the causal order)")
     if width < LABEL_WIDTHS[0]:
-        left_out.append(f"the ends of labels longer than {width} characters, to stay within Mermaid's limit")
+        left_out.append(
+            f"the ends of labels longer than {width} characters, to stay within Mermaid's limit"
+        )
     return tuple(left_out)
 
 
 def _diagram(window: Window, rows: Rows, width: int) -> str:
     """Returns the diagram, with labels of at most `width` characters.
 
-    Mermaid's arrows are horizontal, but messages take time and overtake each other. So a send is drawn as a note, and
-    the arrow is drawn where the message arrives, labeled with the name of its send.
+    Mermaid's arrows are horizontal, but messages take time and overtake each other. So a send is
+    drawn as a note, and the arrow is drawn where the message arrives, labeled with the name of its
+    send.
     """
     trace = window.trace
-    lines = [f"participant p{p} as {_escape(trace.processes[p])}" for p in np.unique(trace.process[rows]).tolist()]
+    lines = [
+        f"participant p{p} as {_escape(trace.processes[p])}"
+        for p in np.unique(trace.process[rows]).tolist()
+    ]
     for row in rows.tolist():
         words = clean(shorten(f"{trace.event(row)} {window.execution.text(row)}", width))
         text = "<br/>".join(map(_escape, wrapped(words, 36)))
@@ -62,7 +75,9 @@ def _diagram(window: Window, rows: Rows, width: int) -> str:
 
 def _escape(text: str) -> str:
     """Replaces everything that Mermaid might treat as syntax by character codes."""
-    return re.sub(r"[^\w .,:/()=\[\]…-]|(?<=wrap):", lambda match: f"#{ord(match[0])};", clean(text))
+    return re.sub(
+        r"[^\w .,:/()=\[\]…-]|(?<=wrap):", lambda match: f"#{ord(match[0])};", clean(text)
+    )
 
 
 EXPORT = diagram(

@@ -1,4 +1,7 @@
-"""Writes OTLP/JSON, one export request per line. In a run without spans, each event becomes a zero-length span."""
+"""Writes OTLP/JSON, one export request per line.
+
+In a run without spans, each event becomes a zero-length span.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,13 @@ import pyarrow.compute as pc
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.exports.export import Export
-from tracekit.exports.text import as_json, comma_separated, concatenate, json_texts, write_json_lines
+from tracekit.exports.text import (
+    as_json,
+    comma_separated,
+    concatenate,
+    json_texts,
+    write_json_lines,
+)
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.formats.tracing.span_table import SpanTable, cells
 from tracekit.order.spans import SpanKind
@@ -24,13 +33,21 @@ from tracekit.trace.trace import Trace
 
 REQUEST = 2048
 """Spans per line. Collectors refuse large requests."""
-VALUES = {pa.string(): "stringValue", pa.int64(): "intValue", pa.float64(): "doubleValue", pa.bool_(): "boolValue"}
+VALUES = {
+    pa.string(): "stringValue",
+    pa.int64(): "intValue",
+    pa.float64(): "doubleValue",
+    pa.bool_(): "boolValue",
+}
 YEAR_2000 = 946_684_800 * 10**9
 
 
 @immutable_value
 class _Spans:
-    """Columns with one row per span, under OTLP's names. The members in `nested` are already JSON."""
+    """Columns with one row per span, under OTLP's names.
+
+    The members in `nested` are already JSON.
+    """
 
     resource: dict[str, pa.Array]
     members: dict[str, pa.Array]
@@ -42,7 +59,11 @@ class _Spans:
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
     """Writes lines that can each be posted to a collector's ``/v1/traces``. O(n log n)."""
     table = SpanTable(trace)
-    spans = _of_spans(table) if len(table) and "span.id" in trace and "time_ns" in trace else _of_events(Window(trace))
+    spans = (
+        _of_spans(table)
+        if len(table) and "span.id" in trace and "time_ns" in trace
+        else _of_events(Window(trace))
+    )
 
     def lines(file: BinaryIO) -> None:
         for start in range(0, len(spans.members["spanId"]), REQUEST):
@@ -57,7 +78,9 @@ def _request(spans: _Spans, some: slice) -> str:
     members = {name: as_json(values[some]) for name, values in spans.members.items()}
     members |= {name: texts[some] for name, texts in spans.nested.items()}
     members["attributes"] = _attributes(spans.attributes, some, size)
-    objects = concatenate("{", comma_separated([concatenate(f'"{k}":', v) for k, v in members.items()], size), "}")
+    objects = concatenate(
+        "{", comma_separated([concatenate(f'"{k}":', v) for k, v in members.items()], size), "}"
+    )
     table = pa.table({"resource": _attributes(spans.resource, some, size), "span": objects})
     groups = table.group_by("resource", use_threads=False).aggregate([("span", "list")])
     resources = concatenate(
@@ -73,7 +96,11 @@ def _request(spans: _Spans, some: slice) -> str:
 def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Array:
     pairs = []
     for name, values in columns.items():
-        text = concatenate('"', values[some], '"') if values.type == pa.int64() else as_json(values[some])
+        text = (
+            concatenate('"', values[some], '"')
+            if values.type == pa.int64()
+            else as_json(values[some])
+        )
         head = f'{{"key":{orjson.dumps(name).decode()},"value":{{"{VALUES.get(values.type, "intValue")}":'
         pairs.append(concatenate(head, text, "}}"))
     return concatenate("[", comma_separated(pairs, size), "]")
@@ -100,16 +127,26 @@ def _of_spans(table: SpanTable) -> _Spans:
     }
     nested = {
         "status": concatenate('{"code":', table.failed() + 1, error, "}"),
-        "links": _links(len(table), pa.array(owners, pa.int64()), *(pa.array(x, pa.string()) for x in (requests, ids))),
+        "links": _links(
+            len(table),
+            pa.array(owners, pa.int64()),
+            *(pa.array(x, pa.string()) for x in (requests, ids)),
+        ),
     }
     service = pc.coalesce(table.text("span.service"), process)
     instance = table.text("span.instance")
-    resource = {"service.name": service, "service.instance.id": pc.if_else(pc.equal(instance, ""), None, instance)}
+    resource = {
+        "service.name": service,
+        "service.instance.id": pc.if_else(pc.equal(instance, ""), None, instance),
+    }
     return _Spans(resource, members, nested, table.attributes(), left_out)
 
 
 def _of_events(window: Window) -> _Spans:
-    """Presents the run as one request. A receive is a consumer span that links to its message's producer."""
+    """Presents the run as one request.
+
+    A receive is a consumer span that links to its message's producer.
+    """
     trace = window.trace
     rows = window.rows
     time = pa.array(window.times()[rows])
@@ -129,9 +166,13 @@ def _of_events(window: Window) -> _Spans:
         "endTimeUnixNano": end,
     }
     senders = concatenate(window.sends + 1)
-    links = _links(len(rows), pa.array(place[window.receives]), pa.repeat(request, len(senders)), senders)
+    links = _links(
+        len(rows), pa.array(place[window.receives]), pa.repeat(request, len(senders)), senders
+    )
     attributes = {"tracekit.event": window.events(rows)} | {
-        name: cells(trace, name, rows) if isinstance(column, Column) else json_texts(column.take(rows))(0, len(rows))
+        name: cells(trace, name, rows)
+        if isinstance(column, Column)
+        else json_texts(column.take(rows))(0, len(rows))
         for name, column in trace.columns.items()
     }
     resource = {"service.name": pa.array(trace.processes, pa.string()).take(trace.process[rows])}
@@ -139,19 +180,32 @@ def _of_events(window: Window) -> _Spans:
 
 
 def _since_1970(start: pa.Array, end: pa.Array, left_out: list[str]) -> tuple[pa.Array, pa.Array]:
-    """Formats times as strings, shifting those without a date. OTLP reads 0 as missing, and has no negative times."""
+    """Formats times as strings, shifting those without a date.
+
+    OTLP reads 0 as missing, and has no negative times.
+    """
     first = pc.min(start).as_py()
     if first is not None and first < YEAR_2000:
-        left_out.append("the date, which is not recorded (the run is shown as starting on 1 January 2000)")
+        left_out.append(
+            "the date, which is not recorded (the run is shown as starting on 1 January 2000)"
+        )
         start, end = (pc.add(pc.subtract(times, first), YEAR_2000) for times in (start, end))
     return concatenate(start.view(pa.uint64())), concatenate(end.view(pa.uint64()))
 
 
 def _ids(texts: pa.Array, digits: int) -> pa.Array:
-    """Gives ids the length that OTLP requires. Hexadecimal ones are padded, and others are hashed."""
+    """Gives ids the length that OTLP requires.
+
+    Hexadecimal ones are padded, and others are hashed.
+    """
     other = pc.invert(pc.match_substring_regex(texts, f"^[0-9a-f]{{1,{digits}}}$")).fill_null(False)
-    hashed = [hashlib.sha256(text.encode()).hexdigest()[:digits] for text in texts.filter(other).to_pylist()]
-    return pc.ascii_lpad(pc.replace_with_mask(texts, other, pa.array(hashed, pa.string())), digits, "0")
+    hashed = [
+        hashlib.sha256(text.encode()).hexdigest()[:digits]
+        for text in texts.filter(other).to_pylist()
+    ]
+    return pc.ascii_lpad(
+        pc.replace_with_mask(texts, other, pa.array(hashed, pa.string())), digits, "0"
+    )
 
 
 def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> pa.Array:
@@ -159,7 +213,9 @@ def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> p
     links = concatenate('{"traceId":"', _ids(requests, 32), '","spanId":"', _ids(ids, 16), '"}')
     sizes = np.bincount(numbers_of(owners), minlength=spans)
     offsets = pa.array(np.append(0, np.cumsum(sizes)), pa.int32())
-    lists = pa.ListArray.from_arrays(offsets, links.take(pc.sort_indices(owners)), mask=pa.array(sizes == 0))
+    lists = pa.ListArray.from_arrays(
+        offsets, links.take(pc.sort_indices(owners)), mask=pa.array(sizes == 0)
+    )
     return concatenate("[", pc.binary_join(lists, ","), "]")
 
 

@@ -1,7 +1,8 @@
-"""Writes trace events for ui.perfetto.dev and chrome://tracing, with a track per process and an arrow per message.
+"""Writes trace events for ui.perfetto.dev and chrome://tracing, with a track per process and an
+arrow per message.
 
-Arrows attach only to slices, so each event becomes a slice of one nanosecond. Spans and operations can overlap
-arbitrarily, so they become asynchronous slices.
+Arrows attach only to slices, so each event becomes a slice of one nanosecond. Spans and operations
+can overlap arbitrarily, so they become asynchronous slices.
 """
 
 from __future__ import annotations
@@ -33,11 +34,16 @@ from tracekit.trace.output import write_whole
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Writes times relative to the first event, and each event's fields as its arguments. O(n log n)."""
+    """Writes times relative to the first event, and each event's fields as its arguments.
+
+    O(n log n).
+    """
     writer = _Writer(window)
 
     def document(file: BinaryIO) -> None:
-        file.write(b'{"displayTimeUnit":"ns","traceEvents":[{"ph":"M","pid":0,"name":"tracekit","args":{}}\n')
+        file.write(
+            b'{"displayTimeUnit":"ns","traceEvents":[{"ph":"M","pid":0,"name":"tracekit","args":{}}\n'
+        )
         for part in (writer.tracks, writer.events, writer.arrows, writer.intervals):
             for members in part():
                 write_json_lines(file, enclose(",{", members, "}"))
@@ -45,7 +51,10 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
     write_whole(path, document)
     early = int((writer.time[window.receives] < writer.time[window.sends]).sum())
-    skew = f"viewers draw no arrow for {count(early, 'message')} received before being sent, by the recorded clocks"
+    skew = (
+        f"viewers draw no arrow for {count(early, 'message')} received before being sent, "
+        "by the recorded clocks"
+    )
     return (MEANING, DECLARATIONS, *[skew] * (early > 0))
 
 
@@ -73,13 +82,19 @@ class _Writer:
             yield concatenate(f'"ph":"M","name":"{what}"', track, ',"args":{"name":', names, "}")
 
     def events(self) -> Iterator[pa.Array]:
-        members = {name: json_texts(column.take(self.rows)) for name, column in self.trace.columns.items()}
-        members["tracekit.event"] = lambda start, end: as_json(self.window.events(self.rows[start:end]))
+        members = {
+            name: json_texts(column.take(self.rows)) for name, column in self.trace.columns.items()
+        }
+        members["tracekit.event"] = lambda start, end: as_json(
+            self.window.events(self.rows[start:end])
+        )
         fields = json_objects(members)
         for start, end in batches(len(self.rows)):
             rows = self.rows[start:end]
             names = as_json(self.window.labels(rows))
-            yield concatenate('"ph":"X","dur":0.001,"name":', names, self.at(rows), ',"args":', fields(start, end))
+            yield concatenate(
+                '"ph":"X","dur":0.001,"name":', names, self.at(rows), ',"args":', fields(start, end)
+            )
 
     def arrows(self) -> Iterator[pa.Array]:
         """Yields the arrows. Each gets its own id, even within one multicast."""
@@ -98,7 +113,9 @@ class _Writer:
             whole = np.flatnonzero(inside[starts] & inside[ends])
             for start, end in batches(len(whole)):
                 some = whole[start:end]
-                names = as_json(cells(self.trace, column, starts[some], pa.string()).fill_null(what))
+                names = as_json(
+                    cells(self.trace, column, starts[some], pa.string()).fill_null(what)
+                )
                 for phase, rows in (("b", starts[some]), ("e", ends[some])):
                     head = f'"ph":"{phase}","cat":"{what}","id2":{{"local":"0x'
                     yield concatenate(head, some + 1, '"},"name":', names, self.at(rows))

@@ -30,8 +30,8 @@ CELLS = 1 << 22
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
     """Writes two lines per event: its text, then its process and vector clock. O(n p).
 
-    The clocks are computed from happens-before instead of being copied, because ShiViz requires every event to tick.
-    Fault events are not part of that order, and are left out.
+    The clocks are computed from happens-before instead of being copied, because ShiViz requires
+    every event to tick. Fault events are not part of that order, and are left out.
 
     Raises
     ------
@@ -63,15 +63,25 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             some = rows[start : start + step]
             clocks = _clocks(order.frontiers(some), trace.processes)
             hosts = pc.take(pa.array(trace.processes, pa.string()), pa.array(trace.process[some]))
-            write_lines(file, pc.binary_join_element_wise(_texts(trace, some), "\n", hosts, " ", clocks, ""))
+            write_lines(
+                file, pc.binary_join_element_wise(_texts(trace, some), "\n", hosts, " ", clocks, "")
+            )
 
     write_whole(path, log)
     faults = len(trace) - len(rows)
     kept = [] if not faults else [f"{faults:,} faults (they are not part of the causal order)"]
-    return (*kept, "all columns except each event's text, and the run's declarations, which ShiViz cannot store")
+    return (
+        *kept,
+        (
+            "all columns except each event's text, and the run's declarations, "
+            "which ShiViz cannot store"
+        ),
+    )
 
 
-def _clocks(vectors: np.ndarray[tuple[int, ...], np.dtype[np.int64]], processes: tuple[str, ...]) -> pa.Array:
+def _clocks(
+    vectors: np.ndarray[tuple[int, ...], np.dtype[np.int64]], processes: tuple[str, ...]
+) -> pa.Array:
     """Formats each row as a JSON object of its non-zero entries."""
     labels = enclose("", quote_all(processes), ":").to_pylist()
     entries = [

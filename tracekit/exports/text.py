@@ -40,14 +40,18 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
     if isinstance(column.items, Column):
         inside = _scalars(column.items, False)
     else:
-        inside = json_objects({name: json_texts(member, name == "value") for name, member in column.items.items()})
+        inside = json_objects(
+            {name: json_texts(member, name == "value") for name, member in column.items.items()}
+        )
 
     def texts(start: int, end: int) -> pa.Array:
         low = int(offsets[start])
         high = int(offsets[end])
         members = pc.fill_null(inside(low, high), "null")
         lists = pa.ListArray.from_arrays(
-            pa.array((offsets[start : end + 1] - low).astype(np.int32)), members, mask=pa.array(~present[start:end])
+            pa.array((offsets[start : end + 1] - low).astype(np.int32)),
+            members,
+            mask=pa.array(~present[start:end]),
         )
         return enclose("[", pc.binary_join(lists, ","), "]")
 
@@ -66,7 +70,8 @@ def _scalars(column: Column, embedded: bool) -> Texts:
         written = numbers.cast(pa.string())
         if values.dtype != np.float64:
             return written
-        whole = pc.match_substring_regex(written, "^-?[0-9]+$")  # keep 1.0 a float, and -0.0 distinct from 0
+        # keep 1.0 a float, and -0.0 distinct from 0
+        whole = pc.match_substring_regex(written, "^-?[0-9]+$")
         written = pc.if_else(whole, pc.binary_join_element_wise(written, ".0", ""), written)
         if np.isfinite(values[start:end]).all():
             return written
@@ -89,7 +94,10 @@ def _to_arrow(column: Column, start: int, end: int) -> pa.Array:
 
 
 def json_objects(members: Mapping[str, Texts]) -> Texts:
-    """Returns a formatter for objects of each row's values. A row without any gives an empty object."""
+    """Returns a formatter for objects of each row's values.
+
+    A row without any gives an empty object.
+    """
     labels = {name: orjson.dumps(name).decode() + ":" for name in members}
 
     def texts(start: int, end: int) -> pa.Array:
@@ -113,11 +121,17 @@ def write_lines(file: BinaryIO, lines: pa.Array) -> None:
     ended = enclose("", lines, "\n").cast(pa.large_binary())
     offsets = np.frombuffer(ended.buffers()[1], np.int64)
     if len(ended):
-        file.write(memoryview(ended.buffers()[2])[offsets[ended.offset] : offsets[ended.offset + len(ended)]])
+        file.write(
+            memoryview(ended.buffers()[2])[
+                offsets[ended.offset] : offsets[ended.offset + len(ended)]
+            ]
+        )
 
 
 def write_json_lines(file: BinaryIO, lines: pa.Array) -> None:
-    """Does what `write_lines` does, escaping the characters that control a terminal or reverse text."""
+    """Does what `write_lines` does, escaping the characters that control a terminal or reverse
+    text.
+    """
     if matching(lines, r"[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]").any():
         lines = pa.array(map(clean_json, lines.to_pylist()), pa.string())
     write_lines(file, lines)

@@ -1,4 +1,6 @@
-"""What the exports for viewers share: a set of events in causal order, with their messages, labels and times."""
+"""What the exports for viewers share: a set of events in causal order, with their messages, labels
+and times.
+"""
 
 from __future__ import annotations
 
@@ -50,12 +52,16 @@ class Window:
         self.sends = edges.sources[sent & received]
         self.receives = edges.targets[sent & received]
         cut = int((sent != received).sum())
-        self.left_out = [f"the arrows of {count(cut, 'message')} with one end outside the window"] * (cut > 0)
+        self.left_out = [
+            f"the arrows of {count(cut, 'message')} with one end outside the window"
+        ] * (cut > 0)
 
     def limit(self, most: int, what: str) -> None:
         """Raises TracekitError TK241 if the window has too many events."""
         if len(self.rows) > most:
-            raise self.too_large(f"too many events for {what}", count(len(self.rows), "event"), most)
+            raise self.too_large(
+                f"too many events for {what}", count(len(self.rows), "event"), most
+            )
 
     def too_large(self, summary: str, found: str, most: int) -> TracekitError:
         """Returns error TK241, which suggests a smaller window."""
@@ -70,7 +76,10 @@ class Window:
         )
 
     def times(self) -> Rows:
-        """Returns a time in ns for each event of the run. All differ, because viewers order events by time alone."""
+        """Returns a time in ns for each event of the run.
+
+        All differ, because viewers order events by time alone.
+        """
         recorded = self._clock()
         times = np.zeros(len(self.trace), np.int64)
         rows = self.rows[order_by(recorded[self.rows])]
@@ -86,19 +95,28 @@ class Window:
         index = self.trace.get("index")
         if index is not None and index.present[self.rows].all() and not len(self.sends):
             self.left_out.append(
-                "real times, which not all events have (each step of `index` is shown as a millisecond)"
+                "real times, which not all events have (each step of `index` is shown as a "
+                "millisecond)"
             )
             return np.asarray(index.values * 10**6)
         self.left_out.append(
-            "real times, which not all events have (each step of Lamport time is shown as a millisecond)"
+            "real times, which not all events have (each step of Lamport time is shown as a "
+            "millisecond)"
         )
         return self.execution.happens_before.lamport(np.arange(len(self.trace))) * 10**6
 
     def labels(self, rows: Rows) -> pa.Array:
-        """Returns labels such as ``ok read``. They have no values, so that a viewer groups similar events."""
+        """Returns labels such as ``ok read``.
+
+        They have no values, so that a viewer groups similar events.
+        """
         kind = pa.array([kind.label for kind in Kind]).take(self.trace.kind[rows])
-        name = pc.coalesce(*(cells(self.trace, column, rows, pa.string()) for column in ("name", "f")))
-        return pc.coalesce(pc.if_else(pc.equal(kind, "internal"), name, concatenate(kind, " ", name)), kind)
+        name = pc.coalesce(
+            *(cells(self.trace, column, rows, pa.string()) for column in ("name", "f"))
+        )
+        return pc.coalesce(
+            pc.if_else(pc.equal(kind, "internal"), name, concatenate(kind, " ", name)), kind
+        )
 
     def events(self, rows: Rows) -> pa.Array:
         """Returns event names such as ``n1:40``."""
@@ -107,7 +125,11 @@ class Window:
 
 
 def diagram(
-    name: str, summary: str, endings: tuple[str, ...], draw: Callable[[Window, Path], tuple[str, ...]], next_step: str
+    name: str,
+    summary: str,
+    endings: tuple[str, ...],
+    draw: Callable[[Window, Path], tuple[str, ...]],
+    next_step: str,
 ) -> Export:
     """Returns an export that draws a whole run or a window of it."""
 

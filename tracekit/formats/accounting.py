@@ -1,7 +1,10 @@
-"""Accounts for every line or record of an input. All readers fill `Trace.accounts` through this module.
+"""Accounts for every line or record of an input.
 
-The total is counted here, apart from the reader. A line is used only if an event comes from it or the reader says so,
-and ignored only if it is blank or the reader says so. Every other line is not understood, so a reader cannot lose one.
+All readers fill `Trace.accounts` through this module.
+
+The total is counted here, apart from the reader. A line is used only if an event comes from it or
+the reader says so, and ignored only if it is blank or the reader says so. Every other line is not
+understood, so a reader cannot lose one.
 """
 
 from __future__ import annotations
@@ -41,7 +44,8 @@ NO_CLUES = Clues()
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
-"""An account lists this many shapes, and then one entry for all the others that could have recorded the same fields."""
+"""An account lists this many shapes, and then one entry for all the others that could have recorded
+the same fields."""
 
 
 @immutable
@@ -52,8 +56,8 @@ class Messages:
     ----------
     texts: the part of each line that is to be judged.
     models: the same part of some lines that were understood.
-    lacking: if the lines were used for something else, the fields that they may still lack. A line that shows no sign
-        of these stays used.
+    lacking: if the lines were used for something else, the fields that they may still lack. A line
+        that shows no sign of these stays used.
     """
 
     lines: Int64
@@ -82,13 +86,19 @@ class Ledger(Rejects):
     Parameters
     ----------
     reader: the name of the format or mapping.
-    data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only `add`, `add_many`
-        and `doubt` may be called until its last piece has been read.
-    excerpt: only its new lines are counted. The shapes of the others are still judged, and may have a count of 0.
+    data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only
+        `add`, `add_many` and `doubt` may be called until its last piece has been read.
+    excerpt: only its new lines are counted. The shapes of the others are still judged, and may have
+        a count of 0.
     """
 
     def __init__(
-        self, source: str, reader: str, data: bytes | Text, first: int = 1, excerpt: Excerpt | None = None
+        self,
+        source: str,
+        reader: str,
+        data: bytes | Text,
+        first: int = 1,
+        excerpt: Excerpt | None = None,
     ) -> None:
         super().__init__(source)
         self.excerpt = excerpt or Excerpt()
@@ -114,7 +124,10 @@ class Ledger(Rejects):
         """What is known about each line or record."""
         if text := self._in_pieces:
             return np.zeros(text.lines, np.int8)
-        return np.zeros(count_of(b"\n", self.data) + (bool(self.data) and not self.data.endswith(b"\n")), np.int8)
+        return np.zeros(
+            count_of(b"\n", self.data) + (bool(self.data) and not self.data.endswith(b"\n")),
+            np.int8,
+        )
 
     @cached_property
     def texts(self) -> pa.Array:
@@ -124,21 +137,35 @@ class Ledger(Rejects):
     @property
     def _in_pieces(self) -> Text | None:
         """The text, if single lines can be taken from it."""
-        return self._text if isinstance(self._text, Text) and self._text.lines > 1 and self.places is None else None
+        return (
+            self._text
+            if isinstance(self._text, Text) and self._text.lines > 1 and self.places is None
+            else None
+        )
 
     def take(self, places: Int64) -> pa.Array:
         """Returns the texts of some lines or records, counting from 0."""
-        return self._spell_rows(places) if self._spell_rows else (self._in_pieces or self.texts).take(places)
+        return (
+            self._spell_rows(places)
+            if self._spell_rows
+            else (self._in_pieces or self.texts).take(places)
+        )
 
     def in_rows(self, numbers: Int64, spell: Callable[[Int64], pa.Array]) -> None:
-        """Counts the rows of a table that has no text. spell: writes some of them, counting from 0."""
+        """Counts the rows of a table that has no text.
+
+        spell: writes some of them, counting from 0.
+        """
         self.unit = "row"
         self.places = numbers
         self.status = np.zeros(len(numbers), np.int8)
         self._spell_rows = spell
 
     def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
-        """Counts records from here on, given every piece of the text with its line. Returns the records' numbers."""
+        """Counts records from here on, given every piece of the text with its line.
+
+        Returns the records' numbers.
+        """
         self.unit = "record"
         self.offset = 1
         self.places = lines
@@ -147,9 +174,12 @@ class Ledger(Rejects):
         return np.arange(1, len(lines) + 1)
 
     def in_ranges(self, ranges: Int64, between: str) -> Int64:
-        """Accounts for records, given their byte ranges in order, shape (n, 2). Returns a number for each.
+        """Accounts for records, given their byte ranges in order, shape (n, 2).
 
-        These are their first lines, unless records share a line. Other text must match `between`, or is not understood.
+        Returns a number for each.
+
+        These are their first lines, unless records share a line. Other text must match `between`,
+        or is not understood.
         """
         feeds = offsets_of(b"\n", self.data)
         firsts = np.searchsorted(feeds, ranges[:, 0]) + 1
@@ -166,7 +196,9 @@ class Ledger(Rejects):
         return numbers
 
     def in_lines(self, firsts: Int64, lasts: Int64, between: str) -> Int64:
-        """Does what `in_ranges` does for records that share no line, given the first and the last line of each."""
+        """Does what `in_ranges` does for records that share no line, given the first and the last
+        line of each.
+        """
         self.use(firsts)
         is_long = lasts > firsts
         if is_long.any():
@@ -188,14 +220,22 @@ class Ledger(Rejects):
         self.counts[reason] = self.counts.get(reason, 0) + 1
         self.skipped.append(_Skipped((line,), reason, shorten(text), field))
 
-    def add_many(self, lines: Sequence[int], reason: str, text: Callable[[int], str], field: str | None = None) -> None:
+    def add_many(
+        self,
+        lines: Sequence[int],
+        reason: str,
+        text: Callable[[int], str],
+        field: str | None = None,
+    ) -> None:
         """Records many lines or fields with one reason."""
         if len(lines):
             self.counts[reason] = self.counts.get(reason, 0) + len(lines)
             self.skipped.append(_Skipped(lines, reason, text, field))
 
     def use(self, lines: Numbers) -> None:
-        """Records lines that were understood although no event names them: headers, or the rest of a long record."""
+        """Records lines that were understood although no event names them: headers, or the rest of
+        a long record.
+        """
         self._mark(lines, USED)
 
     def use_between(self, firsts: Int64, lasts: Int64) -> None:
@@ -211,7 +251,9 @@ class Ledger(Rejects):
         self._mark(lines, PASSED_OVER)
 
     def unexplained(self, expression: str, unless: str = "") -> Int64:
-        """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and not the other."""
+        """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and
+        not the other.
+        """
         places = np.flatnonzero(self.status == UNEXPLAINED)
         if not len(places):
             return places
@@ -223,12 +265,17 @@ class Ledger(Rejects):
         return lines
 
     def doubt(self, lines: Numbers) -> None:
-        """Says that lines which were skipped as unreadable may be other output, so that their shapes must decide."""
+        """Says that lines which were skipped as unreadable may be other output, so that their
+        shapes must decide.
+        """
         self.doubtful.append(lines)
 
     def is_skipped(self, lines: Int64) -> Bool:
         """Returns which of the lines have been skipped as a whole."""
-        return isin(lines, [line for skipped in self.skipped if skipped.field is None for line in skipped.lines])
+        return isin(
+            lines,
+            [line for skipped in self.skipped if skipped.field is None for line in skipped.lines],
+        )
 
     def _mark(self, lines: Numbers, status: int) -> None:
         numbers = np.asarray(lines, np.int64)
@@ -244,7 +291,8 @@ class Ledger(Rejects):
     # The account
 
     def close(self, trace: Trace, clues: Clues = NO_CLUES, *, rows: Numbers | None = None) -> Trace:
-        """Adds the account and what was skipped to the reader's trace, whose column `line` shows what was used.
+        """Adds the account and what was skipped to the reader's trace, whose column `line` shows
+        what was used.
 
         rows: instead of that column, the line of each row from which the trace was assembled.
         """
@@ -255,10 +303,15 @@ class Ledger(Rejects):
             self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
         account, set_aside = self.settle(clues, trace)
         trace = self._with_torn_line(trace, rows)
-        return replace(trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside)
+        return replace(
+            trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside
+        )
 
     def _with_torn_line(self, trace: Trace, rows: Numbers | None) -> Trace:
-        """Marks the events of a last line that lacks its line feed. rows: as for `close`."""
+        """Marks the events of a last line that lacks its line feed.
+
+        rows: as for `close`.
+        """
         text = self._in_pieces
         is_ended = text.ends_with_feed if text else self.data.endswith(b"\n")
         if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
@@ -272,15 +325,24 @@ class Ledger(Rejects):
         else:
             return trace
         places = np.arange(max(len(self.status) - RECENT_LINES, 0), len(self.status))
-        recent = dict(zip((places + self.offset).tolist(), self.take(places).to_pylist(), strict=True))
+        recent = dict(
+            zip((places + self.offset).tolist(), self.take(places).to_pylist(), strict=True)
+        )
         return with_torn_line(trace, lines, recent)
 
-    def settle(self, clues: Clues = NO_CLUES, trace: Trace | None = None) -> tuple[Account, SetAsides]:
+    def settle(
+        self, clues: Clues = NO_CLUES, trace: Trace | None = None
+    ) -> tuple[Account, SetAsides]:
         """Returns the account, and the skipped input. O(lines) in NumPy if every line is used."""
         self._mark_skipped()
         if (self.status == UNEXPLAINED).any():
             self.ignore(self.unexplained(r"^\s*$"))
-        if clues.may_be_torn and self.data and not self.data.endswith(b"\n") and self.status[-1] == UNEXPLAINED:
+        if (
+            clues.may_be_torn
+            and self.data
+            and not self.data.endswith(b"\n")
+            and self.status[-1] == UNEXPLAINED
+        ):
             self.status[-1] = TORN
         notices, lost = self._find_losses()
         self.status[notices] = PASSED_OVER
@@ -296,9 +358,15 @@ class Ledger(Rejects):
                     relabelled[group.lines] = DISMISSED
             groups = [group for group in groups if not relabelled[group.lines[0]]]
         for group in groups:
-            if trace is not None and not any(field == ANY_FIELD or field in trace for field in group.fields):
+            if trace is not None and not any(
+                field == ANY_FIELD or field in trace for field in group.fields
+            ):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
-        status = self.status if self.excerpt.is_whole else self.status[self._are_new(np.arange(len(self.status)))]
+        status = (
+            self.status
+            if self.excerpt.is_whole
+            else self.status[self._are_new(np.arange(len(self.status)))]
+        )
         account = Account(
             self.source,
             self.reader,
@@ -312,7 +380,10 @@ class Ledger(Rejects):
         return account, lost + self._set_aside(relabelled)
 
     def _find_losses(self) -> tuple[Int64, SetAsides]:
-        """Returns the lines that report losses, counting from 0, and the losses. No mapping can ignore them."""
+        """Returns the lines that report losses, counting from 0, and the losses.
+
+        No mapping can ignore them.
+        """
         places = np.flatnonzero(self.status != USED)
         if not len(places) or not (self._in_pieces or may_report_loss(self.data)):
             return places[:0], SetAsides()
@@ -355,7 +426,9 @@ class Ledger(Rejects):
         rest = self.status == UNEXPLAINED
         for some in self.messages:
             places = some.lines - self.offset
-            judged = np.flatnonzero(self.status[places] == (UNEXPLAINED if some.lacking is None else USED))
+            judged = np.flatnonzero(
+                self.status[places] == (UNEXPLAINED if some.lacking is None else USED)
+            )
             judge = Judge(replace(clues, suspect=""), some.models, trace)
             for group in _by_shape(places[judged], some.texts.take(judged), judge):
                 fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
@@ -369,15 +442,22 @@ class Ledger(Rejects):
             yield from _by_shape(places, self.take(places), judge)
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
             places = np.flatnonzero(self.status == status)
-            yield from (group._replace(fields=fields) for group in _by_shape(places, self.take(places), None))
+            yield from (
+                group._replace(fields=fields)
+                for group in _by_shape(places, self.take(places), None)
+            )
 
     def _shapes(self, groups: list[_Group], clues: Clues, trace: Trace | None) -> tuple[Shape, ...]:
         if not groups:
             return ()
         from tracekit.formats.leftovers import dismissal
 
-        groups = sorted(groups, key=lambda group: (len(group.lines), not group.fields, group.lines[0]))
-        listed = {id(group) for group in sorted(groups, key=lambda group: not group.fields)[:MAX_SHAPES]}
+        groups = sorted(
+            groups, key=lambda group: (len(group.lines), not group.fields, group.lines[0])
+        )
+        listed = {
+            id(group) for group in sorted(groups, key=lambda group: not group.fields)[:MAX_SHAPES]
+        }
         shapes: dict[object, Shape] = {}
         for group in groups:
             name = id(group) if id(group) in listed else group.fields
@@ -388,18 +468,25 @@ class Ledger(Rejects):
             place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
             is_offered = clues.dismissed is not None and self._may_be_dismissed(group, trace)
             dismiss = dismissal(group.shape) if is_offered else ""
-            shapes[name] = Shape(shorten(" ".join(group.example.split())), place, number, group.fields, dismiss)
+            shapes[name] = Shape(
+                shorten(" ".join(group.example.split())), place, number, group.fields, dismiss
+            )
         return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
 
     def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
-        """Whether it is safe to suggest that some lines are harmless. People paste what the output suggests.
+        """Whether it is safe to suggest that some lines are harmless.
 
-        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a lock is about
-        another thing only if the run's locks have names, and it gives another name. "lease expired" gives none.
+        People paste what the output suggests.
+
+        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a
+        lock is about another thing only if the run's locks have names, and it gives another name.
+        "lease expired" gives none.
         """
         if not group.fields:
             return True
-        locks = trace.get("lock.name") if trace is not None and group.fields == ("lock.name",) else None
+        locks = (
+            trace.get("lock.name") if trace is not None and group.fields == ("lock.name",) else None
+        )
         if locks is None or locks.texts is None or self.reader == DRAFTED:
             return False
         from tracekit.formats.naming import names_some_lock, naming
@@ -407,15 +494,24 @@ class Ledger(Rejects):
         if not names_some_lock(group.shape):
             return False
         names = locks.texts.to_pylist()
-        have_names = naming(self.take(sample(np.flatnonzero(self.status == USED))), names, "lock.name").any()
+        have_names = naming(
+            self.take(sample(np.flatnonzero(self.status == USED))), names, "lock.name"
+        ).any()
         return bool(have_names) and not naming(self.take(group.lines), names, "lock.name").any()
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
-        """Returns the skipped input. Lines that were dismissed or are harmless no longer count as unreadable."""
+        """Returns the skipped input.
+
+        Lines that were dismissed or are harmless no longer count as unreadable.
+        """
         rejects = Rejects(self.source)
         any_relabelled = relabelled.any()
         for lines, reason, text, field in self.skipped:
-            if isinstance(text, str) and self.places is None and (not any_relabelled or _is_harmless(reason)):
+            if (
+                isinstance(text, str)
+                and self.places is None
+                and (not any_relabelled or _is_harmless(reason))
+            ):
                 if self.excerpt.is_whole or int(lines[0]) in self.excerpt.own:
                     rejects.add(lines[0], reason, text, field)
                 continue
@@ -425,10 +521,15 @@ class Ledger(Rejects):
                 labels[~self._are_new(numbers - self.offset)] = -1
             reasons = {AS_SKIPPED: reason}
             if field is None:
-                reasons |= {DISMISSED: IGNORED, HARMLESS: reason if _is_harmless(reason) else NO_EVENT}
+                reasons |= {
+                    DISMISSED: IGNORED,
+                    HARMLESS: reason if _is_harmless(reason) else NO_EVENT,
+                }
             for label, why in reasons.items():
                 some = np.flatnonzero(labels == label)
-                rejects.add_many(self.line_of(numbers[some]).tolist(), why, _texts_of(text, some), field)
+                rejects.add_many(
+                    self.line_of(numbers[some]).tolist(), why, _texts_of(text, some), field
+                )
         return rejects.result()
 
 
@@ -468,7 +569,10 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
 
 
 def count_records(rejects: Rejects, reader: str, used: int) -> Account:
-    """Returns the account of a file whose records have no lines of their own. Each reason to skip one is a shape."""
+    """Returns the account of a file whose records have no lines of their own.
+
+    Each reason to skip one is a shape.
+    """
     total = rejects.total
     ignored = rejects.ignored
     skipped = rejects.result()
@@ -477,9 +581,20 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
         first = next((entry for entry in skipped.first if entry.reason == reason), None)
         example = f"{reason}: {first.text}" if first and first.text else reason
         fields = () if _is_harmless(reason) else (ANY_FIELD,)
-        shapes.append(Shape(shorten(example), first.place if first else rejects.source, number, fields))
+        shapes.append(
+            Shape(shorten(example), first.place if first else rejects.source, number, fields)
+        )
     explained = used + ignored + sum(rejects.whole.values())
     if total > explained:
-        shapes.append(Shape("records that the reader did not reach", rejects.source, total - explained, (ANY_FIELD,)))
+        shapes.append(
+            Shape(
+                "records that the reader did not reach",
+                rejects.source,
+                total - explained,
+                (ANY_FIELD,),
+            )
+        )
     shapes.sort(key=lambda shape: shape.count)
-    return Account(rejects.source, reader, "record", max(total, explained), used, ignored, tuple(shapes))
+    return Account(
+        rejects.source, reader, "record", max(total, explained), used, ignored, tuple(shapes)
+    )

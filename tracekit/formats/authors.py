@@ -1,7 +1,8 @@
-"""Which server wrote each line of a file, when only some lines say so and several logs may have been pasted together.
+"""Which server wrote each line of a file, when only some lines say so and several logs may have
+been pasted together.
 
-The file is cut into *pieces*, each from one log. Within a piece, a line without a name goes to the server that is named
-around it. Between two names, the longest pause decides.
+The file is cut into *pieces*, each from one log. Within a piece, a line without a name goes to the
+server that is named around it. Between two names, the longest pause decides.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ SECOND = 10**9
 NEW_YEAR = 300 * DAY
 """Times without a year that go back this far have passed New Year."""
 CLEAR_PAUSE = 10
-"""A pause separates two logs beyond doubt if it is this many times as long as all the others around it together."""
+"""A pause separates two logs beyond doubt if it is this many times as long as all the others around
+it together."""
 CAPTION = (
     r"(?i)^(?:==> (?P<file>.+) <==|[\s#=*/\[`-]*(?:logs? (?:of|from|on|for) |on )?"
     r"(?P<name>(?:node|server|host|pod|member|instance|replica|master|sentinel)[ _-]?[a-z]"
@@ -40,9 +42,11 @@ COMMAND = (
 )
 """Matches the command that printed a log: ``$ kubectl logs -n db pg-0``."""
 PROSE = r"(?i)\b(?:we|you|our|my|it|then|here|see|which|why|that|but|after|when)\b"
-"""Finds a word of a report's own sentences. It counts only in a line without a time, among lines that have one."""
+"""Finds a word of a report's own sentences. It counts only in a line without a time, among lines
+that have one."""
 BREAK = rf"^\s*```|^[\w *#-]{{3,40}}:\W*$|(?:{PROSE}).*:\W*$"
-"""Matches a line of a report after which another log may begin: a fence, a heading, or a sentence that leads to it."""
+"""Matches a line of a report after which another log may begin: a fence, a heading, or a sentence
+that leads to it."""
 COMMON_NAME = re.compile(
     r"(?i)logs?|\d|out(put)?|std(out|err)|messages|syslog|server|controller|current|mongo(db?)?|patroni|consul|nomad"
     r"|vault|(redis-)?sentinel|kafka|zookeeper|kube-[a-z-]+|manager"
@@ -50,13 +54,16 @@ COMMON_NAME = re.compile(
 """Matches the names that a log has on every server."""
 SPLIT = "put each server's log in a separate file"
 NEAREST, ABOVE, BELOW, NOBODY, APART = range(5)
-"""Who gets the lines whose server is in doubt. With `APART`, each start in a log without names is another server."""
+"""Who gets the lines whose server is in doubt. With `APART`, each start in a log without names is
+another server."""
 
 
 def name_of_file(path: Path) -> str:
     """What to call a server that only its file identifies."""
     name = re.sub(r"(?<=.)(\.(log|txt|out|err|jsonl?|ndjson|gz|zst|xz|bz2))+$", "", path.name)
-    return f"{path.parent.name}/{name}" if COMMON_NAME.fullmatch(name) and path.parent.name else name
+    return (
+        f"{path.parent.name}/{name}" if COMMON_NAME.fullmatch(name) and path.parent.name else name
+    )
 
 
 def captions_in(lines: pa.Array) -> dict[int, str]:
@@ -65,38 +72,50 @@ def captions_in(lines: pa.Array) -> dict[int, str]:
     captions = {}
     for pattern in (CAPTION, COMMAND):
         rows = short[numbers_of(pc.match_substring_regex(lines.take(short), pattern))]
-        for row, part in zip(rows.tolist(), pc.extract_regex(lines.take(rows), pattern).to_pylist(), strict=True):
+        for row, part in zip(
+            rows.tolist(), pc.extract_regex(lines.take(rows), pattern).to_pylist(), strict=True
+        ):
             captions[row] = name_of_file(Path(part.get("file") or part["name"])).replace(" ", "-")
     return dict(sorted(captions.items()))
 
 
 def goes_back(time: Int64, by: int) -> Bool:
-    """Where the time is earlier than on the line above, by more than the disorder among a server's threads."""
+    """Where the time is earlier than on the line above, by more than the disorder among a server's
+    threads.
+    """
     step = np.diff(time, prepend=time[:1])
     back: Bool = (step < -by) & (step > -NEW_YEAR) & (time != 0)
     return back
 
 
 def cut_at_repeats(rows: Int64, key: Int64, time: Int64) -> Int64:
-    """Marks with 1 the longest pause between any two of some rows that have the same key, as no single log has."""
+    """Marks with 1 the longest pause between any two of some rows that have the same key, as no
+    single log has.
+    """
     cuts = np.zeros(len(time), np.int64)
     order = order_by(key)
     again = np.diff(key[order]) == 0
-    for first, second in zip(rows[order][:-1][again].tolist(), rows[order][1:][again].tolist(), strict=True):
+    for first, second in zip(
+        rows[order][:-1][again].tolist(), rows[order][1:][again].tolist(), strict=True
+    ):
         cuts[second - np.abs(np.diff(time[first : second + 1]))[::-1].argmax()] = 1
     return cuts
 
 
 def in_time_order(server: Int64, piece: Int64, time: Int64) -> Int64:
     """The order of rows in which each server's pieces follow each other by their first times."""
-    _, first, part = np.unique(piece * (int(server.max()) + 1) + server, return_index=True, return_inverse=True)
+    _, first, part = np.unique(
+        piece * (int(server.max()) + 1) + server, return_index=True, return_inverse=True
+    )
     order = np.empty(len(server), np.int64)
     order[order_by(server)] = order_by(server, time[first][part], part)
     return order
 
 
 def neighbours(known: Bool, piece: Int64) -> tuple[Int64, Int64]:
-    """For each row, the nearest known row of its piece at or above it, and at or below it; -1 if there is none."""
+    """For each row, the nearest known row of its piece at or above it, and at or below it; -1 if
+    there is none.
+    """
     rows = np.arange(len(known))
     last = len(known) - 1
     above = np.maximum.accumulate(np.where(known, rows, -1))
@@ -111,7 +130,8 @@ class Authors:
 
     Attributes
     ----------
-    nearest, above, below: by the longest pause, by the name above the row, and by the name below it.
+    nearest, above, below: by the longest pause, by the name above the row, and by the name below
+        it.
     doubtful: the rows for which the times leave it open.
     """
 
@@ -122,10 +142,17 @@ class Authors:
 
     def under(self, reading: int) -> Int64:
         """The codes if the doubtful rows go to `NEAREST`, `ABOVE` or `BELOW`."""
-        return np.where(self.doubtful, {ABOVE: self.above, BELOW: self.below}.get(reading, self.nearest), self.nearest)
+        return np.where(
+            self.doubtful,
+            {ABOVE: self.above, BELOW: self.below}.get(reading, self.nearest),
+            self.nearest,
+        )
 
     def kept(self, reading: int, events: Bool) -> Bool:
-        """The rows that a reading keeps. The first of the `events` always stays, since a log must have one."""
+        """The rows that a reading keeps.
+
+        The first of the `events` always stays, since a log must have one.
+        """
         kept = ~self.doubtful | (reading != NOBODY)
         kept[events.argmax()] |= not (kept & events).any()
         return kept
@@ -141,7 +168,8 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
     first, last = neighbours(name >= 0, piece)
     above = np.where(first < 0, names[last], names[first])
     below = np.where(last < 0, names[first], names[last])
-    # A stretch runs from one named row to the next. `pause` is the time before each of its later rows.
+    # A stretch runs from one named row to the next. `pause` is the time before each of its later
+    # rows.
     pause = np.abs(np.diff(time, prepend=time[:1]))
     stretch = np.append(-1, first[:-1])
     pause[(stretch < 0) | (piece != piece[stretch])] = 0
@@ -156,46 +184,76 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
 
 
 def _is_crowded(name: Int64, piece: Int64, time: Int64, first: Int64) -> Bool:
-    """The rows in logs that were merged by time, except those just before which one server alone gave its name.
+    """The rows in logs that were merged by time, except those just before which one server alone
+    gave its name.
 
-    A piece is merged if a name comes back after another, or if two names follow each other within a second.
+    A piece is merged if a name comes back after another, or if two names follow each other within a
+    second.
     """
     named = np.flatnonzero(name >= 0)
     changes = (np.diff(name[named]) != 0) & (np.diff(piece[named]) == 0)
     turns = named[1:][changes]
     earlier = named[:-1][changes]
-    introduced = named[np.unique(piece[named] * len(name) + factorize(name[named])[1], return_index=True)[1]]
+    introduced = named[
+        np.unique(piece[named] * len(name) + factorize(name[named])[1], return_index=True)[1]
+    ]
     merged = piece[turns[~isin(turns, introduced) | (time[turns] - time[earlier] < SECOND)]]
     other_wrote = np.full(len(name) + 1, -1)
     other_wrote[turns] = earlier
     other = np.maximum.accumulate(other_wrote)[first]
-    follows_one = (first >= 0) & (time - time[first] < SECOND) & ((other < 0) | (time - time[other] >= SECOND))
+    follows_one = (
+        (first >= 0)
+        & (time - time[first] < SECOND)
+        & ((other < 0) | (time - time[other] >= SECOND))
+    )
     crowded: Bool = isin(piece, merged) & ~follows_one
     return crowded
 
 
 def guess_pieces() -> Guess:
     """The guess that the pieces of a file which name no server are from different ones."""
-    chosen = "one file holds the logs of several servers or restarts, some of which do not name their server"
+    chosen = (
+        "one file holds the logs of several servers or restarts, "
+        "some of which do not name their server"
+    )
     return Guess(Assumed.READER, chosen, "inferred from headings, process ids and times", SPLIT)
 
 
 def guess_restarts(place: str, reread: Callable[[int], Trace]) -> Guess:
-    """The guess that a log without names is from one server, although it starts again at `place`."""
+    """The guess that a log without names is from one server, although it starts again at
+    `place`.
+    """
     evidence = f"a process starts at {place}, and no line says which server it is"
     advice = "put the log of each start in a separate file"
-    other = Alternative("each start is a different server", evidence, advice, partial(reread, APART), reverses=(PASS,))
-    return Guess(Assumed.READER, "a log that starts twice is from one server", "assumed", advice, [other])
+    other = Alternative(
+        "each start is a different server",
+        evidence,
+        advice,
+        partial(reread, APART),
+        reverses=(PASS,),
+    )
+    return Guess(
+        Assumed.READER, "a log that starts twice is from one server", "assumed", advice, [other]
+    )
 
 
 def guess_authors(place: str, reread: Callable[[int], Trace]) -> Guess:
-    """The guess about doubtful lines, of which `place` is the first. `reread` gives the trace under another reading."""
-    evidence = f"{place} does not say which server wrote it, and the lines around it are from different servers"
+    """The guess about doubtful lines, of which `place` is the first.
+
+    `reread` gives the trace under another reading.
+    """
+    evidence = (
+        f"{place} does not say which server wrote it, and the lines around it are from different "
+        "servers"
+    )
     readings = (
         (ABOVE, "such lines belong to the server above them", (PASS, VIOLATION)),
         (BELOW, "such lines belong to the server below them", (PASS, VIOLATION)),
         (NOBODY, "such lines are left out", (VIOLATION,)),
     )
-    others = [Alternative(text, evidence, SPLIT, partial(reread, code), reverses=some) for code, text, some in readings]
+    others = [
+        Alternative(text, evidence, SPLIT, partial(reread, code), reverses=some)
+        for code, text, some in readings
+    ]
     chosen = "a line without a server's name belongs to the server nearest in time"
     return Guess(Assumed.READER, chosen, "assumed", SPLIT, others)

@@ -1,7 +1,8 @@
 """Cuts parts out of a column of strings, on all processors.
 
-RE2 tests a string quickly, but takes 20 to 100 ns a byte to find its groups. So in a long column, a backtracking kernel
-finds them. Every string that it does not decide within a few steps a byte is left to RE2.
+RE2 tests a string quickly, but takes 20 to 100 ns a byte to find its groups. So in a long column, a
+backtracking kernel finds them. Every string that it does not decide within a few steps a byte is
+left to RE2.
 """
 
 from __future__ import annotations
@@ -31,11 +32,15 @@ KERNEL_FROM = 1 << 20
 
 def by_slices(function: Callable[[pa.Array], R], texts: pa.Array) -> list[R]:
     """Applies a function to slices of a column in parallel. There is at least one slice."""
-    return parallel_map(function, [texts.slice(start, SLICE) for start in range(0, len(texts) or 1, SLICE)])
+    return parallel_map(
+        function, [texts.slice(start, SLICE) for start in range(0, len(texts) or 1, SLICE)]
+    )
 
 
 def extract_groups(texts: pa.Array, expression: str) -> pa.StructArray:
-    """Returns what `pyarrow.compute.extract_regex` does: the groups of each string's first match, or null."""
+    """Returns what `pyarrow.compute.extract_regex` does: the groups of each string's first match,
+    or null.
+    """
     by_re2 = partial(pc.extract_regex, pattern=expression)
     is_plain = isinstance(texts, pa.Array) and texts.type in (pa.string(), pa.large_string())
     if not is_plain or texts.nbytes < KERNEL_FROM:
@@ -44,7 +49,9 @@ def extract_groups(texts: pa.Array, expression: str) -> pa.StructArray:
     program = compile_program(expression)
     if program is None or not program.groups or program.groups != [field.name for field in kind]:
         return pa.concat_arrays(by_slices(by_re2, texts))
-    return pa.concat_arrays(by_slices(partial(_extract, kernels("captures", texts.nbytes), program, by_re2), texts))
+    return pa.concat_arrays(
+        by_slices(partial(_extract, kernels("captures", texts.nbytes), program, by_re2), texts)
+    )
 
 
 def _extract(
@@ -57,7 +64,9 @@ def _extract(
     undecided = np.flatnonzero(outcome == UNDECIDED)
     matched = (outcome == MATCH) & numbers_of(texts.is_valid())
     slots[~matched] = 0
-    groups = [_gather(run, text, slots[:, at : at + 2], texts.type) for at in range(0, slots.shape[1], 2)]
+    groups = [
+        _gather(run, text, slots[:, at : at + 2], texts.type) for at in range(0, slots.shape[1], 2)
+    ]
     captures = pa.StructArray.from_arrays(groups, program.groups, mask=pa.array(~matched))
     if not len(undecided):
         return captures
@@ -67,9 +76,11 @@ def _extract(
 
 
 def values_of_key(pairs: pa.Array, key: str) -> pa.Array:
-    """Returns the value after ``key=`` or ``key:`` anywhere in each string: quoted, a list, an object, or one word.
+    """Returns the value after ``key=`` or ``key:`` anywhere in each string: quoted, a list, an
+    object, or one word.
 
-    A number may also follow the bare key, as in ``took 5ms``. The value is empty if the key is missing.
+    A number may also follow the bare key, as in ``took 5ms``. The value is empty if the key is
+    missing.
     """
     run = kernels("captures", pairs.nbytes)
 
@@ -88,7 +99,9 @@ def bytes_of(texts: pa.Array) -> tuple[Bytes, Int64]:
     _, offsets, text = texts.buffers()
     if not len(texts):
         return np.zeros(0, np.uint8), np.zeros(1, np.int64)
-    bounds = np.frombuffer(offsets, np.int32 if texts.type == pa.string() else np.int64, texts.offset + len(texts) + 1)
+    bounds = np.frombuffer(
+        offsets, np.int32 if texts.type == pa.string() else np.int64, texts.offset + len(texts) + 1
+    )
     return np.frombuffer(text or b"", np.uint8), bounds[texts.offset :].astype(np.int64, copy=False)
 
 
@@ -97,4 +110,6 @@ def _gather(run: Kernels, text: Bytes, spans: Int64, kind: pa.DataType) -> pa.Ar
     np.cumsum(spans[:, 1] - spans[:, 0], out=offsets[1:])
     gathered = np.empty(offsets[-1], np.uint8)
     run.gather(text, np.ascontiguousarray(spans[:, 0]), offsets, gathered)
-    return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(offsets), pa.py_buffer(gathered)).cast(kind)
+    return pa.LargeStringArray.from_buffers(
+        len(spans), pa.py_buffer(offsets), pa.py_buffer(gathered)
+    ).cast(kind)

@@ -1,11 +1,14 @@
-"""Raft traces of CCF, the Confidential Consortium Framework: JSON Lines tagged `raft_trace` or `tla`.
+"""Raft traces of CCF, the Confidential Consortium Framework: JSON Lines tagged `raft_trace` or
+`tla`.
 
 The reader relies on these facts from CCF's source (microsoft/CCF, ``src/consensus/aft/raft.h``):
 
-- A line shows the node's state when it was logged. Receives, `replicate` and `commit` are logged before they act.
-- Only a log's length is recorded. The terms follow, because a leader appends entries of its own term, and all entries
-  of one AppendEntries have the term `term_of_idx`.
-- A node that changes its role drops the entries after its last signature, which cannot have been committed.
+- A line shows the node's state when it was logged. Receives, `replicate` and `commit` are logged
+  before they act.
+- Only a log's length is recorded. The terms follow, because a leader appends entries of its own
+  term, and all entries of one AppendEntries have the term `term_of_idx`.
+- A node that changes its role drops the entries after its last signature, which cannot have been
+  committed.
 - Messages have no ids. `raft_trace` logs the response to a vote request only at its receiver.
 """
 
@@ -75,9 +78,12 @@ MESSAGES = {
 STORING = ("execute_append_entries_sync", "append", "add_configuration", "commit")
 """A follower logs these only after it has accepted the current AppendEntries."""
 UNREADABLE = "a trace line that is cut off or lacks a field"
-CLUES = Clues(suspect=r'"(?:current_view|leadership_state|commit_idx|last_idx|raft_trace)"', may_be_torn=True)
+CLUES = Clues(
+    suspect=r'"(?:current_view|leadership_state|commit_idx|last_idx|raft_trace)"', may_be_torn=True
+)
 MAX_ENTRIES = 1024
-"""A line normally adds one entry. If a log grows by more than this, it becomes unknown, which bounds memory."""
+"""A line normally adds one entry. If a log grows by more than this, it becomes unknown, which
+bounds memory."""
 NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 """Without the contents of entries, these checks can find a violation but never rule one out."""
 NEED_ELECTIONS = ("raft.leader-quorum", "raft.one-vote-per-term", "raft.vote-up-to-date")
@@ -89,7 +95,10 @@ INFERRED = (
         "assuming that none is duplicated",
         "",
     ),
-    "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
+    (
+        "the terms of log entries are reconstructed from log lengths and messages, "
+        "and their commands are not recorded"
+    ),
 )
 VOTES_INFERRED = Guess(
     Assumed.READER,
@@ -114,7 +123,9 @@ class Message(NamedTuple):
     entry_term: int = 0
 
 
-MESSAGE_FIELDS = tuple(f"raft.message_{name}" for name in ("term", "index", "log_term", "entries", "commit", "reject"))
+MESSAGE_FIELDS = tuple(
+    f"raft.message_{name}" for name in ("term", "index", "log_term", "entries", "commit", "reject")
+)
 
 
 class Event(NamedTuple):
@@ -156,7 +167,12 @@ def read(path: Path) -> list[Trace]:
     if not events:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     nodes = frozenset(event.node for event in events)
-    peers = {end for event in events if event.message for end in (event.message.sender, event.message.receiver)}
+    peers = {
+        end
+        for event in events
+        if event.message
+        for end in (event.message.sender, event.message.receiver)
+    }
     trace = rejects.close(_replay(events, str(path)), CLUES)
     return [replace(trace, fragment=Fragment(nodes, nodes | peers, events, _combine))]
 
@@ -168,24 +184,42 @@ def _replay(events: list[Event], path: str) -> Trace:
         for event in _with_votes(events):
             builder.add({**nodes[event.node].row(event), "source": event.source})
     elections = any(event.role == "candidate" for event in events)
-    builder.run = Run(system="CCF", undecidable=NEED_CONTENTS + (() if elections else NEED_ELECTIONS))
+    builder.run = Run(
+        system="CCF", undecidable=NEED_CONTENTS + (() if elections else NEED_ELECTIONS)
+    )
     inferred = INFERRED + (VOTES_INFERRED,) * (len(builder) > len(events))
     return as_log(builder.build(at=path, path=path, inferred=inferred))
 
 
 def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
-    """Replays the nodes' files together, because a vote is sent in one file and logged only in another."""
+    """Replays the nodes' files together, because a vote is sent in one file and logged only in
+    another.
+    """
     fragments = [trace.fragment for trace in files if trace.fragment]
     nodes = [node for fragment in fragments for node in fragment.covers]
     if len(set(nodes)) < len(nodes):  # `join` says what is wrong with that
         return [*(replace(trace, fragment=None) for trace in files), *others]
     path = ", ".join(Path(trace.path or "").name for trace in files)
-    whole = relocated(_replay([event for fragment in fragments for event in fragment.contents], path), files)
-    declared = {name: ends for trace in files for name, ends in trace.run.coverage.items() if all(ends.values())}
-    run = replace(files[0].run, undecidable=whole.run.undecidable, coverage={**whole.run.coverage, **declared})
+    whole = relocated(
+        _replay([event for fragment in fragments for event in fragment.contents], path), files
+    )
+    declared = {
+        name: ends
+        for trace in files
+        for name, ends in trace.run.coverage.items()
+        if all(ends.values())
+    }
+    run = replace(
+        files[0].run, undecidable=whole.run.undecidable, coverage={**whole.run.coverage, **declared}
+    )
     accounts = tuple(account for trace in files for account in trace.accounts)
     return [
-        replace(whole, run=run, accounts=accounts, set_aside=sum((t.set_aside for t in files), SetAsides())),
+        replace(
+            whole,
+            run=run,
+            accounts=accounts,
+            set_aside=sum((t.set_aside for t in files), SetAsides()),
+        ),
         *others,
     ]
 
@@ -208,10 +242,15 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
 
 
 def _is_from_driver(raw: Any) -> bool:
-    """Whether a line is a command of the test driver, or a line of its ledger without the node's state."""
+    """Whether a line is a command of the test driver, or a line of its ledger without the node's
+    state.
+    """
     if "msg" not in raw:
         return "cmd" in raw
-    return bool(raw["msg"].get("event", {}).get("component") == "ledger" and not raw["msg"]["state"]["current_view"])
+    return bool(
+        raw["msg"].get("event", {}).get("component") == "ledger"
+        and not raw["msg"]["state"]["current_view"]
+    )
 
 
 def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
@@ -224,7 +263,9 @@ def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
         commit = max(commit, natural(msg.get("args", msg).get("idx", 0)))
     added = msg.get("args", {}).get("configuration") or msg.get("new_configuration", {})
     active = [*msg.get("configurations", ()), *([added] if "nodes" in added else [])]
-    configurations = [(natural(entry["idx"]), sorted(map(_name, entry["nodes"]))) for entry in active]
+    configurations = [
+        (natural(entry["idx"]), sorted(map(_name, entry["nodes"]))) for entry in active
+    ]
     packet = msg.get("packet", msg.get("paket"))
     message = None
     if packet and function.startswith("send_"):
@@ -271,24 +312,44 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
             entry_term=natural(packet["term_of_idx"]),
         )
     if name == ACK:
-        reject = packet["success"] not in (0, "OK")  # in a rejection, `term` may be that of an entry
-        return Message(name, sender, receiver, None if reject else term, natural(packet["last_log_idx"]), reject=reject)
+        # in a rejection, `term` may be that of an entry
+        reject = packet["success"] not in (0, "OK")
+        return Message(
+            name,
+            sender,
+            receiver,
+            None if reject else term,
+            natural(packet["last_log_idx"]),
+            reject=reject,
+        )
     if name == VOTE:
-        return Message(name, sender, receiver, term, reject=False) if typed(packet["vote_granted"], bool) else None
+        return (
+            Message(name, sender, receiver, term, reject=False)
+            if typed(packet["vote_granted"], bool)
+            else None
+        )
     index = natural(packet["last_committable_idx"])
     log_term = natural(packet["term_of_last_committable_idx"])
     return Message(name, sender, receiver, term, index, log_term)
 
 
 def _with_votes(events: list[Event]) -> Iterator[Event]:
-    """Adds a send for each vote that only its receiver logged, as soon as the voter has the request and its term."""
-    votes = [(event.message, event.node) for event in events if event.message and event.message.name == VOTE]
+    """Adds a send for each vote that only its receiver logged, as soon as the voter has the request
+    and its term.
+    """
+    votes = [
+        (event.message, event.node)
+        for event in events
+        if event.message and event.message.name == VOTE
+    ]
     unsent = {vote for vote, _ in votes} - {vote for vote, node in votes if node == vote.sender}
     asked: dict[str, Message] = {}
     for event in events:
         yield event
         if event.message and event.message.name == REQUEST and event.message.receiver == event.node:
-            asked[event.node] = Message(VOTE, event.node, event.message.sender, event.message.term, reject=False)
+            asked[event.node] = Message(
+                VOTE, event.node, event.message.sender, event.message.term, reject=False
+            )
         vote = asked.get(event.node)
         if vote in unsent and vote.term == event.term:
             unsent.remove(vote)
@@ -300,8 +361,8 @@ class _Node:
 
     Attributes
     ----------
-    starts, terms: the log as runs of entries with the same term. Each run has a first index and a term, None if
-        unknown.
+    starts, terms: the log as runs of entries with the same term. Each run has a first index and a
+        term, None if unknown.
     request: the AppendEntries that the node is handling.
     late: the term in the middle of which the node's recording starts, or -1.
     """
@@ -339,11 +400,15 @@ class _Node:
             self.seen[message] += 1
             self.request = message if message.name == APPEND and not sends else self.request
             row.update(zip(MESSAGE_FIELDS, message[3:-1], strict=True))
-            row["kind"], row["peer"] = ("send", message.receiver) if sends else ("receive", message.sender)
-            # The id derives from the content, so sender and receiver agree on it even if they log to separate files.
+            row["kind"], row["peer"] = (
+                ("send", message.receiver) if sends else ("receive", message.sender)
+            )
+            # The id derives from the content, so sender and receiver agree on it even if they log
+            # to separate files.
             content = repr((*message, self.seen[message])).encode()
             row["name"] = message.name
-            # If an identical message may have been sent unrecorded, counting would match the wrong pair.
+            # If an identical message may have been sent unrecorded, counting would match the wrong
+            # pair.
             uncounted = sends and (event.after_gap or event.term == self.late)
             row["message"] = None if uncounted else blake2b(content, digest_size=7).hexdigest()
             if sends and message.name == VOTE:
@@ -352,14 +417,22 @@ class _Node:
         return row
 
     def _voters(self, event: Event) -> dict[str, Any]:
-        """Returns the voters. CCF needs a majority of every active configuration; we check the oldest and newest."""
+        """Returns the voters.
+
+        CCF needs a majority of every active configuration; we check the oldest and newest.
+        """
         active = event.configurations or self.active
         if self.last and len(active) > 1 and active[1][0] <= self.last.commit:
-            active = active[bisect_right(active, self.last.commit, key=lambda entry: entry[0]) - 1 :]
+            active = active[
+                bisect_right(active, self.last.commit, key=lambda entry: entry[0]) - 1 :
+            ]
         if active is self.active:
             return {}
         self.active = active
-        return {"raft.voters": active[-1][1], "raft.voters_outgoing": active[0][1] if len(active) > 1 else []}
+        return {
+            "raft.voters": active[-1][1],
+            "raft.voters_outgoing": active[0][1] if len(active) > 1 else [],
+        }
 
     def _log_change(self, event: Event) -> dict[str, Any]:
         """Returns the fields that say how the log changed since the node's previous line."""
@@ -374,19 +447,35 @@ class _Node:
             self.starts.append(start)
             self.terms.append(term)
         if entries > MAX_ENTRIES or (entries and term is None):
-            return {"raft.log_known_from": event.length + 1, "raft.log_from": event.length + 1, "raft.entry_terms": []}
+            return {
+                "raft.log_known_from": event.length + 1,
+                "raft.log_from": event.length + 1,
+                "raft.entry_terms": [],
+            }
         rollback = True if event.length < before and not entries else None
-        return {"raft.log_from": start, "raft.entry_terms": [term] * entries, "raft.rollback": rollback}
+        return {
+            "raft.log_from": start,
+            "raft.entry_terms": [term] * entries,
+            "raft.rollback": rollback,
+        }
 
     def _find_write(self, event: Event, new: int) -> tuple[int, int | None]:
-        """Returns the first index that was written, and the term. `new` is that index if no entry was replaced."""
+        """Returns the first index that was written, and the term.
+
+        `new` is that index if no entry was replaced.
+        """
         if event.function == "bootstrap":
             return new, event.term
         if self.last and self.last.role == "leader":
             return new, self.last.term
         request = self.request
         response = event.message
-        acknowledges = response and response.name == ACK and response.sender == event.node and not response.reject
+        acknowledges = (
+            response
+            and response.name == ACK
+            and response.sender == event.node
+            and not response.reject
+        )
         if request is None or not (acknowledges or event.function in STORING):
             return new, None
         first = (request.log_index or 0) + 1

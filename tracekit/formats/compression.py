@@ -1,7 +1,7 @@
 """Decompresses files, which are recognized by their first bytes and never by their names.
 
-Damaged or truncated data are an error, since nobody can tell what is missing. The standard library's file objects
-would silently drop a damaged second stream, so they are not used.
+Damaged or truncated data are an error, since nobody can tell what is missing. The standard
+library's file objects would silently drop a damaged second stream, so they are not used.
 """
 
 from __future__ import annotations
@@ -25,13 +25,16 @@ BLOCK = 1 << 18
 MAX_RATIO = 10_000
 SMALL = 1 << 28
 SHORT_LINE = 4
-"""Where lines average fewer bytes than this, they are nearly empty. They hold no events, but each takes time."""
+"""Where lines average fewer bytes than this, they are nearly empty. They hold no events, but each
+takes time."""
 MAX_SHORT_RATIO = 50
 FEW_SHORT_LINES = 4_000_000
-"""Contents may have this many nearly empty lines for each byte of their file, or this number if that is more."""
+"""Contents may have this many nearly empty lines for each byte of their file, or this number if
+that is more."""
 SAMPLE = 1024
 QUICK_TO_MEASURE = 1 << 22
-"""A file up to this size is decompressed an extra time if its contents look as if they could exceed a limit."""
+"""A file up to this size is decompressed an extra time if its contents look as if they could exceed
+a limit."""
 UNPACK = "if you trust it, unpack it and name the files that you need"
 ALWAYS_FITS = MINIMUM // 2
 """Smaller contents fit wherever tracekit runs, so the system is not asked about its memory."""
@@ -49,7 +52,9 @@ def compression_of(start: bytes) -> str | None:
 
 
 def decompressed(source: IO[bytes], at: str, *, keep_hole: bool = False) -> IO[bytes]:
-    """Returns a stream of the contents of a seekable file, which it closes. A hole at their start is skipped.
+    """Returns a stream of the contents of a seekable file, which it closes.
+
+    A hole at their start is skipped.
 
     Reading may raise TracekitError: TK202 if the data are damaged, TK117 if they expand too much.
     """
@@ -66,7 +71,10 @@ def decompressed(source: IO[bytes], at: str, *, keep_hole: bool = False) -> IO[b
 
 
 class Expansion:
-    """Measures what comes out of a compressed file or an archive. compressed: the size of that file."""
+    """Measures what comes out of a compressed file or an archive.
+
+    compressed: the size of that file.
+    """
 
     def __init__(self, compressed: int, at: str) -> None:
         self.compressed = compressed
@@ -89,27 +97,34 @@ class Expansion:
         limit_expansion(self.size, self.compressed, self.at)
         limit = max(FEW_SHORT_LINES, MAX_SHORT_RATIO * self.compressed)
         for start in range(0, len(data), BLOCK):
-            if _count_short_lines(data[start : start + SAMPLE]):  # A sample spares ordinary logs the full count.
+            # A sample spares ordinary logs the full count.
+            if _count_short_lines(data[start : start + SAMPLE]):
                 self._short_lines += _count_short_lines(data[start : start + BLOCK])
             if self._short_lines > limit:
                 raise TracekitError(
                     "TK117",
                     "the file expands to too many nearly empty lines for a log",
                     at=self.at,
-                    found=f"{self.compressed:,} bytes that expand to more than {limit:,} such lines",
+                    found=(
+                        f"{self.compressed:,} bytes that expand to more than {limit:,} such lines"
+                    ),
                     want=f"at most {MAX_SHORT_RATIO} for each byte of the file",
                     help=UNPACK,
                 )
 
 
 def _count_short_lines(block: bytes) -> int:
-    """Returns the number of lines in a block if they are nearly empty on average, and otherwise 0."""
+    """Returns the number of lines in a block if they are nearly empty on average, and otherwise
+    0.
+    """
     lines = block.count(b"\n") or block.count(b"\r")
     return lines if lines * SHORT_LINE > len(block) else 0
 
 
 def limit_expansion(size: int, compressed: int, at: str) -> None:
-    """Raises TracekitError TK117 if contents are too large for the compressed file or archive that holds them."""
+    """Raises TracekitError TK117 if contents are too large for the compressed file or archive that
+    holds them.
+    """
     if size > (limit := max(SMALL, MAX_RATIO * compressed)):
         raise TracekitError(
             "TK117",
@@ -122,7 +137,9 @@ def limit_expansion(size: int, compressed: int, at: str) -> None:
 
 
 def limit_in_memory(size: int, at: str) -> None:
-    """Raises TracekitError TK114 if contents that are unpacked in memory would take more than half of it."""
+    """Raises TracekitError TK114 if contents that are unpacked in memory would take more than half
+    of it.
+    """
     if size > ALWAYS_FITS and size > (limit := installed() // 2):
         error = too_large(at, f"more than {limit / 1e6:,.0f} MB of contents")
         error.want = "at most half of the memory"
@@ -187,7 +204,10 @@ class _Decompressed(io.RawIOBase):
 
 
 def _expand_within_limits(source: IO[bytes], compression: str, at: str) -> Iterator[bytes]:
-    """Yields the contents. Parsing is far slower than decompressing, so unusual contents are measured in advance."""
+    """Yields the contents.
+
+    Parsing is far slower than decompressing, so unusual contents are measured in advance.
+    """
     compressed = source.seek(0, io.SEEK_END)
     expansion = Expansion(compressed, at)
     is_measured = False
@@ -206,10 +226,14 @@ def _expand(source: IO[bytes], compression: str, expansion: Expansion) -> Iterat
             yield block
     except EOFError:
         summary = f"the {compression} data is truncated"
-        raise TracekitError("TK202", summary, at=expansion.at, help="the copy may be incomplete") from None
+        raise TracekitError(
+            "TK202", summary, at=expansion.at, help="the copy may be incomplete"
+        ) from None
     except (OSError, zlib.error) as error:
         summary = f"the {compression} data is damaged"
-        raise TracekitError("TK202", summary, at=expansion.at, found=str(error), help="copy the file again") from None
+        raise TracekitError(
+            "TK202", summary, at=expansion.at, found=str(error), help="copy the file again"
+        ) from None
 
 
 def _blocks(source: IO[bytes], compression: str) -> Iterator[bytes]:
@@ -223,7 +247,9 @@ def _blocks(source: IO[bytes], compression: str) -> Iterator[bytes]:
         except lzma.LZMAError as error:
             raise OSError(error) from None
     else:
-        with pa.CompressedInputStream(source, "bz2" if compression == "bzip2" else compression) as stream:
+        with pa.CompressedInputStream(
+            source, "bz2" if compression == "bzip2" else compression
+        ) as stream:
             yield from iter(partial(stream.read, BLOCK), b"")
 
 

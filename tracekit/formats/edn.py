@@ -1,8 +1,9 @@
-"""Parses EDN (extensible data notation, github.com/edn-format/edn) into Python values and canonical JSON.
+"""Parses EDN (extensible data notation, github.com/edn-format/edn) into Python values and canonical
+JSON.
 
-This parser is complete but slow. It handles what the bulk scanner cannot, and input written by hand. Jepsen writes
-with Clojure's printer, so it also reads ``#object[...]``, ``#:namespace{...}``, and as strings ``#"regex"``,
-``#'var`` and ``#<object>``.
+This parser is complete but slow. It handles what the bulk scanner cannot, and input written by
+hand. Jepsen writes with Clojure's printer, so it also reads ``#object[...]``, ``#:namespace{...}``,
+and as strings ``#"regex"``, ``#'var`` and ``#<object>``.
 """
 
 from __future__ import annotations
@@ -65,7 +66,14 @@ _FLOAT = re.compile(r"[+-]?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?M?"
 _RATIO = re.compile(r"([+-]?[0-9]+)/([0-9]+)")
 _NAME = re.compile(r"(?![+-]?[0-9])[\w.*+!\-?$%&=<>/][^\s\\]*")
 _CLOSING = {"(": ")", "[": "]", "{": "}"}
-_CHARS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "formfeed": "\f", "backspace": "\b"}
+_CHARS = {
+    "newline": "\n",
+    "return": "\r",
+    "space": " ",
+    "tab": "\t",
+    "formfeed": "\f",
+    "backspace": "\b",
+}
 _ESCAPES = {"t": "\t", "r": "\r", "n": "\n", "b": "\b", "f": "\f", '"': '"', "\\": "\\"}
 _SURROGATE_PAIR = r"u[Dd][89ABab][0-9A-Fa-f]{2}\\u[Dd][C-Fc-f][0-9A-Fa-f]{2}"
 _ESCAPE = re.compile(rf"\\({_SURROGATE_PAIR}|u[0-9A-Fa-f]{{4}}|.)", re.DOTALL)
@@ -76,8 +84,8 @@ _WORDS = {"nil": None, "true": True, "false": False}
 def parse(text: str) -> Any:
     """Parses a text that consists of exactly one form, in linear time.
 
-    Lists and vectors become ``list``. Sets become ``Tagged("{}", members)`` and maps ``Tagged("{", pairs)``, because
-    EDN's keys need not be hashable in Python.
+    Lists and vectors become ``list``. Sets become ``Tagged("{}", members)`` and maps
+    ``Tagged("{", pairs)``, because EDN's keys need not be hashable in Python.
 
     Raises
     ------
@@ -103,20 +111,27 @@ def read(text: str, position: int) -> tuple[Any, int]:
         position = skip_space(text, position)
         match = _TOKEN.match(text, position)
         if match is None:
-            raise EdnError("the text ends inside a form" if position >= len(text) else "expected a form here")
+            raise EdnError(
+                "the text ends inside a form" if position >= len(text) else "expected a form here"
+            )
         position = match.end()
         group = str(match.lastgroup)
         token = match[str(match.lastgroup)]
         if group in ("open", "discard", "tag"):
             if len(stack) > MAX_DEPTH:
                 raise EdnError(f"nested deeper than {MAX_DEPTH}")
-            stack.append(_Frame(token if group == "open" else "#_" if group == "discard" else f"#{token}", []))
+            stack.append(
+                _Frame(
+                    token if group == "open" else "#_" if group == "discard" else f"#{token}", []
+                )
+            )
         elif group == "close":
             frame = stack.pop()
             if not stack or _CLOSING.get(frame.opened[-1:]) != token:
                 raise EdnError(f"unmatched {token}")
             _deliver(stack, _collection(frame))
-        elif token.startswith("0x") and len(stack) > 1 and stack[-2].opened == "#object":  # the object's address
+        elif token.startswith("0x") and len(stack) > 1 and stack[-2].opened == "#object":
+            # the object's address
             _deliver(stack, token)
         else:
             _deliver(stack, _leaf(group, token))
@@ -203,7 +218,9 @@ def _to_float(token: str) -> float:
 
 
 def to_json(value: Any, *, exact: bool = False) -> str:
-    """Returns a parsed form as canonical JSON. Sets are sorted, and keywords and symbols become strings.
+    """Returns a parsed form as canonical JSON.
+
+    Sets are sorted, and keywords and symbols become strings.
 
     exact: numbers keep their spelling.
 
@@ -228,7 +245,8 @@ def _to_plain(value: Any) -> Any:
         near = _to_float(str(value))
         return near if math.isfinite(near) and Decimal(repr(near)) == value else str(value)
     if isinstance(value, str):
-        return value.encode("utf-8", "replace").decode()  # an escape may be half of a surrogate pair
+        # an escape may be half of a surrogate pair
+        return value.encode("utf-8", "replace").decode()
     return value
 
 
@@ -251,10 +269,17 @@ def _key(key: Any) -> str:
 
 
 def plain_map(value: Any) -> str:
-    """Writes a map as one line of EDN, with only keywords and strings as keys. Raises EdnError if it is not a map."""
+    """Writes a map as one line of EDN, with only keywords and strings as keys.
+
+    Raises EdnError if it is not a map.
+    """
     if not is_map(value):
         raise EdnError("not a map")
-    return "{" + ", ".join(f"{_write_key(_key(key))} {_write(item)}" for key, item in value.value) + "}"
+    return (
+        "{"
+        + ", ".join(f"{_write_key(_key(key))} {_write(item)}" for key, item in value.value)
+        + "}"
+    )
 
 
 def _write_key(key: str) -> str:
@@ -264,8 +289,14 @@ def _write_key(key: str) -> str:
 def _write(value: Any) -> str:
     if isinstance(value, Tagged):
         if value.tag == "{":
-            return "{" + ", ".join(f"{_write(key)} {_write(item)}" for key, item in value.value) + "}"
-        return ("#{" + _write(value.value)[1:-1] + "}") if value.tag == "{}" else f"#{value.tag} {_write(value.value)}"
+            return (
+                "{" + ", ".join(f"{_write(key)} {_write(item)}" for key, item in value.value) + "}"
+            )
+        return (
+            ("#{" + _write(value.value)[1:-1] + "}")
+            if value.tag == "{}"
+            else f"#{value.tag} {_write(value.value)}"
+        )
     if isinstance(value, list):
         return "[" + " ".join(_write(item) for item in value) + "]"
     if isinstance(value, Keyword | Symbol | Decimal | Fraction):

@@ -1,4 +1,6 @@
-"""What a reader needs to know if its text is only a stretch of a log (`tracekit.inputs.in_pieces`)."""
+"""What a reader needs to know if its text is only a stretch of a log
+(`tracekit.inputs.in_pieces`).
+"""
 
 from __future__ import annotations
 
@@ -17,13 +19,17 @@ READ_WHOLE = "analyze the log without --max-memory or --follow"
 
 @dataclass(eq=False)
 class Excerpt:
-    """Some new lines of a log, with a few earlier ones before them and perhaps later ones. The default is a whole log.
+    """Some new lines of a log, with a few earlier ones before them and perhaps later ones.
 
-    The other lines are there so that the reader decides as it did before. They are accounted for elsewhere.
+    The default is a whole log.
+
+    The other lines are there so that the reader decides as it did before. They are accounted for
+    elsewhere.
 
     Attributes
     ----------
-    is_piece: whether the log is read in pieces. Even a last one may be followed by others, after a rotation.
+    is_piece: whether the log is read in pieces. Even a last one may be followed by others, after a
+        rotation.
     own: the numbers of the new lines in the text.
     is_start: whether the text has all the earlier lines. is_last: whether the log ends with it.
     memory: plain JSON that is handed from each excerpt to the next.
@@ -64,7 +70,9 @@ class Excerpt:
         return total
 
     def count_on(self, name: str, lines: Int64, groups: NDArray[Any], numbers: Int64) -> Int64:
-        """Turns numbers that count each group's lines in the text into those that count them in the log."""
+        """Turns numbers that count each group's lines in the text into those that count them in the
+        log.
+        """
         earlier = np.array(self.memory.get("counters", {}).get(name, ()), np.int64)
         distinct, group = np.unique(groups, return_inverse=True)
         left_out = np.zeros(len(distinct), np.int64)
@@ -79,7 +87,10 @@ class Excerpt:
         return numbers
 
     def finest(self, name: str, step: int) -> int:
-        """Returns the finest precision that a column of times has had so far. A few lines may all have round times."""
+        """Returns the finest precision that a column of times has had so far.
+
+        A few lines may all have round times.
+        """
         if not self.is_piece:
             return step
         steps: dict[str, int] = self.memory.setdefault("resolutions", {})
@@ -93,7 +104,10 @@ class Excerpt:
 
 
 def not_in_pieces(at: str, what: str, step: str = "") -> TracekitError:
-    """Returns error TK114 for a log that can only be read as a whole. step: another way out."""
+    """Returns error TK114 for a log that can only be read as a whole.
+
+    step: another way out.
+    """
     return TracekitError(
         "TK114",
         "this log cannot be read in pieces",

@@ -1,4 +1,7 @@
-"""Regular expressions that come from a file or a mapping. RE2 matches them, so any expression takes linear time."""
+"""Regular expressions that come from a file or a mapping.
+
+RE2 matches them, so any expression takes linear time.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,8 @@ from tracekit.trace.columns import numbers_of
 
 MAX_LENGTH = 4000
 _TOKEN = re.compile(
-    r"\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]"  # a parenthesis that is escaped or in a set does not open a group
+    # a parenthesis that is escaped or in a set does not open a group
+    r"\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]"
     r"|\((?P<named>\?P?<(?P<name>[A-Za-z_]\w*)>)|\((?!\?)",
     re.DOTALL,
 )
@@ -43,8 +47,11 @@ class Expression:
 
     @property
     def local(self) -> bool:
-        """Whether a match clearly depends on only a few lines, because nothing that matches a line feed is repeated."""
-        if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):  # flags, anchors, character codes
+        """Whether a match clearly depends on only a few lines, because nothing that matches a line
+        feed is repeated.
+        """
+        # flags, anchors, character codes
+        if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):
             return False
         atoms = (token for token in _TOKEN.finditer(self.text) if token[0][0] != "(")
         feeds = [atom for atom in atoms if Expression(atom[0], ()).found_in(pa.array(["\n"]))[0]]
@@ -56,18 +63,23 @@ class Expression:
         return np.concatenate([numbers_of(piece.fill_null(False)) for piece in pieces])
 
     def extract(self, texts: pa.Array) -> pa.StructArray:
-        """Returns the groups of each string's first match, or null if it has none. O(characters)."""
+        """Returns the groups of each string's first match, or null if it has none.
+
+        O(characters).
+        """
         return extract_groups(texts, self.text)
 
 
-def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: bool = False) -> Expression:
+def compile_expression(
+    text: str, wanted: Collection[str], at: str, *, unnamed: bool = False
+) -> Expression:
     """Compiles an expression in the syntax that RE2, JavaScript and Python have in common.
 
     Parameters
     ----------
     wanted: the names of groups that it must have.
-    unnamed: if no group has a name, capture the unnamed ones as ``_0``, ``_1``, ..., or the whole match if there are
-        none.
+    unnamed: if no group has a name, capture the unnamed ones as ``_0``, ``_1``, ..., or the whole
+        match if there are none.
 
     Raises
     ------
@@ -89,11 +101,15 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
         groups = ["_0"]
         written = f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))
-    problem = f"at most {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
+    problem = (
+        f"at most {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
+    )
     if problem:
         missing = NOT_IN_RE2.search(text)
         advice = (
-            f"rewrite it without {missing[0]}, which the linear-time engine RE2 does not support" if missing else None
+            f"rewrite it without {missing[0]}, which the linear-time engine RE2 does not support"
+            if missing
+            else None
         )
         raise unusable(text, at, problem, advice)
     lacking = [name for name in wanted if name not in groups]

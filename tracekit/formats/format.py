@@ -12,20 +12,25 @@ from tracekit.trace.trace import Trace
 
 @public_value
 class Format:
-    """A file format that holds executions. A reader's module defines it as ``FORMAT``, or several as ``FORMATS``.
+    """A file format that holds executions.
+
+    A reader's module defines it as ``FORMAT``, or several as ``FORMATS``.
 
     Attributes
     ----------
     name: the name used with ``--from``.
     can_read: recognizes the format from a path and the first 64 KiB of the decompressed file.
-    read: returns every execution in the file, in order. It skips single bad rows, and raises TracekitError TK2xx if the
-        file is not in this format.
+    read: returns every execution in the file, in order. It skips single bad rows, and raises
+        TracekitError TK2xx if the file is not in this format.
     example: a line or two from such a file.
     can_read_folder: whether `read` accepts this folder as a whole.
-    refines: a more general format that also recognizes these files. This format takes precedence over it.
+    refines: a more general format that also recognizes these files. This format takes precedence
+        over it.
     fallback: use this format only if no other recognizes the file.
-    scattered: its lines lie among other output, so `can_read` is also asked about later pieces of an unknown file.
-    phrases: if given, `can_read` accepts no piece without one of these. Then most pieces need not be shown to it.
+    scattered: its lines lie among other output, so `can_read` is also asked about later pieces of
+        an unknown file.
+    phrases: if given, `can_read` accepts no piece without one of these. Then most pieces need not
+        be shown to it.
     """
 
     name: str

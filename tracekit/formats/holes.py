@@ -1,7 +1,8 @@
 """Finds the hole at the start of a log.
 
-After logrotate's ``copytruncate``, a writer that does not append goes on at its old offset, so its file starts with
-zero bytes. Binary formats may start with zeros too. Zeros are therefore a hole only if text follows them.
+After logrotate's ``copytruncate``, a writer that does not append goes on at its old offset, so its
+file starts with zero bytes. Binary formats may start with zeros too. Zeros are therefore a hole
+only if text follows them.
 """
 
 from __future__ import annotations
@@ -18,12 +19,16 @@ MAX_IN_HEADER = 64
 """No known binary format starts with more zeros than this. dbcop's may have 48."""
 LONG_SAMPLE = 256
 SHORT_SAMPLE = 16
-"""How much text must follow zeros that could be a binary header, and zeros that are too many for that."""
+"""How much text must follow zeros that could be a binary header, and zeros that are too many for
+that."""
 CONTROL = rb"[\x00-\x08\x0e-\x1a\x1c-\x1f]"
 
 
 def measure_hole(file: IO[bytes]) -> int:
-    """Returns the length of the hole at the start of a seekable file, or 0. The file's position changes."""
+    """Returns the length of the hole at the start of a seekable file, or 0.
+
+    The file's position changes.
+    """
     file.seek(0)
     if file.read(1) != b"\0":
         return 0
@@ -50,7 +55,10 @@ def _is_all_zeros(block: bytes) -> bool:
 
 
 def _skip_unstored(file: IO[bytes]) -> int:
-    """Seeks past the start of a sparse file, which may be terabytes long. Returns the new position."""
+    """Seeks past the start of a sparse file, which may be terabytes long.
+
+    Returns the new position.
+    """
     if whence := getattr(os, "SEEK_DATA", None):
         with suppress(OSError, ValueError):  # Only some files on disk support it.
             return file.seek(0, whence)
@@ -58,7 +66,9 @@ def _skip_unstored(file: IO[bytes]) -> int:
 
 
 def _read_zeros(blocks: Iterator[bytes]) -> tuple[int, bytes]:
-    """Returns the number of leading zeros, and what was read after them, which is enough for `_is_hole`."""
+    """Returns the number of leading zeros, and what was read after them, which is enough for
+    `_is_hole`.
+    """
     zeros = 0
     following = b""
     for block in blocks:

@@ -37,7 +37,8 @@ class Source(NamedTuple):
     ----------
     json: as in kernels/edn.py.
     kernel: that file, interpreted or compiled.
-    parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and raises ValueError.
+    parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and
+        raises ValueError.
     exact: whether numbers keep their spelling.
     """
 
@@ -74,7 +75,10 @@ class Source(NamedTuple):
         return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
 
     def canonical(self, spans: Int64, as_numbers: bool) -> tuple[Int8, Int64, pa.LargeStringArray]:
-        """Returns each value's kind and number, and the JSON of those that are TEXT. See the kernel. O(bytes)."""
+        """Returns each value's kind and number, and the JSON of those that are TEXT.
+
+        See the kernel. O(bytes).
+        """
         return write_canonical(self.kernel, self.data, self.json, spans, as_numbers, self.exact)
 
 
@@ -109,12 +113,15 @@ class Part(NamedTuple):
         kind, number, texts = source.canonical(spans, as_numbers=True)
         if len(texts):
             encoded = dictionary_encode(texts)
-            number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(encoded.indices)
+            number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(
+                encoded.indices
+            )
         others: list[str] = []
         bad: list[tuple[int, str]] = []
         parsed: dict[str, tuple[int, int]] = {}
         unusual = np.flatnonzero(kind == OTHER)
-        if source.json == JSON and len(unusual):  # The kernel writes objects only once their syntax has been checked.
+        # The kernel writes objects only once their syntax has been checked.
+        if source.json == JSON and len(unusual):
             is_written, written = rewrite_in_bulk(source.data, spans[unusual], source.exact)
             number[unusual[is_written]] = np.arange(len(written))
             others = written.to_pylist()
@@ -122,7 +129,9 @@ class Part(NamedTuple):
         for row in unusual.tolist():
             text = source.text(*spans[row].tolist())
             try:
-                kind[row], number[row] = parsed.get(text) or parsed.setdefault(text, _parse(source, text, others))
+                kind[row], number[row] = parsed.get(text) or parsed.setdefault(
+                    text, _parse(source, text, others)
+                )
             except ValueError as error:
                 if is_remark:
                     kind[row], number[row] = parsed[text] = OTHER, len(others)
@@ -130,7 +139,9 @@ class Part(NamedTuple):
                 else:
                     kind[row] = NULL
                     bad.append((row, str(error)))
-        return cls(kind, narrow(number), encoded.dictionary if len(texts) else NO_TEXTS, others, bad)
+        return cls(
+            kind, narrow(number), encoded.dictionary if len(texts) else NO_TEXTS, others, bad
+        )
 
 
 def _parse(source: Source, text: str, others: list[str]) -> tuple[int, int]:
@@ -164,8 +175,13 @@ class JsonColumn:
 
     @classmethod
     def of(cls, source: Source, spans: Int64, bad: Bad) -> JsonColumn:
-        """Reads the values in the given ranges. A negative range is absent, and an unreadable one goes to `bad`."""
-        return cls(parallel_map(lambda rows: Part.of(source, spans[rows]), row_ranges(len(spans)))).report(bad)
+        """Reads the values in the given ranges.
+
+        A negative range is absent, and an unreadable one goes to `bad`.
+        """
+        return cls(
+            parallel_map(lambda rows: Part.of(source, spans[rows]), row_ranges(len(spans)))
+        ).report(bad)
 
     def report(self, bad: Bad) -> JsonColumn:
         """Passes the rows that cannot be read to `bad`, and returns the column."""
@@ -190,22 +206,31 @@ class JsonColumn:
         """Returns integers if all values are integers, and canonical JSON otherwise. O(n log n)."""
         if not self.is_number:
             return self._as_texts()
-        return Column(np.concatenate([part.number for part in self.parts], dtype=np.int64), self._valid())
+        return Column(
+            np.concatenate([part.number for part in self.parts], dtype=np.int64), self._valid()
+        )
 
     def _valid(self) -> NDArray[np.bool_] | None:
         return None if self.kind.all() else self.kind != NULL
 
     def _as_texts(self) -> Column:
-        """Returns all values as JSON. The dictionary has what the kernel wrote, then integers, then the others."""
+        """Returns all values as JSON.
+
+        The dictionary has what the kernel wrote, then integers, then the others.
+        """
         parts = self.parts
         owned = [part.number[part.kind == INTEGER] for part in parts]
         numbers, places = factorize(np.concatenate(owned))
         spelled = cast(from_integers(numbers), pa.large_string())
         others = pa.array([text for part in parts for text in part.others], pa.large_string())
-        encoded = dictionary_encode(pa.concat_arrays([*(part.texts for part in parts), spelled, others]))
+        encoded = dictionary_encode(
+            pa.concat_arrays([*(part.texts for part in parts), spelled, others])
+        )
         table = numbers_of(encoded.indices)
         codes = np.empty(len(self.kind), np.int32)
-        texts, integers, rest = np.split(table, [len(table) - len(others) - len(numbers), len(table) - len(others)])
+        texts, integers, rest = np.split(
+            table, [len(table) - len(others) - len(numbers), len(table) - len(others)]
+        )
         unfilled = codes
         for part, own in zip(parts, owned, strict=True):
             out, unfilled = np.split(unfilled, [len(part.kind)])
@@ -228,9 +253,13 @@ class JsonColumn:
         return _unquoted(self._as_texts())
 
     def key(self) -> Column:
-        """Returns the values as keys: integers or plain strings if all have that type, and JSON otherwise."""
+        """Returns the values as keys: integers or plain strings if all have that type, and JSON
+        otherwise.
+        """
         column = self.column()
-        if column.texts is None or not all(text.startswith('"') for text in column.texts.to_pylist()):
+        if column.texts is None or not all(
+            text.startswith('"') for text in column.texts.to_pylist()
+        ):
             return column
         return _unquoted(column)
 
@@ -238,7 +267,10 @@ class JsonColumn:
 def _unquoted(column: Column) -> Column:
     assert column.texts is not None, "JSON is text"
     texts = column.texts.to_pylist()
-    names = [text if text[0] != '"' else json.loads(text) if "\\" in text else text[1:-1] for text in texts]
+    names = [
+        text if text[0] != '"' else json.loads(text) if "\\" in text else text[1:-1]
+        for text in texts
+    ]
     if len(set(names)) < len(names):
         return coded(names, column.values)
     return Column(column.values, column.valid, pa.array(names, pa.string()))

@@ -1,7 +1,9 @@
-"""Groups the lines that a reader did not understand into shapes, and decides what each shape could have recorded.
+"""Groups the lines that a reader did not understand into shapes, and decides what each shape could
+have recorded.
 
-A line may matter if it looks like a damaged or unusual form of a line that was used, or if it has the words of an event
-(the ``signs`` in ``words.toml``). Stack traces, banners and chatter have neither.
+A line may matter if it looks like a damaged or unusual form of a line that was used, or if it has
+the words of an event (the ``signs`` in ``words.toml``). Stack traces, banners and chatter have
+neither.
 """
 
 from __future__ import annotations
@@ -28,13 +30,17 @@ from tracekit.trace.trace import Trace
 
 VARIABLE = r"[A-Za-z0-9]*[0-9][A-Za-z0-9]*(?:[.:,+/-][A-Za-z0-9]*[0-9][A-Za-z0-9]*)*"
 """Matches a number, a time, an address, or a name with a digit. A shape has ``#`` in its place."""
-STACK_FRAME = r'^\s+(at|File) (?:[\w.$/<>]+ ?\([^()]*\)|"[^"]*", line \d+, in \S+)(?: ~?\[[^\]]*\])?\s*$'
+STACK_FRAME = (
+    r'^\s+(at|File) (?:[\w.$/<>]+ ?\([^()]*\)|"[^"]*", line \d+, in \S+)(?: ~?\[[^\]]*\])?\s*$'
+)
 """All the frames of stack traces have one shape."""
 MAX_LINE = 2000
-"""A line's shape and words are taken from this many characters. The rest is only searched for an event."""
+"""A line's shape and words are taken from this many characters. The rest is only searched for an
+event."""
 MODEL_START = 200
 """In the rest, a used line is recognized by this many characters."""
-# The limits on shapes of used lines and on keys to compare with, and on shapes that are compared letter by letter.
+# The limits on shapes of used lines and on keys to compare with, and on shapes that are compared
+# letter by letter.
 MAX_MODELS = 300
 MAX_KEYS = 4000
 MAX_CLOSE_LOOKS = 100
@@ -44,9 +50,13 @@ SHARED_LETTERS = 0.8
 
 _QUALIFIED = r"[\w$<>#-]*(?:(?:[./\\]|::)[A-Za-z_$<][\w$<>#-]*)+"
 """Matches a name with dots or slashes, as loggers have."""
-_FILE_OR_CLASS = r"(?<![\w.])(?:[\w.#-]*(?:/|::)[\w./:#-]+|\w+(?:\.\w+){2,}|\w+\.(?:[A-Z]\w*|[a-z]{1,4}\b))"
+_FILE_OR_CLASS = (
+    r"(?<![\w.])(?:[\w.#-]*(?:/|::)[\w./:#-]+|\w+(?:\.\w+){2,}|\w+\.(?:[A-Z]\w*|[a-z]{1,4}\b))"
+)
 """Matches a name whose words say nothing about the line. ``lock.grant`` is not one."""
-_DATE = r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun|utc|gmt|[ap]m)"
+_DATE = (
+    r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun|utc|gmt|[ap]m)"
+)
 _PREFIX = re.compile(
     rf"(?i)(?:[\s#|:,/+-]|\[[^\]=]*\]|(?:{'|'.join(word_list('levels'))}|{_DATE})\b(?!=)|{_QUALIFIED})*+"
 )
@@ -56,17 +66,25 @@ _STACK_TRACE = re.compile(
     r"|goroutine \d|created by |During handling |Exception in |[\w.$]*(?:Exception|Error)(?::|$)"
     r"|[\w/-]+\.[\w./*()-]+\([^=]*\)$)"
 )
-_SOURCE_CODE = re.compile(r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))")
-_SMALL_WORDS = frozenset(word for word in word_list("fillers") if len(word) <= 4 and word not in ("ok", "got", "sent"))
+_SOURCE_CODE = re.compile(
+    r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))"
+)
+_SMALL_WORDS = frozenset(
+    word for word in word_list("fillers") if len(word) <= 4 and word not in ("ok", "got", "sent")
+)
 _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
 
 def mask(texts: pa.Array) -> Values:
     """Returns each string's shape. O(bytes). Strings that differ only in digits are masked once."""
     alike = Values.of_texts(_with_zeros(texts))
-    masked = pc.replace_substring_regex(pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ...")
+    masked = pc.replace_substring_regex(
+        pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ..."
+    )
     masked = pc.replace_substring_regex(masked, VARIABLE, "#")
-    shapes = Values.of_texts(pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " ")))
+    shapes = Values.of_texts(
+        pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " "))
+    )
     return shapes.take(alike.codes)
 
 
@@ -82,12 +100,17 @@ def dismissal(shape: str) -> str:
     """Returns the mapping line that declares a shape harmless."""
     if "'" not in shape and shape.isprintable():
         return f"harmless.'{shape}' = true"
-    escaped = "".join(f"\\{c}" if c in '"\\' else c if c.isprintable() else f"\\U{ord(c):08x}" for c in shape)
+    escaped = "".join(
+        f"\\{c}" if c in '"\\' else c if c.isprintable() else f"\\U{ord(c):08x}" for c in shape
+    )
     return f'harmless."{escaped}" = true'
 
 
 def is_dismissed(shape: str, dismissed: Sequence[str]) -> bool:
-    """Whether a shape is one of those that a mapping declares harmless. There, ``...`` stands for any text."""
+    """Whether a shape is one of those that a mapping declares harmless.
+
+    There, ``...`` stands for any text.
+    """
     return shape in dismissed or any(_fits(shape, _parts(text)) for text in dismissed)
 
 
@@ -120,9 +143,15 @@ class Judge:
     def __init__(self, clues: Clues, models: pa.Array, trace: Trace | None) -> None:
         self.clues = clues
         self.has_calls = trace is not None and "f" in trace
-        self.signs = [sign for sign in _signs() if not sign.if_recorded or _records(trace, sign.fields[0])]
+        self.signs = [
+            sign for sign in _signs() if not sign.if_recorded or _records(trace, sign.fields[0])
+        ]
         column = trace.get("key") if trace is not None else None
-        keys = pa.array([], pa.string()) if column is None or column.texts is None else column.texts[:MAX_KEYS]
+        keys = (
+            pa.array([], pa.string())
+            if column is None or column.texts is None
+            else column.texts[:MAX_KEYS]
+        )
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
@@ -155,7 +184,10 @@ class Judge:
         return self._by_words(shape) if clues.by_words and not _SOURCE_CODE.match(line) else ()
 
     def hide_events(self, texts: pa.Array) -> Bool:
-        """Returns which lines show the remains of an event beyond the part that `fields` examines. O(bytes)."""
+        """Returns which lines show the remains of an event beyond the part that `fields` examines.
+
+        O(bytes).
+        """
         hiding = numbers_of(pc.binary_length(texts)) > MAX_LINE
         if not hiding.any():
             return hiding
@@ -166,7 +198,9 @@ class Judge:
             starts = sorted({model[:MODEL_START] for model in self.models if len(model) > 5})
             signs += [GARBAGE, *("".join(map(_as_pattern, start)) for start in starts)]
         is_hiding = matching(long, "|".join(f"(?:{sign})" for sign in signs)) if signs else False
-        hiding[hiding] = is_hiding & ~matching(long, clues.harmless) if clues.harmless else is_hiding
+        hiding[hiding] = (
+            is_hiding & ~matching(long, clues.harmless) if clues.harmless else is_hiding
+        )
         return hiding
 
     def _message(self, shape: str) -> str:
@@ -179,7 +213,9 @@ class Judge:
         plain = _plain(line)
         if f"\n{plain}" in self.lines and re.search(r"\w", plain):
             return True
-        is_substantial = len(re.findall(r"#|[^\W\d]+", shape)) > 1 or (len(plain) > 5 and "#" in shape)
+        is_substantial = len(re.findall(r"#|[^\W\d]+", shape)) > 1 or (
+            len(plain) > 5 and "#" in shape
+        )
         if plain in self.lines and is_substantial:
             return True
         return any(len(model) > 5 and model in plain for model in self.models)
@@ -196,19 +232,35 @@ class Judge:
         self.close_looks += 1
         if self.close_looks > MAX_CLOSE_LOOKS or not message:
             return False
-        return bool(get_close_matches(message[:200], [m[:200] for m in self.messages], 1, SHARED_LETTERS))
+        return bool(
+            get_close_matches(message[:200], [m[:200] for m in self.messages], 1, SHARED_LETTERS)
+        )
 
     def _by_words(self, shape: str) -> tuple[str, ...]:
-        text = re.sub(r"\[[^\]=]*[^\]=A-Za-z][^\]=]*\]", " ", shape.removesuffix(message := self._message(shape)))
+        text = re.sub(
+            r"\[[^\]=]*[^\]=A-Za-z][^\]=]*\]",
+            " ",
+            shape.removesuffix(message := self._message(shape)),
+        )
         text = _JSON_KEY.sub(" ", f"{text} {message}".removeprefix(self.logger))
         tokens = re.findall(r"""[^\s=,;()\[\]{}"']+""", text)
-        known_key = any(token.rstrip(".:") in self.keys or token.rpartition("/")[2] in self.keys for token in tokens)
+        known_key = any(
+            token.rstrip(".:") in self.keys or token.rpartition("/")[2] in self.keys
+            for token in tokens
+        )
         sentence = (" KEY" if known_key else "") + _sentence(text)
-        return tuple(dict.fromkeys(field for sign in self.signs if sign.is_in(sentence) for field in sign.fields))
+        return tuple(
+            dict.fromkeys(
+                field for sign in self.signs if sign.is_in(sentence) for field in sign.fields
+            )
+        )
 
 
 def _sentence(text: str) -> str:
-    """Returns a shape's words in lower case, with a space on both sides of each. A file or class becomes ``NAME``."""
+    """Returns a shape's words in lower case, with a space on both sides of each.
+
+    A file or class becomes ``NAME``.
+    """
     words = [""]
     for name, word, mark in re.findall(rf"({_FILE_OR_CLASS})|([A-Za-z]+)|(#|[-=]>|=)", text):
         words += ["NAME"] if name else split_words(word) or [mark]
@@ -217,14 +269,18 @@ def _sentence(text: str) -> str:
 
 def _mentions(message: str) -> bool:
     """Whether a message has the words of one that mentions a role or a lock without changing it."""
-    return _any_of("@lists.hedges @lists.talk @lists.hearsay").search(_sentence(message)) is not None
+    return (
+        _any_of("@lists.hedges @lists.talk @lists.hearsay").search(_sentence(message)) is not None
+    )
 
 
 def _records(trace: Trace | None, field: str) -> bool:
     if trace is not None and field == "lock.name" and "lock.grant" in trace.names:
         return True
     return (
-        trace is None or field in trace or (field == "message" and bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()))
+        trace is None
+        or field in trace
+        or (field == "message" and bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()))
     )
 
 
@@ -243,7 +299,10 @@ def _vocabulary(message: str) -> frozenset[str]:
 
 @immutable_value
 class Sign:
-    """Words that show an event. A line must have one of `says` and one of `also`, and none of `unless`."""
+    """Words that show an event.
+
+    A line must have one of `says` and one of `also`, and none of `unless`.
+    """
 
     fields: tuple[str, ...]
     says: re.Pattern[str]
@@ -295,7 +354,9 @@ def _any_of(words: str) -> re.Pattern[str]:
 
 
 def _expand(words: str) -> list[str]:
-    """Splits a list of words, in which ``@calls`` stands for a whole table and ``@kinds.send`` for one of its lines."""
+    """Splits a list of words, in which ``@calls`` stands for a whole table and ``@kinds.send`` for
+    one of its lines.
+    """
     expanded: list[str] = []
     for word in words.split():
         table, _, entry = word.removeprefix("@").partition(".")

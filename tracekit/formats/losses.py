@@ -1,4 +1,6 @@
-"""Recognizes the lines in which journald says that messages are missing, with or without their wrapper."""
+"""Recognizes the lines in which journald says that messages are missing, with or without their
+wrapper.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +13,11 @@ from tracekit.base.words import shorten
 from tracekit.trace.trace import DROPPED_EARLIER, WITHHELD, SetAside, SetAsides
 
 SUPPRESSED = r'Suppressed (?P<count>\d{1,10}) messages from (?P<unit>[^\s"]+\.[a-z]+|/[^\s"]*)'
-"""Matches the message of journald's rate limit. It names a unit, or in old versions a control group."""
+"""Matches the message of journald's rate limit. It names a unit, or in old versions a control
+group."""
 BLOB = r"\[[\d.]+[BKMG] blob data\]"
-"""Matches what journalctl prints for a message with control characters, unless it is given ``--all``."""
+"""Matches what journalctl prints for a message with control characters, unless it is given
+``--all``."""
 LOSS = (
     rf'(?:^|journal[\w.@-]*(?:\[\d+\])?: |"MESSAGE" ?: ?"){SUPPRESSED}(?:"|\s*$)'
     rf'|\]: {BLOB}\s*$|"__REALTIME_.*"MESSAGE" ?: ?null|"MESSAGE" ?: ?null.*"__REALTIME_'
@@ -22,7 +26,11 @@ LOSS = (
 
 
 class Loss(NamedTuple):
-    """Lines that are missing from a log. line: where they belong. size: how many they are."""
+    """Lines that are missing from a log.
+
+    line: where they belong.
+    size: how many they are.
+    """
 
     line: int
     size: int
@@ -48,4 +56,7 @@ def list_losses(source: str, losses: Sequence[Loss]) -> SetAsides:
     for loss in losses:
         counts[loss.reason] += loss.size
     earliest = sorted(losses)[: SetAsides.KEPT]
-    return SetAsides.of((SetAside(f"{source}:{one.line}", one.reason, shorten(one.text)) for one in earliest), counts)
+    return SetAsides.of(
+        (SetAside(f"{source}:{one.line}", one.reason, shorten(one.text)) for one in earliest),
+        counts,
+    )

@@ -1,4 +1,6 @@
-"""Finds all matches of a regular expression in a whole file, and returns their positions as arrays."""
+"""Finds all matches of a regular expression in a whole file, and returns their positions as
+arrays.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,8 @@ MARK = b"\1"
 MAX_GROUPS = 9
 KERNEL_FROM = 1 << 20
 """With fewer bytes, RE2 is done before the kernel is loaded."""
-# A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into the next piece.
+# A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into
+# the next piece.
 PIECE = 1 << 23
 OVERLAP = 1 << 18
 
@@ -55,7 +58,8 @@ class Matches:
 def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Matches:
     """Finds all matches of a user's expression, from left to right. Matches may span lines.
 
-    If the expression is local, a long text is searched by a kernel, or else in parallel pieces if neighbors agree.
+    If the expression is local, a long text is searched by a kernel, or else in parallel pieces if
+    neighbors agree.
 
     Raises
     ------
@@ -70,7 +74,11 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
             want=f"at most {MAX_GROUPS}",
             help="use (?:...) for groups that need no name",
         )
-    if end - begin >= KERNEL_FROM and expression.local and (matches := _search_by_kernel(expression, data, begin, end)):
+    if (
+        end - begin >= KERNEL_FROM
+        and expression.local
+        and (matches := _search_by_kernel(expression, data, begin, end))
+    ):
         return matches
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
     if len(cuts) == 2 or not expression.local:
@@ -79,21 +87,27 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
     def line_after(place: int) -> int:
         return data.find(b"\n", place, end) + 1 or end
 
-    stretches = [(line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)]
+    stretches = [
+        (line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)
+    ]
     pieces = parallel_map(lambda stretch: _search(expression, data, *stretch), stretches)
     return _splice(pieces) or _search(expression, data, begin, end)
 
 
 def _splice(pieces: list[Matches]) -> Matches | None:
-    """Merges the matches of overlapping pieces. Returns None unless all neighbors have two matches in common.
+    """Merges the matches of overlapping pieces.
 
-    A piece may start or end in the middle of a match. After a match that both pieces contain, both searches proceed
-    identically.
+    Returns None unless all neighbors have two matches in common.
+
+    A piece may start or end in the middle of a match. After a match that both pieces contain, both
+    searches proceed identically.
     """
     firsts = [0]
     lasts = []
     for one, other in pairwise(pieces):
-        _, here, there = np.intersect1d(one.spans[:, 0], other.spans[:, 0], assume_unique=True, return_indices=True)
+        _, here, there = np.intersect1d(
+            one.spans[:, 0], other.spans[:, 0], assume_unique=True, return_indices=True
+        )
         same = np.flatnonzero((one.spans[here, 1] == other.spans[there, 1]) & (here >= firsts[-1]))
         if len(same) < 2:
             return None
@@ -112,11 +126,18 @@ def _splice(pieces: list[Matches]) -> Matches | None:
 
 
 def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int) -> Matches | None:
-    """Finds the matches by backtracking, which captures groups far faster than RE2. Returns None if it cannot."""
+    """Finds the matches by backtracking, which captures groups far faster than RE2.
+
+    Returns None if it cannot.
+    """
     from tracekit.formats.programs import compile_search  # Only long texts need it.
 
     program = compile_search(expression.text)
-    if program is None or program.groups[1:] != list(expression.groups) or data.find(MARK, begin, end) >= 0:
+    if (
+        program is None
+        or program.groups[1:] != list(expression.groups)
+        or data.find(MARK, begin, end) >= 0
+    ):
         return None
     text = np.frombuffer(data, np.uint8)[begin:end]
     if program.counts_characters and text.max() > 127:
@@ -132,7 +153,9 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
 
 
 def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:
-    """Has RE2 rewrite each match as its groups between marker bytes, which avoids a Python loop over matches."""
+    """Has RE2 rewrite each match as its groups between marker bytes, which avoids a Python loop
+    over matches.
+    """
     import pyarrow.compute as pc  # Built-in patterns do without it.
 
     parts = len(expression.groups) + 1
@@ -143,15 +166,21 @@ def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matche
     marks = offsets_of(MARK, text).reshape(-1, parts + 1)
     spans = np.stack([marks[:, :-1] + 1, marks[:, 1:]], axis=2)
     lengths = spans[:, 0, 1] - spans[:, 0, 0]
-    longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)  # bytes added by the rewriting so far
+    # bytes added by the rewriting so far
+    longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)
     starts = begin + marks[:, 0] - np.concatenate([[0], longer[:-1]]) if len(marks) else lengths
     some = lengths > 0
-    groups = {name: np.ascontiguousarray(spans[some, place]) for place, name in enumerate(expression.groups, 1)}
+    groups = {
+        name: np.ascontiguousarray(spans[some, place])
+        for place, name in enumerate(expression.groups, 1)
+    }
     return Matches(np.stack([starts, starts + lengths], axis=1)[some], text, groups)
 
 
 def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> Int64:
-    """Returns the ranges of each match of a built-in pattern and of its groups, shape (n, groups + 1, 2)."""
+    """Returns the ranges of each match of a built-in pattern and of its groups, shape (n, groups +
+    1, 2).
+    """
     batches = []
     batch = []
     for match in pattern.finditer(data, begin, end):
@@ -184,17 +213,25 @@ def skip_unmatched_lines(
 
 
 def texts_at(data: bytes | memoryview, spans: Int64) -> Column:
-    """Returns the strings in the given ranges as a column. Empty ranges and unmatched groups are absent."""
+    """Returns the strings in the given ranges as a column.
+
+    Empty ranges and unmatched groups are absent.
+    """
     present = spans[:, 1] > spans[:, 0]
     ends = np.maximum.accumulate(np.where(present, spans[:, 1], 0))
-    # The ranges ascend, so they and the gaps between them form one string array over the whole buffer.
+    # The ranges ascend, so they and the gaps between them form one string array over the whole
+    # buffer.
     bounds = np.stack([np.where(present, spans[:, 0], ends), ends], axis=1).reshape(-1)
-    strings = pa.LargeStringArray.from_buffers(max(0, len(bounds) - 1), pa.py_buffer(bounds), pa.py_buffer(data))
+    strings = pa.LargeStringArray.from_buffers(
+        max(0, len(bounds) - 1), pa.py_buffer(bounds), pa.py_buffer(data)
+    )
     texts = take(strings, np.arange(0, len(bounds), 2), present)
     try:
         texts.validate(full=True)
     except pa.ArrowInvalid:  # a range splits a UTF-8 character
-        texts = pa.array([t and t.decode("utf-8", "replace") for t in texts.cast(pa.large_binary()).to_pylist()])
+        texts = pa.array(
+            [t and t.decode("utf-8", "replace") for t in texts.cast(pa.large_binary()).to_pylist()]
+        )
     column = from_arrow(texts)
     assert isinstance(column, Column), "texts are scalars"
     return column

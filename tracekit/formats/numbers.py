@@ -1,7 +1,8 @@
-"""Parses the numbers that count or measure something, however a program or a spreadsheet has written them.
+"""Parses the numbers that count or measure something, however a program or a spreadsheet has
+written them.
 
-``1250``, ``"1250"``, ``1250.0``, ``1.25E+03``, ``1,250`` and ``1 250`` are all the same number. Recorded values are
-not parsed here, because their spelling matters (`tracekit.base.exact_json`).
+``1250``, ``"1250"``, ``1250.0``, ``1.25E+03``, ``1,250`` and ``1 250`` are all the same number.
+Recorded values are not parsed here, because their spelling matters (`tracekit.base.exact_json`).
 """
 
 from __future__ import annotations
@@ -20,14 +21,19 @@ from tracekit.trace.columns import matching
 UNSIGNED = r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,3})?"
 """Matches a number without its sign, once its separators are removed."""
 MAX_LENGTH = 400
-UNIT_NAME = r"(?i:[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?)"
+UNIT_NAME = (
+    r"(?i:[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?)"
+)
 """Matches what a row of units says above a column of times."""
 FORMULA_ERROR = r"^(?:#[A-Z/0]+[!?]|#{3,}|Err:\d+)$"
-"""Matches what a spreadsheet saves in place of a number that it could not compute, such as ``#DIV/0!``."""
+"""Matches what a spreadsheet saves in place of a number that it could not compute, such as
+``#DIV/0!``."""
 
 
 class Notation(NamedTuple):
-    """The thousands separator, if there is one apart from `_GAPS`, and whether a comma starts the fraction."""
+    """The thousands separator, if there is one apart from `_GAPS`, and whether a comma starts the
+    fraction.
+    """
 
     separator: str
     has_decimal_comma: bool
@@ -42,14 +48,19 @@ _GAPS = " '_\xa0\u2009\u202f\u2019"
 """The thousands separators that are never a decimal mark."""
 _UNIT = r" ?[a-zµμ]*$"
 _FIRST_GROUP = r"^[-+]?[1-9]\d{0,2}"
-_FRACTION_AFTER_COMMA = rf"^[-+]?(?:(?:0|\d[\d{_GAPS}]{{3,}}),\d+|\d+,(?:\d\d?|\d{{4,}}|\d+[eE][-+]?\d+)){_UNIT}"
+_FRACTION_AFTER_COMMA = (
+    rf"^[-+]?(?:(?:0|\d[\d{_GAPS}]{{3,}}),\d+|\d+,(?:\d\d?|\d{{4,}}|\d+[eE][-+]?\d+)){_UNIT}"
+)
 AMBIGUOUS = rf"{_FIRST_GROUP},\d{{3}}{_UNIT}"
 """Matches ``1,500``, which is either 1500 or 1.5."""
 _NUMBER = re.compile(rf"[-+]?{UNSIGNED}")
 
 
 def may_have_separators(texts: pa.Array, usual: Notation | None = None) -> bool:
-    """Whether the notation matters for some numbers. usual: as for `notation_of`."""
+    """Whether the notation matters for some numbers.
+
+    usual: as for `notation_of`.
+    """
     text = np.frombuffer(texts.buffers()[2] or b"", np.uint8)
     if not len(text) or (text.min() > ord(".") and text.max() <= ord("9")):
         return False
@@ -58,7 +69,10 @@ def may_have_separators(texts: pa.Array, usual: Notation | None = None) -> bool:
 
 
 def notation_of(texts: pa.Array, usual: Notation | None = None) -> Notation | None:
-    """Returns the notation that some numbers show, or None. usual: what the table's delimiter suggests."""
+    """Returns the notation that some numbers show, or None.
+
+    usual: what the table's delimiter suggests.
+    """
     texts = texts.drop_null()
 
     def has(expression: str) -> bool:
@@ -69,27 +83,40 @@ def notation_of(texts: pa.Array, usual: Notation | None = None) -> Notation | No
         is_marked = matching(texts, rf"^[-+]?\d+[{mark}]\d+{_UNIT}")
         is_grouped = matching(texts, rf"{_FIRST_GROUP}[{mark}]\d{{3}}{_UNIT}")
         digits = "2" if usual else "0,2"  # It takes more to overrule the delimiter.
-        is_mixed = has(rf"^[1-9]\d{{{digits}}}{_UNIT}") and has(rf"{_FIRST_GROUP}[{mark}]\d\d0{_UNIT}")
+        is_mixed = has(rf"^[1-9]\d{{{digits}}}{_UNIT}") and has(
+            rf"{_FIRST_GROUP}[{mark}]\d\d0{_UNIT}"
+        )
         return is_mixed and bool(is_grouped[is_marked].all())
 
-    if has(rf"{_FIRST_GROUP}(?:\.\d{{3}})+(?:\.\d{{3}}|,\d+){_UNIT}") or (usual and has_only_thousands_after(".")):
+    if has(rf"{_FIRST_GROUP}(?:\.\d{{3}})+(?:\.\d{{3}}|,\d+){_UNIT}") or (
+        usual and has_only_thousands_after(".")
+    ):
         return DECIMAL_COMMA
     if has(_FRACTION_AFTER_COMMA):
         return EITHER_MARK
-    if has(rf"{_FIRST_GROUP}(?:,\d{{2,3}})+(?:,\d{{3}}|\.\d+){_UNIT}") or has_only_thousands_after(","):
+    if has(rf"{_FIRST_GROUP}(?:,\d{{2,3}})+(?:,\d{{3}}|\.\d+){_UNIT}") or has_only_thousands_after(
+        ","
+    ):
         return DECIMAL_POINT
     return usual or (DECIMAL_POINT if has(rf"^[-+]?\d+\.\d+{_UNIT}") else None)
 
 
 def in_plain_notation(texts: pa.Array, notation: Notation) -> pa.Array:
-    """Rewrites numbers with a decimal point and without thousands separators. Other strings stay as they are."""
+    """Rewrites numbers with a decimal point and without thousands separators.
+
+    Other strings stay as they are.
+    """
     import pyarrow.compute as pc
 
     is_grouped = pc.match_substring_regex(texts, _grouped(notation))
-    texts = pc.if_else(is_grouped, pc.replace_substring_regex(texts, f"[{notation.separator}{_GAPS}]", ""), texts)
+    texts = pc.if_else(
+        is_grouped, pc.replace_substring_regex(texts, f"[{notation.separator}{_GAPS}]", ""), texts
+    )
     if not notation.has_decimal_comma:
         return texts
-    return pc.replace_substring_regex(texts, rf"^([-+]?\d+),(\d+(?:[eE][-+]?\d+)?{_UNIT})", r"\1.\2")
+    return pc.replace_substring_regex(
+        texts, rf"^([-+]?\d+),(\d+(?:[eE][-+]?\d+)?{_UNIT})", r"\1.\2"
+    )
 
 
 def without_separators(texts: pa.Array, usual: Notation | None = None) -> pa.Array:
@@ -100,16 +127,23 @@ def without_separators(texts: pa.Array, usual: Notation | None = None) -> pa.Arr
 
 
 def _grouped(notation: Notation) -> str:
-    """Returns an expression for numbers with thousands separators. In India, only the last group has three digits."""
+    """Returns an expression for numbers with thousands separators.
+
+    In India, only the last group has three digits.
+    """
     separator = f"[{notation.separator}{_GAPS}]"
     mark = "[.,]".replace(notation.separator, "")
     return rf"{_FIRST_GROUP}(?:{separator}\d\d)*(?:{separator}\d{{3}})+(?:{mark}\d+)?{_UNIT}"
 
 
 def are_rounded_together(distinct: pa.Array, rows: int) -> bool:
-    """Whether long numbers were saved as a spreadsheet shows them, such as ``1.7727E+12``, and some became equal."""
+    """Whether long numbers were saved as a spreadsheet shows them, such as ``1.7727E+12``, and some
+    became equal.
+    """
     shortened = r"^\d(?:\.\d{1,6})?[eE]\+(?:09|1\d)$"
-    return 0 < len(distinct) < rows and all(matching(some, shortened).all() for some in (distinct[:1], distinct))
+    return 0 < len(distinct) < rows and all(
+        matching(some, shortened).all() for some in (distinct[:1], distinct)
+    )
 
 
 def parse_decimal(value: Any) -> Decimal | None:
@@ -129,14 +163,18 @@ def parse_decimal(value: Any) -> Decimal | None:
 def parse_integer(value: Any, *, may_be_rounded: bool = False) -> int | None:
     """Returns the integer in a JSON value or a cell, or None if there is none that fits 64 bits.
 
-    may_be_rounded: accept a huge number with an exponent, which has lost its last digits. Two ids would become one.
+    may_be_rounded: accept a huge number with an exponent, which has lost its last digits. Two ids
+        would become one.
     """
-    if isinstance(value, str) and re.match(r"\s*[-+]?0\d", value):  # 010 may be octal or hexadecimal.
+    # 010 may be octal or hexadecimal.
+    if isinstance(value, str) and re.match(r"\s*[-+]?0\d", value):
         return None
     number = value if type(value) is int else parse_decimal(value)
     if number is None or not -(2**63) <= number < 2**63 or number != int(number):
         return None
-    lacks_digits = isinstance(number, Decimal) and abs(number) >= EXACT and int(number.as_tuple().exponent) > 0
+    lacks_digits = (
+        isinstance(number, Decimal) and abs(number) >= EXACT and int(number.as_tuple().exponent) > 0
+    )
     return None if lacks_digits and not may_be_rounded else int(number)
 
 
@@ -151,7 +189,10 @@ def parse_float(value: Any) -> float | None:
 
 
 def parse_integers(texts: pa.Array) -> pa.Array | None:
-    """Does what `parse_integer` does for a column of strings. Returns None if some need that function."""
+    """Does what `parse_integer` does for a column of strings.
+
+    Returns None if some need that function.
+    """
     import pyarrow.compute as pc
 
     if pc.any(pc.match_substring(texts, ".")).as_py():

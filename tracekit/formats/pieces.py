@@ -1,8 +1,9 @@
-"""Reads a text file in pieces of whole lines, so that a reader can parse them side by side and need not keep them.
+"""Reads a text file in pieces of whole lines, so that a reader can parse them side by side and need
+not keep them.
 
-The size of a piece does not depend on the machine, because piece boundaries affect the order of the examples of skipped
-input, and the type of some undeclared fields. Kernels that parse a piece accept only what the full parser would read in
-the same way, and leave the rest to it.
+The size of a piece does not depend on the machine, because piece boundaries affect the order of the
+examples of skipped input, and the type of some undeclared fields. Kernels that parse a piece accept
+only what the full parser would read in the same way, and leave the rest to it.
 """
 
 from __future__ import annotations
@@ -36,7 +37,8 @@ from tracekit.formats.text import (
 from tracekit.trace.memory import release_freed
 
 PIECE = 1 << 22
-"""About this many bytes make a piece. It is the same on every machine, since the order of messages depends on it."""
+"""About this many bytes make a piece. It is the same on every machine, since the order of messages
+depends on it."""
 
 
 class Piece(NamedTuple):
@@ -65,7 +67,9 @@ class Piece(NamedTuple):
 
     def with_data(self, data: bytes) -> Piece:
         """Returns the piece with other contents, which must have as many lines."""
-        return self if data is self.data else self._replace(data=data, feeds=offsets_of(b"\n", data))
+        return (
+            self if data is self.data else self._replace(data=data, feeds=offsets_of(b"\n", data))
+        )
 
 
 def after_last_line(data: bytes) -> int:
@@ -74,7 +78,9 @@ def after_last_line(data: bytes) -> int:
 
 
 class Text:
-    """A file with the contents that `read_bytes` gives. It is read once, and then again only where a line is needed.
+    """A file with the contents that `read_bytes` gives.
+
+    It is read once, and then again only where a line is needed.
 
     Attributes
     ----------
@@ -83,10 +89,13 @@ class Text:
     ends_with_feed: whether the last of them is complete.
     """
 
-    def __init__(self, path: Path, contents: bytes | None = None, *, is_excerpt: bool = False) -> None:
+    def __init__(
+        self, path: Path, contents: bytes | None = None, *, is_excerpt: bool = False
+    ) -> None:
         """contents: what to read in place of the file's own.
 
-        is_excerpt: the file is of a bounded size already, so pieces are needed only to share the work.
+        is_excerpt: the file is of a bounded size already, so pieces are needed only to share the
+            work.
         """
         self.path = path
         self._contents = contents
@@ -98,10 +107,13 @@ class Text:
         self._kept: dict[int, Piece] = {}
         self._taken = np.empty(0, np.int64), pa.array([], pa.large_string())
 
-    def pieces(self, cut: Callable[[bytes], int] = after_last_line, *, is_document: bool = False) -> Iterator[Piece]:
+    def pieces(
+        self, cut: Callable[[bytes], int] = after_last_line, *, is_document: bool = False
+    ) -> Iterator[Piece]:
         """Yields the pieces, at least one. Raises TracekitError like `read_bytes`.
 
-        cut: given text from the start of a piece, returns the start of a line before which it may end, or 0.
+        cut: given text from the start of a piece, returns the start of a line before which it may
+            end, or 0.
         is_document: one line may hold all the records, so its length has no limit.
         """
         for number, raw in enumerate(self._blocks(cut, may_be_too_long=not is_document)):
@@ -127,7 +139,8 @@ class Text:
         least = max(PIECE, self.size + 1 if self._at_once else 0)
         with self._open() as stream:
             while True:
-                wanted = max(least, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
+                # A piece that cannot end yet doubles, so the time stays linear.
+                wanted = max(least, len(data))
                 block = read_block(stream, wanted, self.path)
                 total += len(block)
                 if is_compressed:
@@ -142,7 +155,8 @@ class Text:
                     piece = data[:end]
                     data = data[end:]
                     yield piece
-                if may_be_too_long and len(data) > MAX_FIRST_LINE:  # Look ahead before the line fills the memory.
+                # Look ahead before the line fills the memory.
+                if may_be_too_long and len(data) > MAX_FIRST_LINE:
                     with open_binary(self.path) as ahead:
                         limit_lines(ahead, self.path)
                     may_be_too_long = False
@@ -163,7 +177,10 @@ class Text:
         self._kept[piece.number] = piece
 
     def again(self, numbers: Iterable[int]) -> Iterator[Piece]:
-        """Yields some pieces a second time. numbers: ascending. Raises TracekitError TK101 if the file has changed."""
+        """Yields some pieces a second time. numbers: ascending.
+
+        Raises TracekitError TK101 if the file has changed.
+        """
         numbers = list(numbers)
         read = self._read_again([number for number in numbers if number not in self._kept])
         for number in numbers:
@@ -174,7 +191,9 @@ class Text:
         with self._open() as stream:
             for previous, number in pairwise(chain([-1], numbers)):
                 for size in self._sizes[previous + 1 : number]:
-                    stream.seek(size, 1) if stream.seekable() else read_block(stream, size, self.path)
+                    stream.seek(size, 1) if stream.seekable() else read_block(
+                        stream, size, self.path
+                    )
                 raw = read_block(stream, self._sizes[number], self.path)
                 piece = self._piece(number, self._first_lines[number], raw)
                 if len(raw) != self._sizes[number] or piece.lines != lines[number]:
@@ -196,7 +215,10 @@ class Text:
         return b"".join([piece.data for piece in self.again(range(len(self._sizes)))])
 
     def take(self, places: Int64) -> pa.Array:
-        """Returns lines with their line feeds, counting from 0. They are kept, since odd ones are asked for often."""
+        """Returns lines with their line feeds, counting from 0.
+
+        They are kept, since odd ones are asked for often.
+        """
         known, texts = self._taken
         new = unique(places[~isin(places, known)])
         if len(new):

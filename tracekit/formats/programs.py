@@ -28,7 +28,8 @@ _TOKEN = re.compile(
     re.DOTALL | re.ASCII,
 )
 _ANCHORS = {"^": BEGIN, r"\A": BEGIN, "$": END, r"\z": END, r"\b": BOUNDARY}
-"""The kernel knows only the start and end of a line. In a string without line feeds, these are all the same."""
+"""The kernel knows only the start and end of a line. In a string without line feeds, these are all
+the same."""
 
 Code = list[tuple[int, int, int, int]]
 
@@ -42,7 +43,9 @@ class Program(NamedTuple):
 
     @property
     def counts_characters(self) -> bool:
-        """Whether it counts characters that may take several bytes, and therefore fits only ASCII."""
+        """Whether it counts characters that may take several bytes, and therefore fits only
+        ASCII.
+        """
         _, which, least, most = self.instructions[self.instructions[:, 0] == RUN].T
         return bool((self.sets[which, 128] & ((least > 1) | (most < UNBOUNDED))).any())
 
@@ -58,7 +61,10 @@ class _Unsupported(Exception):
 
 @lru_cache(maxsize=1024)
 def compile_program(expression: str) -> Program | None:
-    """Compiles an expression that RE2 accepts. Returns None if it has a construct that the kernel lacks."""
+    """Compiles an expression that RE2 accepts.
+
+    Returns None if it has a construct that the kernel lacks.
+    """
     parser = _Parser(expression)
     try:
         code = parser.alternatives(ignore_case=False).code
@@ -72,11 +78,16 @@ def compile_program(expression: str) -> Program | None:
 def compile_search(expression: str) -> Program | None:
     """Like `compile_program`, for the kernel `search`. The first group is the whole match.
 
-    expression: it must be `Expression.local`, which rules out flags, character codes and the anchors of a whole text.
+    expression: it must be `Expression.local`, which rules out flags, character codes and the
+        anchors of a whole text.
     """
     parser = _Parser(expression)
     try:
-        return parser.program(parser.group("", ignore_case=False).code) if expression.isascii() else None
+        return (
+            parser.program(parser.group("", ignore_case=False).code)
+            if expression.isascii()
+            else None
+        )
     except (_Unsupported, RecursionError):
         return None
 
@@ -88,13 +99,20 @@ class _Parser:
         self.groups: list[str] = []
 
     def program(self, code: Code) -> Program:
-        """Completes the code. The bytes beyond ASCII are in a set if the first character beyond it is."""
+        """Completes the code.
+
+        The bytes beyond ASCII are in a set if the first character beyond it is.
+        """
         characters = pa.array([chr(min(byte, 128)) for byte in range(256)])
-        sets = np.array([matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms], np.bool_).reshape(-1, 256)
+        sets = np.array(
+            [matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms], np.bool_
+        ).reshape(-1, 256)
         return Program(np.array([*code, (ACCEPT, 0, 0, 0)], np.int64), sets, self.groups)
 
     def atom(self, text: str) -> _Piece:
-        return _Piece([(RUN, self.atoms.setdefault(text, len(self.atoms)), 1, 1)], may_be_empty=False)
+        return _Piece(
+            [(RUN, self.atoms.setdefault(text, len(self.atoms)), 1, 1)], may_be_empty=False
+        )
 
     def alternatives(self, ignore_case: bool) -> _Piece:
         """Reads up to the end of the current group."""
@@ -135,7 +153,9 @@ class _Parser:
 def _counts(repeat: re.Match[str]) -> tuple[int, int]:
     if not repeat["least"]:
         return {"*": (0, UNBOUNDED), "+": (1, UNBOUNDED), "?": (0, 1)}[repeat[0][0]]
-    return int(repeat["least"]), int(repeat["most"] or (UNBOUNDED if repeat["comma"] else repeat["least"]))
+    return int(repeat["least"]), int(
+        repeat["most"] or (UNBOUNDED if repeat["comma"] else repeat["least"])
+    )
 
 
 def _sequence(pieces: list[_Piece]) -> _Piece:
@@ -146,7 +166,12 @@ def _sequence(pieces: list[_Piece]) -> _Piece:
 def _either(branches: list[_Piece]) -> _Piece:
     code = branches[-1].code
     for branch in reversed(branches[:-1]):
-        code = [(SPLIT, 1, len(branch.code) + 2, 0), *branch.code, (JUMP, len(code) + 1, 0, 0), *code]
+        code = [
+            (SPLIT, 1, len(branch.code) + 2, 0),
+            *branch.code,
+            (JUMP, len(code) + 1, 0, 0),
+            *code,
+        ]
     return _Piece(code, any(branch.may_be_empty for branch in branches))
 
 
@@ -161,7 +186,10 @@ def _repeat(body: _Piece, least: int, most: int, *, lazy: bool) -> _Piece:
     if size == 1 and body.code[0][0] == RUN and body.code[0][2:] == (1, 1) and not lazy:
         return _Piece([(RUN, body.code[0][1], least, most)], may_be_empty)
     # Engines disagree about what a loop over an empty match captures.
-    if body.may_be_empty or (size + 1) * (least + 1 if most == UNBOUNDED else most) > MAX_INSTRUCTIONS:
+    if (
+        body.may_be_empty
+        or (size + 1) * (least + 1 if most == UNBOUNDED else most) > MAX_INSTRUCTIONS
+    ):
         raise _Unsupported
     rest: Code = []
     if most == UNBOUNDED:

@@ -1,10 +1,11 @@
-"""Unwraps times that go back because of how they are written: at midnight, at New Year, or when summer time ends.
+"""Unwraps times that go back because of how they are written: at midnight, at New Year, or when
+summer time ends.
 
-The functions take the times of one log in line order, and return what to add to each. They cost one pass over a log
-whose times never go back.
+The functions take the times of one log in line order, and return what to add to each. They cost one
+pass over a log whose times never go back.
 
-Several logs may have been concatenated. A *seam* is a place that no process has lines on both sides of, so the times
-may go back there without any clock doing so.
+Several logs may have been concatenated. A *seam* is a place that no process has lines on both sides
+of, so the times may go back there without any clock doing so.
 """
 
 from __future__ import annotations
@@ -40,7 +41,9 @@ Codes = NDArray[np.integer]
 
 
 def period_of(unit: str) -> int:
-    """Returns after how many ns the times in a ``strptime`` format repeat, or 0 if they never do."""
+    """Returns after how many ns the times in a ``strptime`` format repeat, or 0 if they never
+    do.
+    """
     fields = set(re.findall(r"%(.)", unit))
     if not fields or fields & set("YyGcx"):
         return 0
@@ -64,7 +67,9 @@ def is_twelve_hour_clock(times: Int64) -> bool:
 
 
 def turns_between(earlier: Int64, later: Int64, period: int) -> Int64:
-    """Returns how often a repeating clock started again between two readings: 1, 0, or -1 if they are swapped."""
+    """Returns how often a repeating clock started again between two readings: 1, 0, or -1 if they
+    are swapped.
+    """
     step = later - earlier
     return (step <= -period // 2).astype(np.int64) - (step > period - period // 24)
 
@@ -75,7 +80,8 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
         return np.zeros(len(times), np.int64)
     steps = np.diff(times)
     turns = turns_between(times[:-1], times[1:], period)
-    turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1  # a line from before the last turn
+    # a line from before the last turn
+    turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1
     shifts = np.append(0, np.cumsum(turns)) * period
     jumps = np.abs(steps + turns * period) > period // 1000
     begin = 0
@@ -96,7 +102,10 @@ def nearest_multiple(ns: int, period: int) -> int:
 
 
 def moved_to_year(time: int, year: int) -> int:
-    """Returns the same date and time of day in another year. If that has no February 29, it becomes March 1."""
+    """Returns the same date and time of day in another year.
+
+    If that has no February 29, it becomes March 1.
+    """
     month = date_of(time).replace(day=1)
     return time + (month.replace(year=year) - month).days * DAY
 
@@ -107,8 +116,12 @@ def is_in_leap_year(time: int) -> bool:
 
 
 def to_leap_year(times: Int64) -> Int64:
-    """Returns what to add to dates without a year, so that there is room for February 29 among them."""
-    january, march, end = ((datetime(1900, 1, 1) - datetime(1970, 1, 1)).days + days for days in (0, 59, 3 * 365))
+    """Returns what to add to dates without a year, so that there is room for February 29 among
+    them.
+    """
+    january, march, end = (
+        (datetime(1900, 1, 1) - datetime(1970, 1, 1)).days + days for days in (0, 59, 3 * 365)
+    )
     days = times // DAY
     shifts: Int64 = np.where((days >= january) & (days < end), (4 * 365 + (days >= march)) * DAY, 0)
     return shifts
@@ -128,9 +141,13 @@ def date_of(time: int) -> datetime:
 
 
 def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
-    """Returns the start of the hour that local times go through twice, if they do so on a night when clocks go back."""
+    """Returns the start of the hour that local times go through twice, if they do so on a night
+    when clocks go back.
+    """
     for row in np.flatnonzero(np.diff(times) < -HOUR // 2)[:MAX_STEPS].tolist():
-        if _may_end_summer_time(times, row, has_year=has_year) and not _repeats_earlier_times(times, row):
+        if _may_end_summer_time(times, row, has_year=has_year) and not _repeats_earlier_times(
+            times, row
+        ):
             return int(times[row]) // HOUR * HOUR
     return None
 
@@ -151,7 +168,9 @@ def without_summer_time(times: Int64, process: Codes) -> Int64:
 
 
 def _repeats_earlier_times(times: Int64, row: int) -> bool:
-    """Whether the step after a row leads back to where the log began, as it does in concatenated logs."""
+    """Whether the step after a row leads back to where the log began, as it does in concatenated
+    logs.
+    """
     return bool(abs(times[row + 1] - times[0]) < times[row + 1] + HOUR - times[row])
 
 
@@ -159,8 +178,12 @@ def in_winter_time(times: Int64, process: Codes, hour: int) -> Bool:
     """Returns which local times were read after the clocks went back, given the `repeated_hour`."""
     steps = np.diff(times, prepend=times[0])
     is_turn = (steps < -HOUR + HOUR // 12) & (times // HOUR == (times - steps) // HOUR)
-    seams = np.flatnonzero(_seams(process) & ((steps < 0) | (steps > HOUR // 2)) & ~is_turn)[:MAX_STEPS]
-    return np.concatenate([_in_winter_time(times[a:b], hour) for a, b in pairwise([0, *seams, len(times)])])
+    seams = np.flatnonzero(_seams(process) & ((steps < 0) | (steps > HOUR // 2)) & ~is_turn)[
+        :MAX_STEPS
+    ]
+    return np.concatenate(
+        [_in_winter_time(times[a:b], hour) for a, b in pairwise([0, *seams, len(times)])]
+    )
 
 
 def _in_winter_time(times: Int64, hour: int) -> Bool:
@@ -169,7 +192,8 @@ def _in_winter_time(times: Int64, hour: int) -> Bool:
     steps = np.diff(times, prepend=times[0]) * (inside & np.roll(inside, 1))
     back = steps < -HOUR // 2
     forth = steps > HOUR - HOUR // 24
-    if not back.any():  # a log that starts early in the hour, or outlasts it, started after the change
+    # a log that starts early in the hour, or outlasts it, started after the change
+    if not back.any():
         return later | bool(inside[0] and (later[-1] or times[0] < hour + HOUR // 2))
     last_jump = np.maximum.accumulate(np.where(back | forth, np.arange(len(times)), 0))
     winter: Bool = later | (inside & back[last_jump])
@@ -177,12 +201,14 @@ def _in_winter_time(times: Int64, hour: int) -> Bool:
 
 
 def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64:
-    """Returns the rows at which a clock seems to have been set back. There are none if the lines are in no order.
+    """Returns the rows at which a clock seems to have been set back.
 
-    first, last: the earliest and the latest time in each line. A line steps back if it is over before the previous
-        line of its process begins.
-    local: whether the times lack a zone. A long step between lines of different processes then counts too, unless it
-        looks like the start of another log of the same period.
+    There are none if the lines are in no order.
+
+    first, last: the earliest and the latest time in each line. A line steps back if it is over
+        before the previous line of its process begins.
+    local: whether the times lack a zone. A long step between lines of different processes then
+        counts too, unless it looks like the start of another log of the same period.
     """
     rows = possible_steps_back(first, last, process, local=local)
     if rows is None or not len(rows):
@@ -193,8 +219,13 @@ def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int
 
 
 def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64 | None:
-    """Does what `steps_back` does without judging the order of the lines. Returns None if there are far too many."""
-    if (first[:-1] <= last[1:]).all() and any((times[:-1] <= times[1:]).all() for times in (first, last)):
+    """Does what `steps_back` does without judging the order of the lines.
+
+    Returns None if there are far too many.
+    """
+    if (first[:-1] <= last[1:]).all() and any(
+        (times[:-1] <= times[1:]).all() for times in (first, last)
+    ):
         return np.zeros(0, np.int64)
     drops = np.append(0, first[:-1] - last[1:])
     order = order_by(process)
@@ -202,25 +233,33 @@ def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: boo
     if len(back) > MAX_STEPS * 100:
         return None
     falls = np.append(0, first[:-1] - first[1:])
-    rows = {a + 1 + int(falls[a + 1 : b + 1].argmax()) for a, b in zip(order[back], order[back + 1], strict=True)}
+    rows = {
+        a + 1 + int(falls[a + 1 : b + 1].argmax())
+        for a, b in zip(order[back], order[back + 1], strict=True)
+    }
     long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist() if local else []
     rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
     return np.array(sorted(rows), np.int64)
 
 
 def _is_clock_change(times: Int64, row: int) -> bool:
-    """Whether the long step back after a row is more likely a clock's than the start of another log."""
+    """Whether the long step back after a row is more likely a clock's than the start of another
+    log.
+    """
     if times[row + 1] < times[: row + 1].min() - LONG_STEP:
         return True
     is_hourly = HOUR - HOUR // 12 < times[row] - times[row + 1] <= HOUR
     is_same_start = abs(times[row + 1] - times[0]) < LONG_STEP
-    return bool((is_hourly or _may_end_summer_time(times, row, has_year=True)) and not is_same_start)
+    return bool(
+        (is_hourly or _may_end_summer_time(times, row, has_year=True)) and not is_same_start
+    )
 
 
 class Restart(NamedTuple):
     """A row from which a clock may count anew.
 
-    is_likely: whether that explains the step back at least as well as the start of another log of the same period.
+    is_likely: whether that explains the step back at least as well as the start of another log of
+        the same period.
     """
 
     row: int
@@ -228,7 +267,8 @@ class Restart(NamedTuple):
 
 
 def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> list[Restart]:
-    """Returns where a new process appears, and times that count from a program's start fall back to near their start.
+    """Returns where a new process appears, and times that count from a program's start fall back to
+    near their start.
 
     first, last: as for `steps_back`.
     has_end: whether the last row is that of the whole log.
@@ -254,7 +294,8 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
         earlier_end = int(last[earlier].max())
         later_end = int(last[later].max())
         is_over = has_end or later.stop < len(first)
-        if is_sorted_by_client:  # Many tables are, so only a far shorter second stretch points to a restart.
+        # Many tables are, so only a far shorter second stretch points to a restart.
+        if is_sorted_by_client:
             factor = 10 if clients == 2 else 2
             is_likely = len(stretches) == 2 and is_over and factor * later_end < earlier_end
         else:
@@ -266,7 +307,8 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
 
 
 def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
-    """Whether the times of the rows from `begin` on lose two thirds of their gain at a row, for all processes.
+    """Whether the times of the rows from `begin` on lose two thirds of their gain at a row, for all
+    processes.
 
     is_known: for each row from there on, whether its process has appeared before.
     """
@@ -278,9 +320,13 @@ def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
 
 
 def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:
-    """Returns what to add to the times so that each of the `steps_back` follows the lines before it."""
+    """Returns what to add to the times so that each of the `steps_back` follows the lines before
+    it.
+    """
     shifts = np.zeros(len(first), np.int64)
-    seams = np.setdiff1d(np.flatnonzero(_seams(process) & (np.diff(first, prepend=first[0]) < 0)), steps)
+    seams = np.setdiff1d(
+        np.flatnonzero(_seams(process) & (np.diff(first, prepend=first[0]) < 0)), steps
+    )
     bounds = np.array([0, *seams, len(first)])
     for row in steps.tolist():
         begin, end = bounds[np.searchsorted(bounds, row) - 1 :][:2]
@@ -290,7 +336,9 @@ def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> In
 
 
 def _seams(process: Codes) -> Bool:
-    """Returns the rows, except the first, before which every process that has appeared has its last line."""
+    """Returns the rows, except the first, before which every process that has appeared has its last
+    line.
+    """
     rows = np.arange(len(process))
     last = np.zeros(int(process.max()) + 2, np.int64)
     last[process] = rows

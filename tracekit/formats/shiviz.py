@@ -1,14 +1,16 @@
 """ShiViz logs, in which a regular expression finds each event with its host and vector clock.
 
-The first two lines may give the expression and the delimiter between executions, and either may be empty. Without
-them, the reader tries the expressions of ShiViz's own examples, of GoVector and TSViz, and some for one-line events.
+The first two lines may give the expression and the delimiter between executions, and either may be
+empty. Without them, the reader tries the expressions of ShiViz's own examples, of GoVector and
+TSViz, and some for one-line events.
 
-The rules follow ShiViz (js/model/parser.js, github.com/DistributedClocks/shiviz). The groups `host`, `clock` and
-`event` are required, and others are kept. Matches may span lines. A clock is JSON and must contain its own host. A
-zero component is the same as an absent one.
+The rules follow ShiViz (js/model/parser.js, github.com/DistributedClocks/shiviz). The groups
+`host`, `clock` and `event` are required, and others are kept. Matches may span lines. A clock is
+JSON and must contain its own host. A zero component is the same as an absent one.
 
-The search is limited by processor time, although budgets elsewhere count steps. RE2 is linear for one match but not for
-all of them, and Arrow can neither count its steps nor stop it. So it runs in a thread that is abandoned on timeout.
+The search is limited by processor time, although budgets elsewhere count steps. RE2 is linear for
+one match but not for all of them, and Arrow can neither count its steps nor stop it. So it runs in
+a thread that is abandoned on timeout.
 """
 
 from __future__ import annotations
@@ -54,7 +56,8 @@ EXPRESSIONS = (
     r"^(?<host>\S*) (?<clock>{.*})\n(?<event>.*)",  # GoVector
     r"^(?<timestamp>\d{10,19}) (?<event>.*)\n(?<host>\S*) (?<clock>{.*})",  # TSViz
     r"^(?<timestamp>\d{10,19}) (?<host>\S*) (?<clock>{.*})\n(?<event>.*)",  # GoVector with times
-    r"\[(?<priority>\w+)\] \[(?<date>[^\]\n]*)\] \S+ \[akka:\S*/(?<host>\w+)\] (?<clock>{.*?}) (?<event>.*)",  # Akka
+    # Akka
+    r"\[(?<priority>\w+)\] \[(?<date>[^\]\n]*)\] \S+ \[akka:\S*/(?<host>\w+)\] (?<clock>{.*?}) (?<event>.*)",
     # One line per event, with the text last, first or in the middle.
     r"^(?:.*[ \[(])?(?<host>[^\s\[\]()]+?)[\]):]* (?<clock>{[^{}\n]*}) (?<event>.+)",
     r"^(?<event>.+) (?<host>\S+) (?<clock>{[^{}\n]*})$",
@@ -65,8 +68,9 @@ EXPRESSIONS = (
 DELIMITER = r"^=== (?<trace>.*) ===$"
 GROUPS = ("host", "clock", "event")
 SAMPLE = 1 << 16
-# A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is usually 30 times as
-# fast. RE2 finds one match in linear time, but an expression can make it scan to the end of the log for every match.
+# A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is
+# usually 30 times as fast. RE2 finds one match in linear time, but an expression can make it scan
+# to the end of the log for every match.
 SEARCH_LIMIT_S = 5.0
 MIN_BYTES_PER_S = 1_000_000
 CLUES = Clues(suspect=r'\{\s*\\?"[^"]*\\?"\s*:|"\s*:\s*\d+\s*[,}]', by_likeness=False)
@@ -83,18 +87,25 @@ Stretch = tuple[int, int, str, Matches]
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the first line is an expression with the three groups, or a built-in expression finds an event."""
+    """Whether the first line is an expression with the three groups, or a built-in expression finds
+    an event.
+    """
     text = with_line_feeds(head.decode("utf-8", "replace").encode())
     if _HEADER.match(text):
-        return all(re.search(rb"\(\?P?<%s>" % group.encode(), text.split(b"\n", 1)[0]) for group in GROUPS)
-    return len(head) <= MAX_FIRST_LINE and _best_expression(text)[1] > 0  # A line that was cut off takes seconds.
+        return all(
+            re.search(rb"\(\?P?<%s>" % group.encode(), text.split(b"\n", 1)[0]) for group in GROUPS
+        )
+    # A line that was cut off takes seconds.
+    return len(head) <= MAX_FIRST_LINE and _best_expression(text)[1] > 0
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads every execution in the file. If there are several, they are named ``file#1``, ``file#2`` and so on.
+    """Reads every execution in the file.
 
-    The delimiter's group `trace` labels an execution. All events are internal, because a ShiViz log shows messages only
-    through its clocks.
+    If there are several, they are named ``file#1``, ``file#2`` and so on.
+
+    The delimiter's group `trace` labels an execution. All events are internal, because a ShiViz log
+    shows messages only through its clocks.
 
     Raises
     ------
@@ -120,29 +131,46 @@ def read(path: Path) -> list[Trace]:
         rejects.use_between(*(np.searchsorted(feeds, matches.spans - (0, 1)) + 1).T)
         skip_unmatched_lines(data, begin, end, matches.spans, feeds, rejects, NOT_MATCHED)
         run = Run(other={"execution": label}) if label else Run()
-        traces.append(rejects.close(_trace(path, name, matches, feeds, rejects, run, inferred), CLUES))
+        traces.append(
+            rejects.close(_trace(path, name, matches, feeds, rejects, run, inferred), CLUES)
+        )
     if not any(len(trace) for trace in traces):
         raise wrong_format(path, NAME, first_line(data), f"events that match {expression.text}")
     return traces
 
 
-def _ledger(path: Path, data: bytes, feeds: Int64, stretches: Sequence[Stretch], number: int) -> Ledger:
+def _ledger(
+    path: Path, data: bytes, feeds: Int64, stretches: Sequence[Stretch], number: int
+) -> Ledger:
     """Returns the ledger of one execution. It includes the header or delimiter above it."""
 
     def line_after(offset: int) -> int:
-        return offset if not offset or data[offset - 1] == ord("\n") else data.find(b"\n", offset) + 1 or len(data)
+        return (
+            offset
+            if not offset or data[offset - 1] == ord("\n")
+            else data.find(b"\n", offset) + 1 or len(data)
+        )
 
     begin, end, _, _ = stretches[number - 1]
     start = line_after(stretches[number - 2][1]) if number > 1 else 0
     stop = line_after(end) if number < len(stretches) else len(data)
-    first, inside, after = (np.searchsorted(feeds, [start, line_after(begin), line_after(end)]) + 1).tolist()
+    first, inside, after = (
+        np.searchsorted(feeds, [start, line_after(begin), line_after(end)]) + 1
+    ).tolist()
     ledger = Ledger(path.name, NAME, data[start:stop], first)
-    ledger.use([*range(first, inside), *range(after, after + data.count(b"\n", line_after(end), stop) + (stop > end))])
+    ledger.use(
+        [
+            *range(first, inside),
+            *range(after, after + data.count(b"\n", line_after(end), stop) + (stop > end)),
+        ]
+    )
     return ledger
 
 
 def _search(path: Path, data: bytes) -> tuple[Expression, list[Stretch], tuple[str, ...]]:
-    """Returns the expression, each execution's range, label and matches, and what had to be inferred."""
+    """Returns the expression, each execution's range, label and matches, and what had to be
+    inferred.
+    """
     expression, delimiter, start, inferred = _header(path, data)
     stretches = [
         (begin, end, label, find_marked(expression, data, begin, end, str(path)))
@@ -153,13 +181,20 @@ def _search(path: Path, data: bytes) -> tuple[Expression, list[Stretch], tuple[s
 
 
 def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int, tuple[str, ...]]:
-    """Returns the expression, the delimiter, the offset at which the log starts, and what had to be inferred."""
+    """Returns the expression, the delimiter, the offset at which the log starts, and what had to be
+    inferred.
+    """
     lines = io.BytesIO(data)
     first, second = (lines.readline().decode().strip() for _ in range(2))
     start = lines.tell()
     if _HEADER.match(data):
         given = compile_expression(first, GROUPS, f"{path}, line 1")
-        return given, compile_expression(second, (), f"{path}, line 2") if second else None, start, ()
+        return (
+            given,
+            compile_expression(second, (), f"{path}, line 2") if second else None,
+            start,
+            (),
+        )
     if not first and second:
         delimiter = compile_expression(second, (), f"{path}, line 2")
         if len(find_marked(delimiter, data, start, len(data), str(path)).spans):
@@ -173,13 +208,20 @@ def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int
 
 def _guess(expression: str) -> Guess:
     declare = "write an expression in the file's first line"
-    return Guess(Assumed.READER, f"expression: {expression}", "the built-in one that fits best", declare)
+    return Guess(
+        Assumed.READER, f"expression: {expression}", "the built-in one that fits best", declare
+    )
 
 
 def _best_expression(text: bytes) -> tuple[str, int]:
-    """Returns the built-in expression that explains the most lines, and their number. More groups break a tie."""
+    """Returns the built-in expression that explains the most lines, and their number.
+
+    More groups break a tie.
+    """
     counts = [
-        _count_explained(find_marked(compile_expression(e, GROUPS, ""), text, 0, len(text), ""), text)
+        _count_explained(
+            find_marked(compile_expression(e, GROUPS, ""), text, 0, len(text), ""), text
+        )
         for e in EXPRESSIONS
     ]
     best = max(range(len(counts)), key=lambda k: (counts[k], EXPRESSIONS[k].count("(?<")))
@@ -187,17 +229,27 @@ def _best_expression(text: bytes) -> tuple[str, int]:
 
 
 def _count_explained(matches: Matches, text: bytes) -> int:
-    """Counts the lines of plausible events: the clock has the host, the text has no clock, and the line ends there."""
+    """Counts the lines of plausible events: the clock has the host, the text has no clock, and the
+    line ends there.
+    """
     lines = 0
     for match, (begin, end) in enumerate(matches.spans.tolist()):
         host, clock, event = (matches.of(group, match) for group in GROUPS)
-        if host and _has_entry(clock, host) and not _CLOCK.search(event) and not text[end:].partition(b"\n")[0].strip():
+        if (
+            host
+            and _has_entry(clock, host)
+            and not _CLOCK.search(event)
+            and not text[end:].partition(b"\n")[0].strip()
+        ):
             lines += 1 + text.count(b"\n", begin, end)
     return lines
 
 
 def _has_entry(clock: bytes, host: bytes) -> bool:
-    """Whether a clock has an entry for a host. Compiling a pattern for each of a thousand hosts would be slow."""
+    """Whether a clock has an entry for a host.
+
+    Compiling a pattern for each of a thousand hosts would be slow.
+    """
     key = b'"' + host
     at = clock.find(key)
     while at >= 0:
@@ -207,8 +259,12 @@ def _has_entry(clock: bytes, host: bytes) -> bool:
     return False
 
 
-def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) -> list[tuple[int, int, str]]:
-    """Returns the byte ranges between delimiters, each with the label of the delimiter before it."""
+def _executions(
+    data: bytes, delimiter: Expression | None, start: int, at: str
+) -> list[tuple[int, int, str]]:
+    """Returns the byte ranges between delimiters, each with the label of the delimiter before
+    it.
+    """
     if delimiter is None:
         return [(start, len(data), "")]
     matches = find_marked(delimiter, data, start, len(data), at)
@@ -220,7 +276,13 @@ def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) 
 
 
 def _trace(
-    path: Path, name: str, matches: Matches, feeds: Int64, rejects: Rejects, run: Run, inferred: tuple[str, ...]
+    path: Path,
+    name: str,
+    matches: Matches,
+    feeds: Int64,
+    rejects: Rejects,
+    run: Run,
+    inferred: tuple[str, ...],
 ) -> Trace:
     data = matches.text
     where = matches.groups["clock"]
@@ -229,7 +291,11 @@ def _trace(
     clocks = read_clocks(data, where)
     hosts = groups.pop("host")
     good = _validate_events(
-        hosts, clocks, lines, lambda row: matches.of("clock", row).decode("utf-8", "replace"), rejects
+        hosts,
+        clocks,
+        lines,
+        lambda row: matches.of("clock", row).decode("utf-8", "replace"),
+        rejects,
     )
     rows = np.flatnonzero(good)
     ordered = order_by_clocks(hosts.take(rows), clocks.take(rows))
@@ -259,11 +325,17 @@ def _trace(
     )
 
 
-def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Bool:
-    """Returns which events have a host and a clock that contains it, and records the others as skipped."""
+def _validate_events(
+    hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects
+) -> Bool:
+    """Returns which events have a host and a clock that contains it, and records the others as
+    skipped.
+    """
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}
-    host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int32)[hosts.values]
+    host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int32)[
+        hosts.values
+    ]
     own = np.zeros(len(hosts), np.bool_)
     own[clocks.row[np.repeat(host, clocks.lengths) == clocks.name]] = True
     good = np.ones(len(hosts), np.bool_)
@@ -279,7 +351,10 @@ def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable
 
 
 def _nanoseconds(column: Column) -> Column | None:
-    """Reads the nanoseconds since 1970 that GoVector and TSViz write. Returns None if any value is something else."""
+    """Reads the nanoseconds since 1970 that GoVector and TSViz write.
+
+    Returns None if any value is something else.
+    """
     try:
         numbers = np.asarray(column.texts.cast(pa.int64()))  # type: ignore[union-attr]
     except pa.ArrowInvalid:

@@ -1,8 +1,8 @@
 """For each built-in format, the module of its reader, and a cheap test that all its files pass.
 
-Importing every reader, and asking each about a file, takes longer than checking a small history. So a reader is asked
-only about files that have its signature. A signature may accept too much, since the reader's `can_read` decides. It
-must never reject a file that `can_read` accepts.
+Importing every reader, and asking each about a file, takes longer than checking a small history. So
+a reader is asked only about files that have its signature. A signature may accept too much, since
+the reader's `can_read` decides. It must never reject a file that `can_read` accepts.
 """
 
 from __future__ import annotations
@@ -61,7 +61,9 @@ def _has_required_cells(head: bytes) -> bool:
 
 
 def _has_vector_clock(head: bytes) -> bool:
-    """Whether ShiViz's group `clock` occurs, or an object with a number that a space separates from other text."""
+    """Whether ShiViz's group `clock` occurs, or an object with a number that a space separates from
+    other text.
+    """
     if b"<clock>" in head:
         return True
     if b'"' not in head or not re.search(rb'"\s*:\s*\d', head):
@@ -70,8 +72,14 @@ def _has_vector_clock(head: bytes) -> bool:
 
 
 def _has_jepsen_line(head: bytes) -> bool:
-    """Whether Jepsen's logger occurs, or the type of an operation outside a map. A no-break space may follow it."""
-    return b"jepsen.c" in head or re.search(rb":(?<!:type :)(?:invoke|ok|fail|info)[ \t\xc2]", head) is not None
+    """Whether Jepsen's logger occurs, or the type of an operation outside a map.
+
+    A no-break space may follow it.
+    """
+    return (
+        b"jepsen.c" in head
+        or re.search(rb":(?<!:type :)(?:invoke|ok|fail|info)[ \t\xc2]", head) is not None
+    )
 
 
 SIGNATURES: Mapping[str, Signature] = {
@@ -80,16 +88,26 @@ SIGNATURES: Mapping[str, Signature] = {
     "cobra": Signature("checkers.cobra", _both(_starts_with(b"S"), _contains(b"\0")), ("*.log",)),
     "dbcop-bincode": Signature("checkers.dbcop", _contains(b"\0"), ("history.bincode",)),
     "dbcop-json": Signature("checkers.dbcop", _contains(b'"events"', b'"committed"')),
-    "dbcop-text": Signature("checkers.dbcop", _both(_starts_with(b"/", b"-", b"["), _contains(b":=", b"=="))),
+    "dbcop-text": Signature(
+        "checkers.dbcop", _both(_starts_with(b"/", b"-", b"["), _contains(b":=", b"=="))
+    ),
     "etcd-raft-trace": Signature("etcd_raft.trace", _contains(b'"trace"')),
-    "etcd-robustness": Signature("etcd.robustness", _contains(b'"ClientId":', b'"Responses":'), ("client-*",)),
-    "etcd-server-log": Signature("etcd.readers", _contains(b'"caller":', b'"local-member-id"', b" at term ")),
-    "etcd-wal": Signature("etcd.readers", _contains(b"\x08\x04\x10"), ("member", "wal", "*.wal", "*.wal.gz")),
+    "etcd-robustness": Signature(
+        "etcd.robustness", _contains(b'"ClientId":', b'"Responses":'), ("client-*",)
+    ),
+    "etcd-server-log": Signature(
+        "etcd.readers", _contains(b'"caller":', b'"local-member-id"', b" at term ")
+    ),
+    "etcd-wal": Signature(
+        "etcd.readers", _contains(b"\x08\x04\x10"), ("member", "wal", "*.wal", "*.wal.gz")
+    ),
     "fastlin": Signature("checkers.fastlin", _starts_with(b"#")),
     "jaeger-json": Signature("tracing.jaeger_json", _contains(b'"traceID"')),
     "jepsen-edn": Signature("jepsen.history", _contains(b":type", b'"type"')),
     "jepsen-log": Signature("jepsen.log", _has_jepsen_line),
-    "otlp-json": Signature("tracing.otlp_json", _both(_starts_with(b"{"), _contains(b'"resource', b'"batches"'))),
+    "otlp-json": Signature(
+        "tracing.otlp_json", _both(_starts_with(b"{"), _contains(b'"resource', b'"batches"'))
+    ),
     "otlp-protobuf": Signature("tracing.otlp_protobuf", lambda head: head[:1] <= b"\n"),
     "perfetto": Signature("tracing.perfetto", _contains(b'"ph"')),
     "plume": Signature("checkers.plume", _starts_with(b"r(", b"w(")),
@@ -100,7 +118,10 @@ SIGNATURES: Mapping[str, Signature] = {
     "traceparent": Signature("tracing.traceparent", _matches(rb"-[0-9a-f]{32}-")),
     "zipkin-v2": Signature("tracing.zipkin", _contains(b'"traceId"')),
     "zookeeper-log": Signature(
-        "zookeeper.server_log", _contains(b"QuorumPeer", b"ZooKeeperServer", b".zookeeper.", b"o.a.z.s")
+        "zookeeper.server_log",
+        _contains(b"QuorumPeer", b"ZooKeeperServer", b".zookeeper.", b"o.a.z.s"),
     ),
-    "zookeeper-txnlog": Signature("zookeeper.txnlog", _starts_with(b"ZKLG"), ("log.*", "version-2", "*/version-2")),
+    "zookeeper-txnlog": Signature(
+        "zookeeper.txnlog", _starts_with(b"ZKLG"), ("log.*", "version-2", "*/version-2")
+    ),
 }

@@ -68,7 +68,9 @@ def find_stamps(lines: pa.Array) -> Stamps:
     times = iso_column(texts.fill_null(""))
     present = numbers_of(times.is_valid())
     above = np.maximum.accumulate(np.where(present, np.arange(len(lines)), 0))
-    return Stamps(pc.if_else(present, texts, None), numbers_of(times.fill_null(0))[above], present, has_year)
+    return Stamps(
+        pc.if_else(present, texts, None), numbers_of(times.fill_null(0))[above], present, has_year
+    )
 
 
 def _since_1970(lines: pa.Array) -> pa.Array:
@@ -80,10 +82,24 @@ def _since_1970(lines: pa.Array) -> pa.Array:
 
 def _as_iso(parts: pa.StructArray) -> tuple[pa.Array, bool]:
     """Writes the groups of a layout in ISO 8601, and says whether all lines have a year."""
-    fields = {field.name: part.cast(pa.string()) for field, part in zip(parts.type, parts.flatten(), strict=True)}
+    fields = {
+        field.name: part.cast(pa.string())
+        for field, part in zip(parts.type, parts.flatten(), strict=True)
+    }
     year = fields.get("year", pc.utf8_slice_codeunits(fields["day"], 0, 0))
     no_year = pc.equal(year, "")
     number = pc.add(pc.index_in(fields["month"], value_set=pa.array(MONTHS)), 1).cast(pa.string())
-    month, day = (pc.utf8_lpad(part, 2, "0") for part in (pc.coalesce(number, fields["month"]), fields["day"]))
-    pieces = (pc.if_else(no_year, LEAP_YEAR, year), "-", month, "-", day, "T", fields["clock"], fields.get("zone", ""))
+    month, day = (
+        pc.utf8_lpad(part, 2, "0") for part in (pc.coalesce(number, fields["month"]), fields["day"])
+    )
+    pieces = (
+        pc.if_else(no_year, LEAP_YEAR, year),
+        "-",
+        month,
+        "-",
+        day,
+        "T",
+        fields["clock"],
+        fields.get("zone", ""),
+    )
     return pc.binary_join_element_wise(*pieces, ""), not pc.any(no_year).as_py()

@@ -1,4 +1,7 @@
-"""A reader's statements that count rows. A log that is read in pieces adds up their numbers and words the sum."""
+"""A reader's statements that count rows.
+
+A log that is read in pieces adds up their numbers and words the sum.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,8 @@ from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import count
 
 CARRIED = "carried"
-"""The code for rows that took a field's value from an earlier line. Saved states hold codes, so they never change."""
+"""The code for rows that took a field's value from an earlier line. Saved states hold codes, so
+they never change."""
 SENTENCES = {CARRIED: "{field} is carried over from an earlier line in {rows}"}
 
 

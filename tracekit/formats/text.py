@@ -43,7 +43,8 @@ EMPTY_ROW = r'^[\s,;|]*$|^"?sep=.?"?[,;\s]*$'
 MAX_FIRST_LINE = 1 << 26
 """If the first line is longer than `HEAD`, a format is recognized by this many more bytes of it."""
 MAX_LINE = 2_000_000_000
-"""The limit on the bytes of a line, in a format with one record per line. An Arrow string holds little more."""
+"""The limit on the bytes of a line, in a format with one record per line. An Arrow string holds
+little more."""
 LATIN_1 = "tracekit.latin-1"
 UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
 BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", **dict.fromkeys(UTF_16_MARKS, "utf-16")}
@@ -52,12 +53,14 @@ BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", **dict.fromkeys(UTF_16_MARKS, 
 
 
 def read_bytes(path: Path, encoding: str = "") -> bytes:
-    """Returns the file's decompressed contents as valid UTF-8 without a byte-order mark. See `as_utf8`.
+    """Returns the file's decompressed contents as valid UTF-8 without a byte-order mark.
+
+    See `as_utf8`.
 
     Raises
     ------
-    TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged, TK114 or TK117 if they
-        are huge, TK117 if a line is too long.
+    TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged, TK114
+        or TK117 if they are huge, TK117 if a line is too long.
     """
     data = read_binary(path)
     if len(data) > MAX_LINE:
@@ -66,7 +69,10 @@ def read_bytes(path: Path, encoding: str = "") -> bytes:
 
 
 def limit_lines(stream: IO[bytes], path: Path) -> None:
-    """Raises TracekitError TK117 if a line is longer than `MAX_LINE`. O(bytes), in constant memory."""
+    """Raises TracekitError TK117 if a line is longer than `MAX_LINE`.
+
+    O(bytes), in constant memory.
+    """
     line = 1
     length = 0
     while block := read_block(stream, 1 << 20, path):
@@ -88,7 +94,8 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
 def read_binary(path: Path) -> bytes:
     """Returns the file's decompressed contents. Raises TracekitError like `read_bytes`."""
     try:
-        with path.open("rb", buffering=0) as file:  # With a buffer, the contents would be copied once more.
+        # With a buffer, the contents would be copied once more.
+        with path.open("rb", buffering=0) as file:
             if file.seekable():
                 file.seek(measure_hole(file))
             data = file.read()
@@ -101,7 +108,8 @@ def read_binary(path: Path) -> bytes:
 
 
 def head_of(path: Path) -> bytes:
-    """Returns the first `HEAD` decompressed bytes of a file, or its whole first line if that is longer.
+    """Returns the first `HEAD` decompressed bytes of a file, or its whole first line if that is
+    longer.
 
     Raises TracekitError like `read_bytes`.
     """
@@ -113,7 +121,10 @@ def head_of(path: Path) -> bytes:
 
 
 def open_binary(path: Path) -> IO[bytes]:
-    """Opens the file's decompressed contents. This and reading them raise TracekitError like `read_bytes`."""
+    """Opens the file's decompressed contents.
+
+    This and reading them raise TracekitError like `read_bytes`.
+    """
     try:
         return decompressed(path.open("rb"), str(path))
     except OSError as error:
@@ -140,7 +151,10 @@ def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
 
 
 def size_of(path: Path) -> tuple[int, bool]:
-    """Returns the size of a file without its hole, and whether it is compressed. Raises like `read_bytes`."""
+    """Returns the size of a file without its hole, and whether it is compressed.
+
+    Raises like `read_bytes`.
+    """
     try:
         with path.open("rb") as file:
             compression = compression_of(file.read(10))
@@ -157,12 +171,17 @@ def _unreadable(path: Path, error: OSError) -> TracekitError:
 def as_utf8(data: bytes, encoding: str = "") -> bytes:
     """Converts text to UTF-8 without a byte-order mark.
 
-    A byte-order mark takes precedence over `encoding`. With neither, the text is taken to be UTF-8, and invalid bytes
-    are read as Latin-1, so that two names that differ only in such a byte stay distinct.
+    A byte-order mark takes precedence over `encoding`. With neither, the text is taken to be UTF-8,
+    and invalid bytes are read as Latin-1, so that two names that differ only in such a byte stay
+    distinct.
     """
     marked = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
     if encoding or marked:
-        return data.decode(marked or encoding, "replace").removeprefix("\ufeff").encode("utf-8", "replace")
+        return (
+            data.decode(marked or encoding, "replace")
+            .removeprefix("\ufeff")
+            .encode("utf-8", "replace")
+        )
     return valid_utf8(data)
 
 
@@ -187,7 +206,10 @@ codecs.register_error(LATIN_1, _as_latin_1)
 
 
 def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
-    """Returns the offsets of a byte, ascending. O(bytes), in pieces that fit the processor's cache."""
+    """Returns the offsets of a byte, ascending.
+
+    O(bytes), in pieces that fit the processor's cache.
+    """
     text = np.frombuffer(data, np.uint8)
     piece = 1 << 18
     starts = range(0, len(text) + 1, piece)
@@ -195,10 +217,15 @@ def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
 
 
 def count_of(byte: bytes, data: bytes | memoryview) -> int:
-    """Counts a byte, several times faster than `bytes.count`. O(bytes), in pieces that fit the processor's cache."""
+    """Counts a byte, several times faster than `bytes.count`.
+
+    O(bytes), in pieces that fit the processor's cache.
+    """
     text = np.frombuffer(data, np.uint8)
     piece = 1 << 18
-    return sum(int(np.count_nonzero(text[at : at + piece] == byte[0])) for at in range(0, len(text), piece))
+    return sum(
+        int(np.count_nonzero(text[at : at + piece] == byte[0])) for at in range(0, len(text), piece)
+    )
 
 
 def strip_colours(data: bytes) -> bytes:
@@ -229,7 +256,9 @@ def with_line_feeds(data: bytes) -> bytes:
 
 
 def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Array]:
-    """Returns the numbers and the contents of the non-empty lines. Lines may end in LF, CRLF or CR. O(bytes).
+    """Returns the numbers and the contents of the non-empty lines.
+
+    Lines may end in LF, CRLF or CR. O(bytes).
 
     keep_ends: leave the line feeds in place, which usually avoids copying the text.
     """
@@ -241,7 +270,9 @@ def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Arra
     if keep_ends:
         lines = slices(data, starts)
         only_trailing_empty = len(filled) and filled[-1] == len(filled) - 1
-        return filled + 1, lines[: len(filled)] if only_trailing_empty else lines.take(pa.array(filled))
+        return filled + 1, lines[: len(filled)] if only_trailing_empty else lines.take(
+            pa.array(filled)
+        )
     return filled + 1, slices(data.replace(b"\n", b""), starts[filled] - filled)
 
 
@@ -250,7 +281,9 @@ def joined_lines(texts: pa.Array) -> bytes:
     lines = pa.concat_arrays([texts.cast(pa.large_string()), pa.array([""], pa.large_string())])
     as_list = pa.LargeListArray.from_arrays(pa.array([0, len(lines)]), lines)
     joined: bytes = (
-        call_function("binary_join", [as_list, pa.scalar("\n", pa.large_string())])[0].as_buffer().to_pybytes()
+        call_function("binary_join", [as_list, pa.scalar("\n", pa.large_string())])[0]
+        .as_buffer()
+        .to_pybytes()
     )
     return joined
 
@@ -299,10 +332,12 @@ class Clues:
 
     Attributes
     ----------
-    harmless, suspect: expressions for lines that certainly are not events, and for lines that may be. The first wins.
+    harmless, suspect: expressions for lines that certainly are not events, and for lines that may
+        be. The first wins.
     by_words: whether the system's events can have any wording. If not, only damaged lines matter.
     by_likeness: whether only events look like the lines that were used.
-    may_be_torn: whether a last line without its line feed hides nothing, because its writer was stopped.
+    may_be_torn: whether a last line without its line feed hides nothing, because its writer was
+        stopped.
     dismissed: the shapes that the mapping declares harmless, or None if no mapping is in use.
     """
 
@@ -315,20 +350,25 @@ class Clues:
 
 
 def is_prose(row: str, delimiter: str, columns: int) -> bool:
-    """Whether a line of a table may be a title or other output, since it has words and far too few cells."""
+    """Whether a line of a table may be a title or other output, since it has words and far too few
+    cells.
+    """
     cells = row.split(delimiter)
-    return len(cells) == 1 or (2 * len(cells) <= columns + 1 and any(len(cell.split()) > 1 for cell in cells))
+    return len(cells) == 1 or (
+        2 * len(cells) <= columns + 1 and any(len(cell.split()) > 1 for cell in cells)
+    )
 
 
 class Rejects:
     """Collects the rows and fields that a reader skips, with their line numbers.
 
-    A `Ledger` also accounts for all other lines. The methods that only serve this purpose do nothing here.
+    A `Ledger` also accounts for all other lines. The methods that only serve this purpose do
+    nothing here.
 
     Attributes
     ----------
-    total, ignored: for `count_records`, the records in the file, counted apart from their reader, and those that no
-        check needs.
+    total, ignored: for `count_records`, the records in the file, counted apart from their reader,
+        and those that no check needs.
     """
 
     def __init__(self, source: str) -> None:
@@ -344,8 +384,17 @@ class Rejects:
         if len(self.first) < SetAsides.KEPT:
             self.first.append(SetAside(f"{self.source}:{line}", reason, shorten(text), field))
 
-    def add_many(self, lines: Sequence[int], reason: str, text: Callable[[int], str], field: str | None = None) -> None:
-        """Records many rows or fields with one reason. `text(k)` is called only for those that are kept as examples."""
+    def add_many(
+        self,
+        lines: Sequence[int],
+        reason: str,
+        text: Callable[[int], str],
+        field: str | None = None,
+    ) -> None:
+        """Records many rows or fields with one reason.
+
+        `text(k)` is called only for those that are kept as examples.
+        """
         shown = max(0, SetAsides.KEPT - len(self.first))
         for k, line in enumerate(lines[:shown]):
             self.add(line, reason, text(k), field)
@@ -384,7 +433,9 @@ class Rejects:
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """Pauses the garbage collector, which would keep scanning millions of parsed rows without freeing any."""
+    """Pauses the garbage collector, which would keep scanning millions of parsed rows without
+    freeing any.
+    """
     was_on = gc.isenabled()
     gc.disable()
     try:
@@ -400,7 +451,10 @@ def constant(text: str, rows: int) -> Column:
 
 
 def coded(texts: Sequence[str], codes: NDArray[Any]) -> Column:
-    """Builds a string column from indexes into `texts`, where -1 means absent. The strings need not be distinct."""
+    """Builds a string column from indexes into `texts`, where -1 means absent.
+
+    The strings need not be distinct.
+    """
     distinct: dict[str, int] = {}
     table = np.array([distinct.setdefault(text, len(distinct)) for text in texts] + [-1], np.int32)
     values = table[codes]

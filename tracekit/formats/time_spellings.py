@@ -48,14 +48,21 @@ TIMES = (
 
 def unit_of_times(sample: list[str]) -> str | None:
     """Returns the unit in which most of the strings are times, if there is one."""
-    units = [unit for look, unit in TIMES if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)]
+    units = [
+        unit
+        for look, unit in TIMES
+        if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)
+    ]
     if units:
         return min(units, key=partial(_misfit, sample)) if len(units) > 1 else units[0]
     return None
 
 
 def _misfit(texts: list[str], unit: str) -> tuple[int, int]:
-    """3/4 may be in March or in April. In the right order, all dates exist and lie closest together."""
+    """3/4 may be in March or in April.
+
+    In the right order, all dates exist and lie closest together.
+    """
     times = nanoseconds(Values.of_texts(pa.array(texts)), unit)
     known = times.drop_null().to_pylist() or [0]
     return times.null_count, max(known) - min(known)

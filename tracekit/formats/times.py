@@ -1,13 +1,15 @@
 """Converts the times and durations in logs to nanoseconds. This is the only ISO 8601 parser.
 
-Each value is read on its own terms, so an odd value never changes how the others are read. To do that quickly, values
-are grouped by their layout, which is the string with every digit replaced by 0:
+Each value is read on its own terms, so an odd value never changes how the others are read. To do
+that quickly, values are grouped by their layout, which is the string with every digit replaced by
+0:
 
     2026-01-01T00:00:00.000010900Z      0000-00-00T00:00:00.000000000Z
     2026-01-01T00:00:05                 0000-00-00T00:00:00
 
-A log has few layouts. The grammar is matched once per layout and gives the offsets of the year, the month and so on.
-The digits at those offsets are then converted for all values of the layout at once.
+A log has few layouts. The grammar is matched once per layout and gives the offsets of the year, the
+month and so on. The digits at those offsets are then converted for all values of the layout at
+once.
 """
 
 from __future__ import annotations
@@ -35,10 +37,20 @@ from tracekit.trace.columns import numbers_of
 
 UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "iso": 0}
 """The units that a mapping can name, in nanoseconds."""
-SUFFIXES = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
+SUFFIXES = {
+    "ns": 1,
+    "us": 10**3,
+    "µs": 10**3,
+    "μs": 10**3,
+    "ms": 10**6,
+    "s": 10**9,
+    "m": 60 * 10**9,
+    "h": 3600 * 10**9,
+}
 """The units that a duration such as ``1m2.5s`` can contain, in nanoseconds."""
 MAX_LENGTH = 200
-"""Longer strings are not durations. The limit matters because the expressions for durations take quadratic time."""
+"""Longer strings are not durations. The limit matters because the expressions for durations take
+quadratic time."""
 NO_TIME = r"(?i)^(?:#?n/?a|nan|nat|null|nil|none|-+|\?|\\N)$"
 """Matches what people and programs write where there is no time."""
 MAX_SECONDS = 2**63 // 10**9
@@ -58,35 +70,54 @@ _ISO = re.compile(
 )
 _WITH_EXPONENT = re.compile(r"^[-+]?\d+(?:\.\d*)?[eE][-+]?\d{1,3}(?!\d)")
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
-_LAST_DIGITS = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?: ?(?:Z|UTC|GMT|[+-]\d\d:?\d\d.*))?$")
+_LAST_DIGITS = re.compile(
+    r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?: ?(?:Z|UTC|GMT|[+-]\d\d:?\d\d.*))?$"
+)
 _ZONE = r"[T ]\d[\d:.,]* ?(?:Z|UTC|GMT|[+-][\d:]+)(?:\s|$)"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
-    """Converts each distinct value to ns. The result is null where a value is not a time or exceeds 64 bits. O(n).
+    """Converts each distinct value to ns.
 
-    unit: one of `UNITS`, or a format for ``strptime``. A duration with its own units (``1m2.5s``) ignores it.
+    The result is null where a value is not a time or exceeds 64 bits. O(n).
+
+    unit: one of `UNITS`, or a format for ``strptime``. A duration with its own units (``1m2.5s``)
+        ignores it.
     zone: the UTC offset of the times that name none, in ns.
     """
     if zone:
         return _in_zone(nanoseconds(values, unit), values, unit, zone)
     if unit == "iso" and values.are_instants:
         with suppress(pa.ArrowInvalid):
-            return values.distinct.cast(pa.timestamp("ns", values.distinct.type.tz)).cast(pa.int64())
+            return values.distinct.cast(pa.timestamp("ns", values.distinct.type.tz)).cast(
+                pa.int64()
+            )
     if unit == "iso":
-        times = iso_column(values.distinct if values.is_text else pa.array(values.labels, pa.string()))
+        times = iso_column(
+            values.distinct if values.is_text else pa.array(values.labels, pa.string())
+        )
         if not times.null_count:
             return times
         others = times.is_null()
-        durations = [_convert(values.items[code], unit) for code in np.flatnonzero(numbers_of(others)).tolist()]
+        durations = [
+            _convert(values.items[code], unit)
+            for code in np.flatnonzero(numbers_of(others)).tolist()
+        ]
         return pc.replace_with_mask(times, others, pa.array(durations, pa.int64()))
     times = _scale_column(values.distinct, UNITS[unit]) if unit in UNITS else None
-    return pa.array([_convert(item, unit) for item in values.items], pa.int64()) if times is None else times
+    return (
+        pa.array([_convert(item, unit) for item in values.items], pa.int64())
+        if times is None
+        else times
+    )
 
 
 def as_typed(values: Values, notation: Notation | None) -> Values:
-    """Returns a column of times without ``n/a``. If a notation is given, its numbers are rewritten plainly."""
+    """Returns a column of times without ``n/a``.
+
+    If a notation is given, its numbers are rewritten plainly.
+    """
     if not values.is_text or not (notation or has_words(values.distinct)):
         return values
     times = values.texts()
@@ -101,18 +132,24 @@ def has_words(texts: pa.Array) -> bool:
 
 
 def without_exponent(text: str) -> str:
-    """Writes a number such as ``8.1e-05`` with all its digits, and returns any other string unchanged."""
+    """Writes a number such as ``8.1e-05`` with all its digits, and returns any other string
+    unchanged.
+    """
     return _WITH_EXPONENT.sub(lambda number: format(Decimal(number[0]), "f"), text)
 
 
 def resolution(values: Values, unit: str) -> int:
-    """Returns the precision of a column in ns, judged by the longest fraction among its first thousand values."""
+    """Returns the precision of a column in ns, judged by the longest fraction among its first
+    thousand values.
+    """
     are_integers = isinstance(values.distinct, pa.Int64Array)
     texts = Values(values.codes, values.distinct[: 1 if are_integers else 1000]).labels
     endings = (_LAST_DIGITS.search(without_exponent(text[-MAX_LENGTH:])) for text in texts)
     last_field = 60 * 10**9 if "%M" in unit and "%S" not in unit else 10**9
     sizes = (
-        (SUFFIXES.get(ending[2]) or UNITS.get(unit) or last_field, ending[1] or "") for ending in endings if ending
+        (SUFFIXES.get(ending[2]) or UNITS.get(unit) or last_field, ending[1] or "")
+        for ending in endings
+        if ending
     )
     return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)
 
@@ -121,7 +158,8 @@ def resolution(values: Values, unit: str) -> int:
 
 
 def zones_of(values: Values, unit: str) -> set[int | None]:
-    """Returns the UTC offsets that a column's times name, in ns, with None if some are local times without one.
+    """Returns the UTC offsets that a column's times name, in ns, with None if some are local times
+    without one.
 
     Numbers have neither. Only a few values of each length are looked at.
     """
@@ -132,8 +170,14 @@ def zones_of(values: Values, unit: str) -> set[int | None]:
     if not values.is_text or not len(values.distinct):
         return set()
     lengths = numbers_of(pc.binary_length(values.distinct))
-    ends = [np.flatnonzero(lengths == length)[[0, -1]] for length in np.flatnonzero(np.bincount(lengths))[:MAX_LENGTH]]
-    matches = (_ISO.fullmatch(text.encode()) for text in values.distinct.take(np.concatenate(ends)).to_pylist())
+    ends = [
+        np.flatnonzero(lengths == length)[[0, -1]]
+        for length in np.flatnonzero(np.bincount(lengths))[:MAX_LENGTH]
+    ]
+    matches = (
+        _ISO.fullmatch(text.encode())
+        for text in values.distinct.take(np.concatenate(ends)).to_pylist()
+    )
     return {_named_offset(match) for match in matches if match}
 
 
@@ -162,18 +206,25 @@ def _in_zone(times: pa.Array, values: Values, unit: str, zone: int) -> pa.Array:
         return times
     if unit != "iso" or values.are_instants:
         return pc.subtract(times, zone)
-    return pc.if_else(pc.match_substring_regex(values.distinct, _ZONE), times, pc.subtract(times, zone))
+    return pc.if_else(
+        pc.match_substring_regex(values.distinct, _ZONE), times, pc.subtract(times, zone)
+    )
 
 
 # ISO 8601
 
 
 def iso_time(text: bytes) -> int | None:
-    """Converts one ISO 8601 time to ns since 1970, or returns None. A time without a zone is taken as UTC."""
+    """Converts one ISO 8601 time to ns since 1970, or returns None.
+
+    A time without a zone is taken as UTC.
+    """
     match = _ISO.fullmatch(text)
     if match is None:
         return None
-    time, valid = _since_epoch(match, {name: int(digits) for name, digits in match.groupdict().items() if digits})
+    time, valid = _since_epoch(
+        match, {name: int(digits) for name, digits in match.groupdict().items() if digits}
+    )
     return time if valid else None
 
 
@@ -191,7 +242,9 @@ def iso_column(texts: pa.StringArray) -> pa.Array:
 
 
 def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 | slice, Bytes]]:
-    """Yields each valid layout's match, the rows that have it, and their digits, shape (rows, length)."""
+    """Yields each valid layout's match, the rows that have it, and their digits, shape (rows,
+    length).
+    """
     offsets = np.frombuffer(texts.buffers()[1], np.int32)[texts.offset :][: len(texts) + 1]
     characters = np.frombuffer(texts.buffers()[2] or b"", np.uint8)[offsets[0] : offsets[-1]]
     digits = characters - np.uint8(ord("0"))
@@ -199,11 +252,17 @@ def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 |
     masked = characters - digits
     offsets = offsets - offsets[0]
     length = offsets[1]
-    if length and (np.diff(offsets) == length).all() and np.array_equal(masked[length:], masked[:-length]):
+    if (
+        length
+        and (np.diff(offsets) == length).all()
+        and np.array_equal(masked[length:], masked[:-length])
+    ):
         if match := _ISO.fullmatch(masked[:length].tobytes()):  # the usual case needs no grouping
             yield match, slice(None), digits.reshape(-1, length)
         return
-    layouts = pa.Array.from_buffers(pa.binary(), len(texts), [None, pa.py_buffer(offsets), pa.py_buffer(masked)])
+    layouts = pa.Array.from_buffers(
+        pa.binary(), len(texts), [None, pa.py_buffer(offsets), pa.py_buffer(masked)]
+    )
     encoded = layouts.dictionary_encode()
     for code, layout in enumerate(encoded.dictionary.to_pylist()):
         if match := _ISO.fullmatch(layout):
@@ -221,17 +280,28 @@ def _number(digits: Bytes, start: int, end: int) -> NDArray[np.int32]:
 
 
 def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[Any, Any]:
-    """Returns ns since 1970, and whether the time exists and fits 64 bits. The fields are integers or arrays."""
+    """Returns ns since 1970, and whether the time exists and fits 64 bits.
+
+    The fields are integers or arrays.
+    """
     days, valid = _week_date(fields) if "week" in fields else _calendar_date(fields)
     hour = fields.get("hour", 0)
     minute = fields.get("minute", 0)
     second = fields.get("second", 0)
-    zone = 3600 * fields.get("zone_hour", 0) + 60 * fields.get("zone_minute", 0) + fields.get("zone_second", 0)
+    zone = (
+        3600 * fields.get("zone_hour", 0)
+        + 60 * fields.get("zone_minute", 0)
+        + fields.get("zone_second", 0)
+    )
     is_west = "zone_hour" in fields and layout.string[layout.start("zone_hour") - 1] == ord("-")
     days = days if isinstance(days, int) else days.astype(np.int64)
     seconds = 86_400 * days + (3600 * hour + 60 * minute + second + (zone if is_west else -zone))
-    valid &= (hour < 24) & (minute < 60) & (second < 60) & (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
-    return seconds * 10**9 + fields.get("fraction", 0) * 10 ** (9 - len(layout["fraction"] or b"")), valid
+    valid &= (
+        (hour < 24) & (minute < 60) & (second < 60) & (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
+    )
+    return seconds * 10**9 + fields.get("fraction", 0) * 10 ** (
+        9 - len(layout["fraction"] or b"")
+    ), valid
 
 
 def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
@@ -240,21 +310,31 @@ def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
     month = fields["month"]
     day = fields["day"]
     days = _first_of_month(year, month) + day - 1
-    return days, (month >= 1) & (month <= 12) & (day >= 1) & (days < _first_of_month(year, month + 1))
+    return days, (month >= 1) & (month <= 12) & (day >= 1) & (
+        days < _first_of_month(year, month + 1)
+    )
 
 
 def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
-    """Does the same for a date such as 2026-W09-7. A week belongs to the year that contains its Thursday."""
+    """Does the same for a date such as 2026-W09-7.
+
+    A week belongs to the year that contains its Thursday.
+    """
     year = fields["year"]
     week = fields["week"]
     weekday = fields.get("weekday", 1)
     new_year = _first_of_month(year, 1)
     thursday = new_year + -new_year % 7 + 7 * (week - 1)  # day 0 was a Thursday
-    return thursday + weekday - 4, (week >= 1) & (thursday < _first_of_month(year, 13)) & (weekday > 0) & (weekday < 8)
+    return thursday + weekday - 4, (week >= 1) & (thursday < _first_of_month(year, 13)) & (
+        weekday > 0
+    ) & (weekday < 8)
 
 
 def _first_of_month(year: Any, month: Any) -> Any:
-    """Returns the days from 1970 to the first of a month. Years are counted from March, so leap days come last."""
+    """Returns the days from 1970 to the first of a month.
+
+    Years are counted from March, so leap days come last.
+    """
     before_march = (14 - month) // 12
     year = year - before_march
     month = month + 12 * before_march - 3
@@ -267,8 +347,8 @@ def _first_of_month(year: Any, month: Any) -> Any:
 def scale(number: float, unit: str) -> int:
     """Converts one number to ns. Raises ValueError or OverflowError if it is not finite.
 
-    A float cannot hold nanoseconds since 1970. If it equals a whole number of microseconds, that is what was written,
-    and is returned. Any other float is rounded to the nearest nanosecond.
+    A float cannot hold nanoseconds since 1970. If it equals a whole number of microseconds, that is
+    what was written, and is returned. Any other float is rounded to the nearest nanosecond.
     """
     factor = UNITS[unit]
     if isinstance(number, int):
@@ -289,18 +369,27 @@ def _scale_floats(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
     coarse = np.rint(numbers * parts)
     whole = np.floor(numbers)
     fine = whole.astype(np.int64) * factor + np.rint((numbers - whole) * factor).astype(np.int64)
-    return pa.array(np.where(coarse / parts == numbers, coarse.astype(np.int64) * (factor // parts), fine))
+    return pa.array(
+        np.where(coarse / parts == numbers, coarse.astype(np.int64) * (factor // parts), fine)
+    )
 
 
 def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | None:
-    """Converts numbers, or strings of numbers, all at once. Returns None if some value needs `_convert`."""
+    """Converts numbers, or strings of numbers, all at once.
+
+    Returns None if some value needs `_convert`.
+    """
     if isinstance(distinct, list | pa.TimestampArray) or not len(distinct):
         return None
     if pa.types.is_integer(distinct.type):
         if factor == 1:
             return distinct
         limits = pc.min_max(distinct).as_py()
-        return pc.multiply(distinct, factor) if are_int64([n * factor for n in limits.values()]) else None
+        return (
+            pc.multiply(distinct, factor)
+            if are_int64([n * factor for n in limits.values()])
+            else None
+        )
     if pa.types.is_floating(distinct.type):
         return _scale_floats(numbers_of(distinct), factor)
     try:
@@ -312,13 +401,17 @@ def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | Non
 
 
 def _convert(item: Any, unit: str) -> int | None:
-    """Converts a duration, a number or a time in a ``strptime`` format. Returns None for anything else."""
+    """Converts a duration, a number or a time in a ``strptime`` format.
+
+    Returns None for anything else.
+    """
     try:
         if type(item) is float and UNITS.get(unit):
             time: int | None = scale(item, unit)
         else:
             time = _parse(item.text if isinstance(item, Numeral) else label(item).strip(), unit)
-    except (ValueError, ArithmeticError, re.error):  # strptime compiles its format to a regular expression
+    except (ValueError, ArithmeticError, re.error):
+        # strptime compiles its format to a regular expression
         return None
     return time if time is not None and are_int64([time]) else None
 
@@ -336,7 +429,11 @@ def _parse(text: str, unit: str) -> int | None:
         number = parse_decimal(text)
         return None if number is None else int((number * UNITS[unit]).to_integral_value())
     time = _in_some_year(text, unit) if period_of(unit) == YEAR else datetime.strptime(text, unit)
-    return ((time if time.tzinfo else time.replace(tzinfo=UTC)) - _EPOCH) // timedelta(microseconds=1) * 1000
+    return (
+        ((time if time.tzinfo else time.replace(tzinfo=UTC)) - _EPOCH)
+        // timedelta(microseconds=1)
+        * 1000
+    )
 
 
 def _in_some_year(text: str, unit: str) -> datetime:

@@ -1,9 +1,11 @@
 """Messages with vector clocks, in the JSON Lines that the TLA+ trace validation of EWD998 reads.
 
-``{"event": ">", "node": 0, "pkt": {"snd": 0, "rcv": 1, "msg": {"type": "pl"}, "vc": {"0": 6, "1": 2}}}``
+``{"event": ">", "node": 0, "pkt": {"snd": 0, "rcv": 1, "msg": {"type": "pl"}, "vc": {"0": 6, "1":
+2}}}``
 
-``>`` is a send, ``<`` is a receive, and every other event is internal (specifications/ewd998/EWD998ChanTrace.tla,
-github.com/tlaplus/Examples). The clock is the node's clock after the event. Messages have no ids.
+``>`` is a send, ``<`` is a receive, and every other event is internal
+(specifications/ewd998/EWD998ChanTrace.tla, github.com/tlaplus/Examples). The clock is the node's
+clock after the event. Messages have no ids.
 """
 
 from __future__ import annotations
@@ -40,7 +42,10 @@ NOT_JSON = "not JSON"
 NEED_IDS = ("channel.*",)
 """Without ids, nothing says which send a receive belongs to."""
 KINDS = {">": "send", "<": "receive"}
-EXAMPLE = '{"event": "<", "node": 0, "pkt": {"snd": 1, "rcv": 0, "msg": {"type": "pl"}, "vc": {"0": 3, "1": 2}}}'
+EXAMPLE = (
+    '{"event": "<", "node": 0, "pkt": {"snd": 1, "rcv": 0, "msg": {"type": "pl"}, "vc": {"0": 3, '
+    '"1": 2}}}'
+)
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -51,7 +56,8 @@ def can_read(path: Path, head: bytes) -> bool:
 def read(path: Path) -> list[Trace]:
     """Reads the file's execution. The lines may be in any order, because the clocks determine it.
 
-    The fields of a message are kept as ``msg.<name>``. A line ``{"N": 5}`` gives the number of nodes.
+    The fields of a message are kept as ``msg.<name>``. A line ``{"N": 5}`` gives the number of
+    nodes.
 
     Raises
     ------
@@ -89,10 +95,16 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
     if type(row.get("N")) is int and len(row) == 1:
         return int(row["N"])
     packet = row.get("pkt")
-    if type(row.get("event")) is not str or type(row.get("node")) not in (int, str) or not isinstance(packet, dict):
+    if (
+        type(row.get("event")) is not str
+        or type(row.get("node")) not in (int, str)
+        or not isinstance(packet, dict)
+    ):
         return "an event, a node or a packet is missing"
     clock = packet.get("vc")
-    if not isinstance(clock, dict) or not all(type(n) is int and 0 <= n < 2**63 for n in clock.values()):
+    if not isinstance(clock, dict) or not all(
+        type(n) is int and 0 <= n < 2**63 for n in clock.values()
+    ):
         return "the vector clock is not an object of integers"
     if str(row["node"]) not in clock:
         return "the clock does not name its own node"
@@ -103,18 +115,30 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run)
     packets = [event["pkt"] for event in events]
     hosts = from_values([str(event["node"]) for event in events], pa.string())
     assert isinstance(hosts, Column), "texts are scalars"
-    ordered = order_by_clocks(hosts, _clocks(packets), [str(node) for node in range(min(run.n or 0, len(events)))])
+    ordered = order_by_clocks(
+        hosts, _clocks(packets), [str(node) for node in range(min(run.n or 0, len(events)))]
+    )
     kinds = [KINDS.get(event["event"], "internal") for event in events]
     ends = [{"send": "rcv", "receive": "snd"}.get(kind) for kind in kinds]
-    messages: list[dict[str, Any]] = [p["msg"] if isinstance(p.get("msg"), dict) else {} for p in packets]
-    names = [m.get("type") if k != "internal" else e["event"] for m, k, e in zip(messages, kinds, events, strict=True)]
+    messages: list[dict[str, Any]] = [
+        p["msg"] if isinstance(p.get("msg"), dict) else {} for p in packets
+    ]
+    names = [
+        m.get("type") if k != "internal" else e["event"]
+        for m, k, e in zip(messages, kinds, events, strict=True)
+    ]
     columns: dict[str, AnyColumn] = {
         "process": ordered.process,
         "seq": ordered.seq,
         "vclock": ordered.vclock,
         "kind": from_values(kinds),
         "name": _texts(names),
-        "peer": _texts([None if end is None else packet.get(end) for end, packet in zip(ends, packets, strict=True)]),
+        "peer": _texts(
+            [
+                None if end is None else packet.get(end)
+                for end, packet in zip(ends, packets, strict=True)
+            ]
+        ),
         "source": constant(path.name, len(events)),
         "line": Column(np.array(lines, np.int64)),
     }
@@ -144,11 +168,17 @@ def _clocks(packets: list[dict[str, Any]]) -> Clocks:
 
 
 def _texts(values: list[Any]) -> AnyColumn:
-    return from_values([None if v is None else v if isinstance(v, str) else json_text(v) for v in values], pa.string())
+    return from_values(
+        [None if v is None else v if isinstance(v, str) else json_text(v) for v in values],
+        pa.string(),
+    )
 
 
 def _scalars(values: list[Any]) -> AnyColumn:
-    """Returns integers if all values are integers. Otherwise values become strings, as JSON where necessary."""
+    """Returns integers if all values are integers.
+
+    Otherwise values become strings, as JSON where necessary.
+    """
     if all(v is None or (type(v) is int and -(2**63) <= v < 2**63) for v in values):
         return from_values(values, pa.int64())
     return _texts(values)
@@ -156,7 +186,9 @@ def _scalars(values: list[Any]) -> AnyColumn:
 
 FORMAT = Format(
     name=NAME,
-    summary="JSON Lines of messages with vector clocks, as used for TLA+ trace validation of EWD998",
+    summary=(
+        "JSON Lines of messages with vector clocks, as used for TLA+ trace validation of EWD998"
+    ),
     can_read=can_read,
     read=read,
     example=EXAMPLE,

@@ -1,4 +1,7 @@
-"""A dictionary-encoded column of a log. Conversions run once per distinct value instead of once per row."""
+"""A dictionary-encoded column of a log.
+
+Conversions run once per distinct value instead of once per row.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +40,8 @@ class Values:
     Attributes
     ----------
     codes: shape (n,): an index into `distinct`, or -1 if the row has no value.
-    distinct: an Arrow array if the values are all strings, all integers, or all numbers that fit a float64. Otherwise a
-        list. It never contains None.
+    distinct: an Arrow array if the values are all strings, all integers, or all numbers that fit a
+        float64. Otherwise a list. It never contains None.
     unique: whether `distinct` is known to have no duplicates.
     """
 
@@ -59,7 +62,8 @@ class Values:
 
     @classmethod
     def of_bulk(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
-        """Does what `of_texts` does for a column whose codes are never compared, such as times or messages.
+        """Does what `of_texts` does for a column whose codes are never compared, such as times or
+        messages.
 
         If its strings are mostly distinct, equal ones may get different codes.
         """
@@ -70,15 +74,23 @@ class Values:
 
     @classmethod
     def of_numbers(cls, numbers: pa.Array, *, bulk: bool) -> Values:
-        """Builds a column of numbers. bulk: equal ones get different codes, which saves comparing them."""
+        """Builds a column of numbers.
+
+        bulk: equal ones get different codes, which saves comparing them.
+        """
         if not bulk:
             encoded = numbers.dictionary_encode()
             return cls(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
         return cls(_count_present(numbers), numbers.drop_null())
 
     @classmethod
-    def of_json(cls, texts: pa.Array | pa.ChunkedArray, bulk: bool = False, *, exact: bool = False) -> Values:
-        """Builds a column by parsing JSON. Nulls and ``null`` are absent. bulk: see `of_bulk`. exact: see `parse`."""
+    def of_json(
+        cls, texts: pa.Array | pa.ChunkedArray, bulk: bool = False, *, exact: bool = False
+    ) -> Values:
+        """Builds a column by parsing JSON.
+
+        Nulls and ``null`` are absent. bulk: see `of_bulk`. exact: see `parse`.
+        """
         numbers = _numbers(_combine_chunks(texts)) if _varies(texts) else None
         if numbers is not None and (numbers.type == pa.int64() or not exact):
             return cls.of_numbers(numbers, bulk=True)
@@ -96,12 +108,16 @@ class Values:
         """Builds a column from Python values. None is absent."""
         if None in items:
             table = np.cumsum([item is not None for item in items], dtype=np.int32) - 1
-            codes = np.append(np.where([item is None for item in items], -1, table), -1).astype(np.int32)[codes]
+            codes = np.append(np.where([item is None for item in items], -1, table), -1).astype(
+                np.int32
+            )[codes]
             items = [item for item in items if item is not None]
         kinds = set(map(type, items))
         if kinds <= {str}:
             return cls(codes, pa.array(items, pa.string()))
-        return cls(codes, pa.array(items, pa.int64()) if kinds == {int} and are_int64(items) else items)
+        return cls(
+            codes, pa.array(items, pa.int64()) if kinds == {int} and are_int64(items) else items
+        )
 
     @classmethod
     def constant(cls, item: Any, rows: int) -> Values:
@@ -115,10 +131,18 @@ class Values:
 
     @classmethod
     def listed(cls, members: Sequence[Values]) -> Values:
-        """Collects the members' values into one list per row. The result is absent if all members are."""
-        combinations, codes = np.unique(np.stack([member.codes for member in members]), axis=1, return_inverse=True)
+        """Collects the members' values into one list per row.
+
+        The result is absent if all members are.
+        """
+        combinations, codes = np.unique(
+            np.stack([member.codes for member in members]), axis=1, return_inverse=True
+        )
         lists = [
-            [None if code < 0 else member.items[code] for member, code in zip(members, combination, strict=True)]
+            [
+                None if code < 0 else member.items[code]
+                for member, code in zip(members, combination, strict=True)
+            ]
             for combination in combinations.T.tolist()
         ]
         return cls.of(
@@ -134,7 +158,9 @@ class Values:
         """The distinct values as Python objects. Whole numbers are integers."""
         if isinstance(self.distinct, list):
             return self.distinct
-        items: list[Any] = (spell_instants(self.distinct) if self.are_instants else self.distinct).to_pylist()
+        items: list[Any] = (
+            spell_instants(self.distinct) if self.are_instants else self.distinct
+        ).to_pylist()
         return list(map(whole, items)) if pa.types.is_floating(self.distinct.type) else items
 
     @cached_property
@@ -149,14 +175,19 @@ class Values:
 
     @property
     def are_instants(self) -> bool:
-        """Whether the values are a table's timestamps. They stand for their spelling in ISO 8601."""
+        """Whether the values are a table's timestamps.
+
+        They stand for their spelling in ISO 8601.
+        """
         return isinstance(self.distinct, pa.TimestampArray)
 
     def integers(self) -> Int64:
         """Returns each row's integer, or 0 if it is absent. The array may be shared."""
         distinct = numbers_of(self.distinct) if len(self.distinct) else np.zeros(0, np.int64)
         is_in_row_order = (
-            0 < len(self) == len(distinct) and self.codes[0] == 0 and (self.codes[1:] > self.codes[:-1]).all()
+            0 < len(self) == len(distinct)
+            and self.codes[0] == 0
+            and (self.codes[1:] > self.codes[:-1]).all()
         )
         return distinct if is_in_row_order else np.append(distinct, 0)[self.codes]
 
@@ -175,7 +206,9 @@ class Values:
         return Values.of(self.codes, list(map(change, self.items)))
 
     def only(self, rows: Bool) -> Values:
-        """Keeps the values of the given rows, makes the others absent, and drops distinct values that become unused."""
+        """Keeps the values of the given rows, makes the others absent, and drops distinct values
+        that become unused.
+        """
         if rows.all():
             return self
         return Values(np.where(rows, self.codes, -1), self.distinct, self.unique).without_unused()
@@ -207,7 +240,9 @@ class Values:
     def among(self, wanted: Collection[str]) -> Bool:
         """Returns which rows have one of the given strings as their value."""
         if self.is_text:
-            is_wanted = numbers_of(pc.is_in(self.distinct, value_set=pa.array(list(wanted), pa.string())))
+            is_wanted = numbers_of(
+                pc.is_in(self.distinct, value_set=pa.array(list(wanted), pa.string()))
+            )
         else:
             is_wanted = np.array([text in wanted for text in self.labels], np.bool_)
         if is_wanted.all():
@@ -215,7 +250,8 @@ class Values:
         if np.count_nonzero(is_wanted) > 4:
             return np.append(is_wanted, False)[self.codes]
         rows = np.zeros(len(self), np.bool_)
-        for code in np.flatnonzero(is_wanted).tolist():  # Comparing is ten times as fast as looking up.
+        # Comparing is ten times as fast as looking up.
+        for code in np.flatnonzero(is_wanted).tolist():
             rows |= self.codes == code
         return rows
 
@@ -239,7 +275,9 @@ class Values:
 
 def spell_instants(instants: pa.Array) -> pa.Array:
     """Writes timestamps in ISO 8601, with all their digits."""
-    texts = pc.replace_substring(instants.cast(pa.timestamp(instants.type.unit)).cast(pa.string()), " ", "T")
+    texts = pc.replace_substring(
+        instants.cast(pa.timestamp(instants.type.unit)).cast(pa.string()), " ", "T"
+    )
     return pc.binary_join_element_wise(texts, "Z" if instants.type.tz else "", "")
 
 
@@ -258,7 +296,9 @@ def are_int64(numbers: Collection[int]) -> bool:
 
 
 def parse(text: str, *, exact: bool = False) -> Any:
-    """Parses JSON with integers of any size. Raises ValueError if it is invalid or nested too deeply.
+    """Parses JSON with integers of any size.
+
+    Raises ValueError if it is invalid or nested too deeply.
 
     exact: other numbers keep their spelling. Otherwise 1.0 is 1.
     """
@@ -294,7 +334,11 @@ def _count_present(cells: pa.Array) -> Codes:
 
 def _mostly_distinct(texts: pa.Array) -> bool:
     """Whether a long column has so many distinct strings that a dictionary would not pay."""
-    if len(texts) < LONG or texts.type not in (pa.string(), pa.large_string()) or texts.nbytes >= 2**31:
+    if (
+        len(texts) < LONG
+        or texts.type not in (pa.string(), pa.large_string())
+        or texts.nbytes >= 2**31
+    ):
         return False
     sample = texts[len(texts) // 2 :][: LONG // 2]
     return bool(2 * pc.count_distinct(sample).as_py() > len(sample))
@@ -318,7 +362,9 @@ def _numbers(texts: pa.Array) -> pa.Array | None:
     start = [text for text in texts[:SAMPLE].to_pylist() if text is not None]
     if not all(text[0] in "-0123456789" for text in start):
         return None  # a cast that fails takes as long as one that succeeds
-    for kind in (pa.float64(),) if any("." in text for text in start) else (pa.int64(), pa.float64()):
+    for kind in (
+        (pa.float64(),) if any("." in text for text in start) else (pa.int64(), pa.float64())
+    ):
         try:
             numbers = texts.cast(kind)
         except pa.ArrowInvalid:
@@ -329,7 +375,10 @@ def _numbers(texts: pa.Array) -> pa.Array | None:
 
 
 def _parse_all(distinct: pa.StringArray) -> Any:
-    """Parses JSON strings. Returns an Arrow array if one type holds all values, which avoids an object per value."""
+    """Parses JSON strings.
+
+    Returns an Arrow array if one type holds all values, which avoids an object per value.
+    """
     if not len(distinct):
         return distinct
     if distinct[0].as_py()[0] == '"':

@@ -33,7 +33,8 @@ class Clocks:
 
     Attributes
     ----------
-    row, name, value: integers, shape (m,): each entry's event, its component as an index into `names`, and its value.
+    row, name, value: integers, shape (m,): each entry's event, its component as an index into
+        `names`, and its value.
     bad: shape (n,): which events have no readable clock.
     """
 
@@ -46,7 +47,9 @@ class Clocks:
     @cached_property
     def lengths(self) -> Int64:
         """Shape (n,): the number of entries in each clock."""
-        return np.diff(np.searchsorted(self.row, np.arange(len(self.bad) + 1, dtype=self.row.dtype)))
+        return np.diff(
+            np.searchsorted(self.row, np.arange(len(self.bad) + 1, dtype=self.row.dtype))
+        )
 
     def take(self, rows: Int64) -> Clocks:
         """Returns the clocks of some events, which must be in ascending order."""
@@ -55,11 +58,14 @@ class Clocks:
         new = np.full(len(self.bad), -1, np.int64)
         new[rows] = np.arange(len(rows))
         kept = new[self.row] >= 0
-        return Clocks(self.names, new[self.row[kept]], self.name[kept], self.value[kept], self.bad[rows])
+        return Clocks(
+            self.names, new[self.row[kept]], self.name[kept], self.value[kept], self.bad[rows]
+        )
 
 
 def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
-    """Parses the clocks in the given byte ranges: JSON objects of integers, maybe with escaped quotes. O(bytes).
+    """Parses the clocks in the given byte ranges: JSON objects of integers, maybe with escaped
+    quotes. O(bytes).
 
     kernel: kernels/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
     """
@@ -67,8 +73,12 @@ def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None =
     return _parse_unusual(clocks, data, spans) if clocks.bad.any() else clocks
 
 
-def read_usual_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
-    """Like `read_clocks`, but a clock is also bad if it has a negative or huge number, or an escape in a name."""
+def read_usual_clocks(
+    data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None
+) -> Clocks:
+    """Like `read_clocks`, but a clock is also bad if it has a negative or huge number, or an escape
+    in a name.
+    """
     length = int((spans[:, 1] - spans[:, 0]).sum())
     kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
     most = length // 4 + 1  # An entry takes more than four bytes.
@@ -104,11 +114,19 @@ def _parse_unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Cl
         if entries is not None:
             clocks.bad[row] = False
             rows.append(np.full(len(entries), row, np.int64))
-            names.append(np.array([codes.setdefault(name, len(codes)) for name in entries], np.int64))
+            names.append(
+                np.array([codes.setdefault(name, len(codes)) for name in entries], np.int64)
+            )
             values.append(np.array(list(entries.values()), np.int64))
     row_of = np.concatenate(rows)
     order = order_by(row_of)
-    return Clocks(list(codes), row_of[order], np.concatenate(names)[order], np.concatenate(values)[order], clocks.bad)
+    return Clocks(
+        list(codes),
+        row_of[order],
+        np.concatenate(names)[order],
+        np.concatenate(values)[order],
+        clocks.bad,
+    )
 
 
 def _parse(text: str) -> dict[str, int] | None:
@@ -118,16 +136,25 @@ def _parse(text: str) -> dict[str, int] | None:
             clock = json.loads(written)
         except (ValueError, RecursionError):
             continue
-        numbers = isinstance(clock, dict) and all(type(n) is int and -(2**63) <= n < 2**63 for n in clock.values())
-        return {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()} if numbers else None
+        numbers = isinstance(clock, dict) and all(
+            type(n) is int and -(2**63) <= n < 2**63 for n in clock.values()
+        )
+        return (
+            {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()}
+            if numbers
+            else None
+        )
     return None
 
 
-_ENTRY = re.compile(r"""(?:"([^"]+)"|'([^']+)'|(?<![\w.-])([\w.-]{1,200}))\s*(?::|=>?|->)\s*(\d+)""")
+_ENTRY = re.compile(
+    r"""(?:"([^"]+)"|'([^']+)'|(?<![\w.-])([\w.-]{1,200}))\s*(?::|=>?|->)\s*(\d+)"""
+)
 
 
 def parse_clock(value: Any) -> list[int] | dict[str, int]:
-    """Parses a list or an object of counts, also as printed: ``(1, 0)``, ``1|0``, ``{P1: 1}``, ``map[a:1 b:0]``.
+    """Parses a list or an object of counts, also as printed: ``(1, 0)``, ``1|0``, ``{P1: 1}``,
+    ``map[a:1 b:0]``.
 
     A missing member counts as 0. Raises ValueError or TypeError for anything else.
     """
@@ -137,17 +164,22 @@ def parse_clock(value: Any) -> list[int] | dict[str, int]:
     if isinstance(value, str):
         text = re.sub(r"^\w+(?=[(\[{])", "", value.strip().replace('\\"', '"'))
         entries = {"".join(name): number for *name, number in _ENTRY.findall(text)}
-        if re.search(r"[^\s,;|()<>\[\]{}]", _ENTRY.sub("", text) if entries else re.sub(r"\d", "", text)):
+        if re.search(
+            r"[^\s,;|()<>\[\]{}]", _ENTRY.sub("", text) if entries else re.sub(r"\d", "", text)
+        ):
             raise ValueError(value)
         value = entries or ({} if text == "{}" else re.findall(r"\d+", text))
     return (
-        dict(zip(map(str, value), _counts(value.values()), strict=True)) if isinstance(value, dict) else _counts(value)
+        dict(zip(map(str, value), _counts(value.values()), strict=True))
+        if isinstance(value, dict)
+        else _counts(value)
     )
 
 
 def _counts(value: Any) -> list[int]:
     counts = [
-        0 if n is None else int(n) if isinstance(n, str) or (type(n) is float and n % 1 == 0) else n for n in value
+        0 if n is None else int(n) if isinstance(n, str) or (type(n) is float and n % 1 == 0) else n
+        for n in value
     ]
     if not all(type(n) is int and -(2**63) <= n < 2**63 for n in counts):
         raise ValueError(value)
@@ -167,10 +199,12 @@ class Ordered:
 
 
 def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Ordered:
-    """Derives the processes and the clock column, and orders each process's events by its own component.
+    """Derives the processes and the clock column, and orders each process's events by its own
+    component.
 
-    A host that appears only in clocks becomes a process without events. A host named `nemesis` is renamed. Events with
-    equal own components stay in file order. A missing component counts as 0, as in ShiViz. O(n log n + entries).
+    A host that appears only in clocks becomes a process without events. A host named `nemesis` is
+    renamed. Events with equal own components stay in file order. A missing component counts as 0,
+    as in ShiViz. O(n log n + entries).
 
     Raises
     ------
@@ -180,7 +214,9 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     order = list(dict.fromkeys([*processes, *_in_order_of_appearance(hosts), *clocks.names]))
     names = tuple(f"{name} (host)" if name == NEMESIS else name for name in order)
     code = {name: k for k, name in enumerate(order)}
-    process = np.array([code.get(text, -1) for text in hosts.texts.to_pylist()], np.int32)[hosts.values]
+    process = np.array([code.get(text, -1) for text in hosts.texts.to_pylist()], np.int32)[
+        hosts.values
+    ]
     component = np.array([code[name] for name in clocks.names] or [0], np.int32).take(clocks.name)
     own = np.zeros(len(hosts), np.int64)
     mine = np.flatnonzero(component == np.repeat(process, clocks.lengths))
@@ -222,7 +258,10 @@ def _to_lists(clocks: Clocks, component: NDArray[np.int32]) -> ListColumn:
     offsets = entries.offsets()
     if offsets[-1] > MAX_ENTRIES:
         raise TracekitError(
-            "TK205", "the vector clocks are too large", found=f"{offsets[-1]:,} entries", want=f"{MAX_ENTRIES:,}"
+            "TK205",
+            "the vector clocks are too large",
+            found=f"{offsets[-1]:,} entries",
+            want=f"{MAX_ENTRIES:,}",
         )
     return entries.lists_at(offsets)
 
@@ -233,12 +272,21 @@ def narrow_to_32_bits(values: NDArray[Any]) -> NDArray[Any]:
     return values.astype(np.int32 if fits else np.int64, copy=False)
 
 
-def _describe_convention(names: Sequence[str], process: NDArray[np.int32], own: Int64) -> tuple[str, ...]:
+def _describe_convention(
+    names: Sequence[str], process: NDArray[np.int32], own: Int64
+) -> tuple[str, ...]:
     """Describes how the file numbers a process's own events."""
     if not len(own):
         return ()
     first = np.full(len(names), np.iinfo(np.int64).max)
     np.minimum.at(first, process, own)
     starts = np.unique(first[np.unique(process)]).tolist()
-    what = f"{starts[0]}" if len(starts) == 1 else f"{starts[0]} to {starts[-1]}, depending on the process"
-    return ("each process's events are ordered by its own clock component", f"vector clocks start at {what}")
+    what = (
+        f"{starts[0]}"
+        if len(starts) == 1
+        else f"{starts[0]} to {starts[-1]}, depending on the process"
+    )
+    return (
+        "each process's events are ordered by its own clock component",
+        f"vector clocks start at {what}",
+    )

@@ -1,4 +1,6 @@
-"""One canonical string for each JSON value, however a recorder wrote it: ``1.10`` equals ``1.1``, and 1 equals 1.0."""
+"""One canonical string for each JSON value, however a recorder wrote it: ``1.10`` equals ``1.1``,
+and 1 equals 1.0.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,8 @@ from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
 from tracekit.trace.columns import AnyColumn, Column, matching
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
-"""Matches strings that are canonical, if they are JSON at all: lists of integers and of strings without escapes."""
+"""Matches strings that are canonical, if they are JSON at all: lists of integers and of strings
+without escapes."""
 
 BYTES_PER_STEP = 4
 """Scanning this many bytes costs about as much as one event does in other kernels."""
@@ -45,7 +48,10 @@ def has_unusual_numbers(column: Column | None) -> bool:
 
 
 def value_columns(value: AnyColumn, *, as_integers: bool = False) -> Mapping[str, AnyColumn]:
-    """Returns the columns of a trace for the values that a reader has parsed. See `tracekit.trace.whole_numbers`."""
+    """Returns the columns of a trace for the values that a reader has parsed.
+
+    See `tracekit.trace.whole_numbers`.
+    """
     if not isinstance(value, Column) or not has_unusual_numbers(value):
         return {"value": value}
     from tracekit.trace.whole_numbers import set_spelling_aside
@@ -54,7 +60,10 @@ def value_columns(value: AnyColumn, *, as_integers: bool = False) -> Mapping[str
 
 
 def canonical(column: Column) -> Column:
-    """Rewrites a column of JSON so that equal values have equal strings. Invalid JSON is left as it is. O(n)."""
+    """Rewrites a column of JSON so that equal values have equal strings.
+
+    Invalid JSON is left as it is. O(n).
+    """
     if column.texts is None:
         return column
     odd = np.flatnonzero(~matching(column.texts, PLAIN))
@@ -83,10 +92,15 @@ def _bytes_of(texts: pa.Array) -> tuple[bytes, Int64]:
     return data.to_pybytes() if data else b"", np.stack([bounds[:-1], bounds[1:]], axis=1)
 
 
-def rewrite_in_bulk(data: bytes | bytearray, spans: Int64, exact: bool = False) -> tuple[Bool, pa.LargeStringArray]:
-    """Converts the byte ranges that hold a valid list or object with nothing unusual in it. O(bytes).
+def rewrite_in_bulk(
+    data: bytes | bytearray, spans: Int64, exact: bool = False
+) -> tuple[Bool, pa.LargeStringArray]:
+    """Converts the byte ranges that hold a valid list or object with nothing unusual in it.
 
-    Returns which ranges were converted, and their canonical JSON. A few are not worth it, and are all left out.
+    O(bytes).
+
+    Returns which ranges were converted, and their canonical JSON. A few are not worth it, and are
+    all left out.
     """
     is_written = np.zeros(len(spans), np.bool_)
     work = int((spans[:, 1] - spans[:, 0]).sum()) // BYTES_PER_STEP
@@ -95,17 +109,29 @@ def rewrite_in_bulk(data: bytes | bytearray, spans: Int64, exact: bool = False) 
     counts = np.empty(len(spans), np.int64)
     types = np.empty(len(spans), np.int8)
     cells = np.empty((len(spans), 3), np.int64)
-    kernels("json_values", work).elements(data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells)
+    kernels("json_values", work).elements(
+        data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells
+    )
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
-    kind, _, texts = write_canonical(kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False, exact)
+    kind, _, texts = write_canonical(
+        kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False, exact
+    )
     is_written[nested[kind == edn.TEXT]] = True
     return is_written, texts
 
 
 def write_canonical(
-    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, as_numbers: bool, exact: bool
+    kernel: Kernels,
+    data: bytes | bytearray,
+    syntax: int,
+    spans: Int64,
+    as_numbers: bool,
+    exact: bool,
 ) -> tuple[Int8, Int64, pa.LargeStringArray]:
-    """Calls ``canonical`` of kernels/edn.py. Returns each value's kind and number, and the JSON of each TEXT."""
+    """Calls ``canonical`` of kernels/edn.py.
+
+    Returns each value's kind and number, and the JSON of each TEXT.
+    """
     sizes = spans[:, 1] - spans[:, 0]
     longest = int(sizes.max(initial=0))
     out = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8)
@@ -118,7 +144,11 @@ def write_canonical(
     count = kernel.canonical(
         data, syntax, spans, int(as_numbers), int(exact), kind, number, out, ends[1:], stack, marks
     )
-    return kind, number, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
+    return (
+        kind,
+        number,
+        pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out)),
+    )
 
 
 def json_text(value: Any) -> str:
@@ -131,11 +161,14 @@ def json_text(value: Any) -> str:
     return _ENCODER.encode(replace_floats(value, whole)) if ".0" in text or "e+" in text else text
 
 
-_ENCODER = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+_ENCODER = json.JSONEncoder(
+    sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False
+)
 
 
 def plain(value: Any) -> Any:
-    """Converts a Python value to one that JSON can hold: bytes to strings, sets to sorted lists, dataclasses to dicts.
+    """Converts a Python value to one that JSON can hold: bytes to strings, sets to sorted lists,
+    dataclasses to dicts.
 
     Raises TypeError for other objects, because equal ones need not have the same `repr`.
     """
@@ -148,7 +181,11 @@ def plain(value: Any) -> Any:
     if isinstance(value, str | bytes | bytearray):
         data = value.encode("utf-8", "backslashreplace") if isinstance(value, str) else value
         return data.decode("utf-8", "backslashreplace")
-    if isinstance(value, Decimal) and value.is_finite() and value not in (int(value), Decimal(repr(float(value)))):
+    if (
+        isinstance(value, Decimal)
+        and value.is_finite()
+        and value not in (int(value), Decimal(repr(float(value))))
+    ):
         return Numeral(format(value, "f").rstrip("0"))  # A float would round it.
     if isinstance(value, int | float | Decimal):
         if not math.isfinite(value):
@@ -164,7 +201,11 @@ def plain(value: Any) -> Any:
         members = [plain(member) for member in list(value)]
         return sorted(members, key=json_text) if isinstance(value, Set) else members
     if dataclasses.is_dataclass(value):
-        return {field.name: plain(getattr(value, field.name)) for field in dataclasses.fields(value) if field.compare}
+        return {
+            field.name: plain(getattr(value, field.name))
+            for field in dataclasses.fields(value)
+            if field.compare
+        }
     raise TypeError(f"a value of type {type(value).__name__} cannot be recorded")
 
 

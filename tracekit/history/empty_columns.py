@@ -1,4 +1,6 @@
-"""An empty column records no more than a missing one, so it is removed before any check can take it for evidence."""
+"""An empty column records no more than a missing one, so it is removed before any check can take it
+for evidence.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,9 @@ from tracekit.vocabulary import find_vocabulary
 
 
 def drop_empty_columns(trace: Trace) -> Trace:
-    """Removes the columns in which every cell is null or the empty string. Returns the same trace if there are none.
+    """Removes the columns in which every cell is null or the empty string.
+
+    Returns the same trace if there are none.
 
     A part of a larger run keeps the columns that have values elsewhere.
     """
@@ -56,7 +60,8 @@ def _records_nothing(trace: Trace, name: str) -> bool:
     vocabulary = find_vocabulary(domain) if dot else None
     if vocabulary is not None and name in vocabulary.empty_means_none:
         return not column.present.any()
-    # Values are JSON, and "" may really be written and read. It is a filler if even the invocation of a read has it.
+    # Values are JSON, and "" may really be written and read. It is a filler if even the invocation
+    # of a read has it.
     if name == "value" and is_empty(column, '""') and column.present[_invokes_read(trace)].any():
         return True
     return is_empty(column)
@@ -72,4 +77,6 @@ def _invokes_read(trace: Trace) -> Bool:
 def _without(trace: Trace, names: set[str]) -> Trace:
     if not names or not len(trace):
         return trace
-    return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
+    return replace(
+        trace, columns={name: column for name, column in trace.columns.items() if name not in names}
+    )

@@ -23,9 +23,34 @@ from tracekit.trace.trace import Trace
 Values: TypeAlias = "list[Any] | pa.Array"
 REQUIRED = ("client", "f", "start", "end")
 Outcome = Literal["ok", "fail", "info"]
-READS = ("read", "get", "dequeue", "deq", "receive", "consume", "drain", "peek", "pop", "top", "poll", "generate")
+READS = (
+    "read",
+    "get",
+    "dequeue",
+    "deq",
+    "receive",
+    "consume",
+    "drain",
+    "peek",
+    "pop",
+    "top",
+    "poll",
+    "generate",
+)
 """Calls of the built-in models that have a result but no argument."""
-WRITES = ("write", "put", "append", "enqueue", "enq", "send", "publish", "ack", "nack", "push", "insert")
+WRITES = (
+    "write",
+    "put",
+    "append",
+    "enqueue",
+    "enq",
+    "send",
+    "publish",
+    "ack",
+    "nack",
+    "push",
+    "insert",
+)
 """Calls that have an argument and whose result means nothing."""
 
 
@@ -35,12 +60,14 @@ class Operation(NamedTuple):
     Attributes
     ----------
     client: who made the call.
-    f, key: the function and the object; None if there is only one object. docs/reference/models.md lists the functions.
+    f, key: the function and the object; None if there is only one object. docs/reference/models.md
+        lists the functions.
     value: the value written or read; ``(old, new)`` for a cas; the micro-operations for a ``txn``.
-    start, end: times on one clock, as integers (nanoseconds), floats (seconds) or datetimes. The end is None if the
-        call never returned.
+    start, end: times on one clock, as integers (nanoseconds), floats (seconds) or datetimes. The
+        end is None if the call never returned.
     outcome: ``fail`` if the call certainly had no effect, ``info`` if that is unknown.
-    answer: the result of a call that also has an argument, such as ``contains``. Then `value` is the argument.
+    answer: the result of a call that also has an argument, such as ``contains``. Then `value` is
+        the argument.
     """
 
     client: str | int
@@ -54,19 +81,30 @@ class Operation(NamedTuple):
 
 
 def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
-    """Converts operations into columns. Raises TracekitError TK321 for a row that is not an operation."""
+    """Converts operations into columns.
+
+    Raises TracekitError TK321 for a row that is not an operation.
+    """
     operations = []
     optional: dict[str, Any] = {"key": None, "value": None}
     for number, row in enumerate(rows):
         try:
-            operations.append(Operation(**{**optional, **row}) if isinstance(row, Mapping) else Operation(*row))
+            operations.append(
+                Operation(**{**optional, **row}) if isinstance(row, Mapping) else Operation(*row)
+            )
         except TypeError:
-            raise _wrong(number, "this is not an operation", row, "(client, f, key, value, start, end)") from None
-    return {name: [row[place] for row in operations] for place, name in enumerate(Operation._fields)}
+            raise _wrong(
+                number, "this is not an operation", row, "(client, f, key, value, start, end)"
+            ) from None
+    return {
+        name: [row[place] for row in operations] for place, name in enumerate(Operation._fields)
+    }
 
 
 def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
-    """A trace with an invocation for each operation, and a completion if it ended. `op` is its row. O(n log n).
+    """A trace with an invocation for each operation, and a completion if it ended.
+
+    `op` is its row. O(n log n).
 
     columns: the fields of `Operation`, including at least the `REQUIRED` ones.
 
@@ -79,7 +117,10 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
         return TraceBuilder().build(path="history")
     columns = {**dict.fromkeys(Operation._fields, pa.nulls(n, pa.string())), **columns}
     client, f, outcome = (_texts(columns[name], str) for name in ("client", "f", "outcome"))
-    _require(numbers_of(client.is_valid()) & numbers_of(f.is_valid()), "the operation has no client or no f")
+    _require(
+        numbers_of(client.is_valid()) & numbers_of(f.is_valid()),
+        "the operation has no client or no f",
+    )
     outcome = outcome.fill_null("ok")
     _require(_among(outcome, get_args(Outcome)), "the outcome is not ok, fail or info")
     start, end, ended = _times(columns["start"], columns["end"])
@@ -87,7 +128,8 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
         f, _texts(columns["value"], exact_json.dumps), _texts(columns["answer"], exact_json.dumps)
     )
 
-    # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation comes first.
+    # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation
+    # comes first.
     rank = inverse_permutation(order_by(start, ~ended, end))
     time = np.concatenate([start, end])
     rows = order_by(time, np.tile(rank, 2))
@@ -102,18 +144,26 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
         "key": key_texts(columns["key"]).take(op),
         "value": pa.concat_arrays([argument, answer]).take(rows),
     }
-    trace = assemble({name: from_arrow(array) for name, array in events.items()}, at="history", path="history")
+    trace = assemble(
+        {name: from_arrow(array) for name, array in events.items()}, at="history", path="history"
+    )
     return spell_out_nil(trace)
 
 
 def key_texts(keys: Values) -> pa.Array:
-    """Converts keys to a column. Unless all are strings, all become JSON, so that 1 and "1" stay different."""
+    """Converts keys to a column.
+
+    Unless all are strings, all become JSON, so that 1 and "1" stay different.
+    """
     texts = _texts(keys, json_text)
     return _texts(keys, str) if pc.all(pc.starts_with(texts, '"')).as_py() else texts
 
 
 def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, pa.Array]:
-    """Splits values into arguments and results. If a call's name does not say which one its value is, it is both."""
+    """Splits values into arguments and results.
+
+    If a call's name does not say which one its value is, it is both.
+    """
     f = pc.utf8_lower(f)
     apart = _among(f, f.filter(answer.is_valid()).unique().to_pylist())
     reads = _among(f, READS)
@@ -124,9 +174,14 @@ def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, p
 
 
 def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
-    """The starts and ends in nanoseconds, and which operations ended. The others get their start as their end."""
+    """The starts and ends in nanoseconds, and which operations ended.
+
+    The others get their start as their end.
+    """
     try:
-        start, end = (pa.array(v, from_pandas=True) if isinstance(v, list) else v for v in (starts, ends))
+        start, end = (
+            pa.array(v, from_pandas=True) if isinstance(v, list) else v for v in (starts, ends)
+        )
         _require(numbers_of(start.is_valid()), "the operation has no start")
         if pa.types.is_floating(end.type):
             end = pc.if_else(pc.is_finite(end), end, None)
@@ -151,8 +206,8 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
 def _nanoseconds(times: Any, counted: bool) -> Int64:
     """Converts times to nanoseconds.
 
-    counted: whether the starts were integers. Then integral ends are too, since pandas makes them floats if one is
-        null.
+    counted: whether the starts were integers. Then integral ends are too, since pandas makes them
+        floats if one is null.
     """
     kind = times.dtype.kind
     if kind in "mM":
@@ -169,7 +224,10 @@ def _nanoseconds(times: Any, counted: bool) -> Int64:
 
 
 def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
-    """Converts every value except None to a string. Each distinct value of an Arrow column is converted only once."""
+    """Converts every value except None to a string.
+
+    Each distinct value of an Arrow column is converted only once.
+    """
     if not isinstance(values, list):
         if pa.types.is_integer(values.type) or pa.types.is_null(values.type):
             return values.cast(pa.string())
@@ -182,7 +240,9 @@ def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
         try:
             texts.append(None if value is None else write(plain(value)))
         except TypeError as error:
-            raise _wrong(number, str(error), value, "numbers, strings, bytes, or lists and dicts of these") from None
+            raise _wrong(
+                number, str(error), value, "numbers, strings, bytes, or lists and dicts of these"
+            ) from None
     return pa.array(texts, pa.string())
 
 
@@ -193,7 +253,9 @@ def _among(texts: pa.Array, some: Sequence[str]) -> Bool:
 def _require(fine: Bool, summary: str) -> None:
     if not fine.all():
         want = "(client, f, key, value, start, end)"
-        raise TracekitError("TK321", summary, at=f"operation {int(fine.argmin())}, counting from 0", want=want)
+        raise TracekitError(
+            "TK321", summary, at=f"operation {int(fine.argmin())}, counting from 0", want=want
+        )
 
 
 def _wrong(number: int, summary: str, found: Any, want: str) -> TracekitError:

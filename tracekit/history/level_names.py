@@ -18,13 +18,19 @@ USUAL_NAMES = {
     "repeatable-read": "pl-2.99 repeatable-reads rr",
     "snapshot": "si pl-si",
     "serializable": "pl-3 ser conflict-serializable one-copy-serializable 1sr",
-    "strict-serializable": "pl-ss sser strong-serializable strictly-serializable strict-1sr external",
+    "strict-serializable": (
+        "pl-ss sser strong-serializable strictly-serializable strict-1sr external"
+    ),
 }
 """By our name, the others. Endings such as ``-isolation`` need not be listed."""
 
 
 def own_name(name: str) -> str:
-    """Returns our name for a model or level such as ``snapshot-isolation`` or ``READ COMMITTED``, if it has another."""
+    """Returns our name for a model or level such as ``snapshot-isolation`` or ``READ COMMITTED``,
+    if it has another.
+    """
     plain = re.sub(r"[\s_]+", "-", name.strip().lstrip(":").lower())
-    plain = re.sub(r"i[sz]ab(?:le|ility)", "izable", re.sub(r"-(?:isolation|consistency)$", "", plain))
+    plain = re.sub(
+        r"i[sz]ab(?:le|ility)", "izable", re.sub(r"-(?:isolation|consistency)$", "", plain)
+    )
     return next((own for own, others in USUAL_NAMES.items() if plain in others.split()), plain)

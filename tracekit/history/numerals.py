@@ -1,13 +1,15 @@
 """Decides which spellings of a number are the same value in a run.
 
-A store may return 1.0 for 1, so two spellings of one number are usually one value. They stay apart if:
+A store may return 1.0 for 1, so two spellings of one number are usually one value. They stay apart
+if:
 
 - the run writes both to one key, as with the releases 1.1 and 1.10;
-- the run also has values that are text, such as 1.0.3, and they differ by more than a final ``.0``; or
+- the run also has values that are text, such as 1.0.3, and they differ by more than a final ``.0``;
+  or
 - they are different numbers, which only rounding to a float would make equal.
 
-Only the whole run can tell, since each client may have a log of its own. Checks compare canonical JSON, so a spelling
-that must stay apart from the canonical one becomes a string.
+Only the whole run can tell, since each client may have a log of its own. Checks compare canonical
+JSON, so a spelling that must stay apart from the canonical one becomes a string.
 """
 
 from __future__ import annotations
@@ -48,7 +50,8 @@ NOT_TEXT = rf'^\s*(?:[\[{{]|(?:{NUMBER}|true|false|null|nil|"")?\s*$)'
 class Uses(NamedTuple):
     """The values of a run's events or micro-operations. All fields have one entry for each.
 
-    key: a number for the key. is_argument, is_result: whether a client passed the value, or got it back.
+    key: a number for the key. is_argument, is_result: whether a client passed the value, or got it
+        back.
     """
 
     value: Column
@@ -61,7 +64,9 @@ class Uses(NamedTuple):
         """Returns the uses by calls whose names match an expression."""
         if self.f is None or self.f.texts is None:
             return np.zeros(len(self.key), np.bool_)
-        is_chosen: Bool = np.append(matching(self.f.texts, f"(?i)^:?(?:{names})$"), False)[self.f.values]
+        is_chosen: Bool = np.append(matching(self.f.texts, f"(?i)^:?(?:{names})$"), False)[
+            self.f.values
+        ]
         return is_chosen
 
 
@@ -92,7 +97,9 @@ def settle_numerals(trace: Trace, *, are_numbers: bool) -> Trace:
     if steps is not None and isinstance(steps.items, dict) and "value" in steps.items:
         values = keep_apart(_uses_in_steps(trace, steps, partner))
         if "txn" in columns or values is not steps.items["value"]:
-            columns["txn"] = replace(steps, items={**steps.items, "value": _canonical_column(values)})
+            columns["txn"] = replace(
+                steps, items={**steps.items, "value": _canonical_column(values)}
+            )
     return replace(trace, columns=columns, inferred=(*trace.inferred, *dict.fromkeys(notes)))
 
 
@@ -101,8 +108,12 @@ def _doubt_part(uses: Uses) -> Iterator[Guess]:
     if Spellings(uses).respelled:
         advice = "analyze the run without --max-memory or --follow"
         evidence = "the run spells a number in two ways, and was not seen as a whole"
-        other = Alternative("they are different values", evidence, advice, reverses=(PASS,), fields=("value", "txn"))
-        yield Guess(Assumed.READER, "two spellings of a number are one value", "assumed", advice, [other])
+        other = Alternative(
+            "they are different values", evidence, advice, reverses=(PASS,), fields=("value", "txn")
+        )
+        yield Guess(
+            Assumed.READER, "two spellings of a number are one value", "assumed", advice, [other]
+        )
 
 
 def _find_partners(trace: Trace) -> Int64:
@@ -132,7 +143,13 @@ def _uses_in_events(trace: Trace, partner: Int64) -> Uses:
 
     value = trace.get("value") or Column(rows, np.zeros(len(rows), np.bool_))
     key = _key_numbers(of_call("key"), len(rows))
-    return Uses(value, of_call("f"), key, _are_arguments(trace, value.present, partner), trace.is_kind(Kind.OK))
+    return Uses(
+        value,
+        of_call("f"),
+        key,
+        _are_arguments(trace, value.present, partner),
+        trace.is_kind(Kind.OK),
+    )
 
 
 def _uses_in_steps(trace: Trace, steps: ListColumn, partner: Int64) -> Uses:
@@ -145,7 +162,11 @@ def _uses_in_steps(trace: Trace, steps: ListColumn, partner: Int64) -> Uses:
 
 
 def _key_numbers(key: Column | None, rows: int) -> Int64:
-    return np.zeros(rows, np.int64) if key is None else np.where(key.present, key.values, -1).astype(np.int64)
+    return (
+        np.zeros(rows, np.int64)
+        if key is None
+        else np.where(key.present, key.values, -1).astype(np.int64)
+    )
 
 
 def _canonical_column(column: Column) -> Column:
@@ -169,7 +190,9 @@ class Spellings:
         self.notes: dict[str, Statement] = {}
 
     def keep_apart(self) -> Column:
-        """Returns the column with a string in place of each numeral that differs from its canonical spelling."""
+        """Returns the column with a string in place of each numeral that differs from its canonical
+        spelling.
+        """
         column = self.uses.value
         if not len(self._rivals):
             return column
@@ -177,26 +200,40 @@ class Spellings:
         rows = np.flatnonzero(self._having(numbers) & ~self._is_arithmetic)
         if not len(rows):
             return column
-        pairs, pair_of_row = np.unique(np.stack([self.uses.key[rows], self.codes[rows]]), axis=1, return_inverse=True)
+        pairs, pair_of_row = np.unique(
+            np.stack([self.uses.key[rows], self.codes[rows]]), axis=1, return_inverse=True
+        )
         rewritten = [self._rewrite(key, code) for key, code in pairs.T.tolist()]
         codes = self.codes.copy()
         codes[rows] = len(self.texts) + pair_of_row.ravel()
-        return Column(codes, column.valid, pa.concat_arrays([self.texts, pa.array(rewritten, pa.string())]))
+        return Column(
+            codes, column.valid, pa.concat_arrays([self.texts, pa.array(rewritten, pa.string())])
+        )
 
     @cached_property
     def _rivals(self) -> pa.Table:
-        """Each `numeral` whose `number` has another spelling too, with the `code` of a value that contains it."""
+        """Each `numeral` whose `number` has another spelling too, with the `code` of a value that
+        contains it.
+        """
         codes = unique(self.codes[self.uses.value.present].astype(np.int64))
         texts = self.texts.take(codes)
-        tokens = pc.ascii_split_whitespace(pc.replace_substring_regex(texts, r'"(?:[^"\\]|\\.)*"|[\[\]{},:]', " "))
-        table = pa.table({"code": codes[numbers_of(pc.list_parent_indices(tokens))], "numeral": tokens.flatten()})
+        tokens = pc.ascii_split_whitespace(
+            pc.replace_substring_regex(texts, r'"(?:[^"\\]|\\.)*"|[\[\]{},:]', " ")
+        )
+        table = pa.table(
+            {"code": codes[numbers_of(pc.list_parent_indices(tokens))], "numeral": tokens.flatten()}
+        )
         table = table.filter(pc.match_substring_regex(table["numeral"], f"^{NUMBER}$"))
         numbers = pc.add(table["numeral"].cast(pa.float64()), 0.0)  # Adding turns -0.0 into 0.0.
-        return _with_several_spellings(table.append_column("number", numbers).filter(pc.is_finite(numbers)))
+        return _with_several_spellings(
+            table.append_column("number", numbers).filter(pc.is_finite(numbers))
+        )
 
     def _having(self, numbers: list[float]) -> Bool:
         """Returns the uses whose values contain one of the numbers."""
-        chosen = self._rivals.filter(pc.is_in(self._rivals["number"], pa.array(numbers, pa.float64())))
+        chosen = self._rivals.filter(
+            pc.is_in(self._rivals["number"], pa.array(numbers, pa.float64()))
+        )
         return isin(self.codes.astype(np.int64), numbers_of(chosen["code"].combine_chunks()))
 
     @cached_property
@@ -206,18 +243,25 @@ class Spellings:
     @cached_property
     def _is_arithmetic(self) -> Bool:
         uses = self.uses
-        has_no_counter = matching(self.texts, r"^\s*\[").any() or uses.of_calls("contains|set").any()
+        has_no_counter = (
+            matching(self.texts, r"^\s*\[").any() or uses.of_calls("contains|set").any()
+        )
         computes = uses.of_calls(ARITHMETIC if has_no_counter else f"add|{ARITHMETIC}")
         return isin(uses.key, uses.key[computes])
 
     @cached_property
     def _written_twice(self) -> set[tuple[int, float]]:
-        """Each key and number for which two spellings are written at the same position within a value."""
+        """Each key and number for which two spellings are written at the same position within a
+        value.
+        """
         written_codes = pa.array(self.codes[self._is_written].astype(np.int64))
         written = self._rivals.filter(pc.is_in(self._rivals["code"], written_codes))
         candidates = _with_several_spellings(written)["number"].unique().to_pylist()
         rows = self._is_written & self._having(candidates)
-        writes = np.unique(np.stack([self.uses.key[rows], self.codes[rows], self.uses.of_calls("cas")[rows]]), axis=1)
+        writes = np.unique(
+            np.stack([self.uses.key[rows], self.codes[rows], self.uses.of_calls("cas")[rows]]),
+            axis=1,
+        )
         spellings = defaultdict(set)
         for key, code, is_swap in writes.T.tolist():
             with suppress(ValueError, RecursionError):
@@ -225,11 +269,16 @@ class Spellings:
                 stored = value[-1] if is_swap and isinstance(value, list) else value
                 for position, numeral in _numerals_in(stored):
                     spellings[key, float(numeral), position].add(numeral)
-        return {(key, number) for (key, number, _), numerals in spellings.items() if len(numerals) > 1}
+        return {
+            (key, number) for (key, number, _), numerals in spellings.items() if len(numerals) > 1
+        }
 
     @cached_property
     def _has_text(self) -> bool:
-        """Whether some value that is written or read is text. A write's "OK" or an error does not count."""
+        """Whether some value that is written or read is text.
+
+        A write's "OK" or an error does not count.
+        """
         is_data = self._is_written | (self.uses.is_result & self.uses.of_calls("r|read|get"))
         return bool(np.append(~matching(self.texts, NOT_TEXT), False)[self.codes[is_data]].any())
 
@@ -245,12 +294,18 @@ class Spellings:
     def respelled(self) -> set[float]:
         """The numbers with spellings that differ by more than a final ``.0``."""
         shortened = pc.replace_substring_regex(self._rivals["numeral"], r"\.0$", "")
-        return set(_with_several_spellings(self._rivals.set_column(1, "numeral", shortened))["number"].to_pylist())
+        return set(
+            _with_several_spellings(self._rivals.set_column(1, "numeral", shortened))[
+                "number"
+            ].to_pylist()
+        )
 
     def _rewrite(self, key: int, code: int) -> str:
         text: str = self.texts[code].as_py()
         try:
-            rewritten = json_text(exact_json.replace_floats(exact_json.loads(text), partial(self._identify, key)))
+            rewritten = json_text(
+                exact_json.replace_floats(exact_json.loads(text), partial(self._identify, key))
+            )
             rewritten.encode()  # A column cannot hold half of a surrogate pair.
         except (ValueError, RecursionError):
             return text
@@ -272,7 +327,9 @@ class Spellings:
         if spelling == usual:
             return number
         if not isinstance(_exact(number, spelling), str):
-            note = Statement(Assumed.READER, f"{spelling} and {usual} are different values, since {reason}")
+            note = Statement(
+                Assumed.READER, f"{spelling} and {usual} are different values, since {reason}"
+            )
             self.notes.setdefault(reason, note)
         return spelling
 
@@ -285,7 +342,9 @@ def _with_several_spellings(numerals: pa.Table) -> pa.Table:
     return numerals.filter(pc.is_in(numerals["number"], ambiguous))
 
 
-def _numerals_in(value: Any, position: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, ...], str]]:
+def _numerals_in(
+    value: Any, position: tuple[Any, ...] = ()
+) -> Iterator[tuple[tuple[Any, ...], str]]:
     """Yields each number in a value as it is spelled, with the keys and indexes that lead to it."""
     if isinstance(value, dict | list):
         for step, member in value.items() if isinstance(value, dict) else enumerate(value):
@@ -295,7 +354,9 @@ def _numerals_in(value: Any, position: tuple[Any, ...] = ()) -> Iterator[tuple[t
 
 
 def _exact(number: float, spelling: str) -> float | str:
-    """Returns the float if the spelling only prints it with more digits, as ``%.17g`` does, or else all its digits."""
+    """Returns the float if the spelling only prints it with more digits, as ``%.17g`` does, or else
+    all its digits.
+    """
     if re.search(r"[eE][-+]?\d{5}", spelling):
         return spelling
     written = Decimal(spelling)

@@ -29,7 +29,8 @@ from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
 BEGINNING = -(2**63) + 1
-"""The start of an operation whose invocation is missing: after the initial state, but before every recorded event."""
+"""The start of an operation whose invocation is missing: after the initial state, but before every
+recorded event."""
 
 NEVER = 2**63 - 1
 """The end of an operation that never completes."""
@@ -38,7 +39,8 @@ MISMATCH = "completion that does not match its invocation"
 """The problem of a completion with another f or key."""
 
 ABANDONED = "call that its client gave up on without a line"
-"""The problem of a call that is taken as unanswered, although the next response would fit it too."""
+"""The problem of a call that is taken as unanswered, although the next response would fit it
+too."""
 
 
 class Outcome(IntEnum):
@@ -66,7 +68,8 @@ class TimeSource:
     column: ``index``, ``true_time_ns``, ``time_ns``, or None for the order of rows in the file.
     description: for example ``one shared clock (assumed)``.
     assumed: whether nothing in the trace says that the times of different clients may be compared.
-    skew_ns: how far the clients' clocks may differ, as `compare_clocks` decides; None if nothing bounds that.
+    skew_ns: how far the clients' clocks may differ, as `compare_clocks` decides; None if nothing
+        bounds that.
     refuted: whether the reason for that is that messages prove the clocks to differ.
     overridden: whether the caller's bound replaces the one in the description.
     """
@@ -89,14 +92,17 @@ class TimeSource:
                 "record time_ns or index",
             )
         if self.assumed:
-            return Guess(Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION")
+            return Guess(
+                Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION"
+            )
         return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
 
 
 _Pairs = tuple[Int64, Int64, Bool, dict[str, Problem]]
 """The attributes `invoke`, `completion`, `doubtful` and `problems` of `Operations`."""
 _Times = tuple[TimeSource, Int64, Bool | None]
-"""A time source, the time of every row of the trace, and which rows have one (None: all that matter)."""
+"""A time source, the time of every row of the trace, and which rows have one (None: all that
+matter)."""
 
 
 @immutable
@@ -108,11 +114,15 @@ class Operations:
     process: int32, shape (m,): the client, as an index into ``trace.processes``.
     invoke, completion: int64, shape (m,): the rows, or -1 if missing.
     outcome: int8, shape (m,): the `Outcome`. An operation without a completion is INFO.
-    f, key: the function and object, from the invocation or else the completion; None if the trace has no such column.
-    invoked, returned: the values of the invocation and the completion. Equal values have equal codes in both.
-    start, end: int64, shape (m,): the times. One operation precedes another if its end is strictly less than the
-        other's start. The start is `BEGINNING` without an invocation, and the end is `NEVER` for INFO.
-    doubtful: shape (m,): the operations that the `problems` leave unclear. Nothing is decided about their keys.
+    f, key: the function and object, from the invocation or else the completion; None if the trace
+        has no such column.
+    invoked, returned: the values of the invocation and the completion. Equal values have equal
+        codes in both.
+    start, end: int64, shape (m,): the times. One operation precedes another if its end is strictly
+        less than the other's start. The start is `BEGINNING` without an invocation, and the end is
+        `NEVER` for INFO.
+    doubtful: shape (m,): the operations that the `problems` leave unclear. Nothing is decided about
+        their keys.
     real_time: where the times come from.
     problems: the rows that do not fit, by what is wrong with them.
     """
@@ -138,11 +148,15 @@ class Operations:
     def row(self) -> Int64:
         """Shape (m,): the invocation's row, or the completion's where there is no invocation."""
         is_invoked = self.invoke >= 0
-        return self.invoke if is_invoked.all() else np.where(is_invoked, self.invoke, self.completion)
+        return (
+            self.invoke if is_invoked.all() else np.where(is_invoked, self.invoke, self.completion)
+        )
 
     @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:
-        """Shape (m,): a dense number for each operation's key; and each number's key, or None for a missing key."""
+        """Shape (m,): a dense number for each operation's key; and each number's key, or None for a
+        missing key.
+        """
         return _keys(self.key, len(self))
 
 
@@ -167,12 +181,13 @@ def operations_of(
     order: Callable[[], HappensBefore] | None = None,
     skew_ns: int = 0,
 ) -> Operations:
-    """Pairs invocations with completions, by process and `op` if that is recorded, else by program order. O(n log n).
+    """Pairs invocations with completions, by process and `op` if that is recorded, else by program
+    order. O(n log n).
 
-    In program order, a completion belongs to the invocation right before it. A process that invokes again while an
-    operation is open has given up on that one (see `tracekit.history.timeouts`). But if it ever completes an earlier
-    call than its latest, its operations are doubtful from the first overlap on. A completion with another f or key
-    makes itself and its invocation doubtful.
+    In program order, a completion belongs to the invocation right before it. A process that invokes
+    again while an operation is open has given up on that one (see `tracekit.history.timeouts`). But
+    if it ever completes an earlier call than its latest, its operations are doubtful from the first
+    overlap on. A completion with another f or key makes itself and its invocation doubtful.
 
     program, order: the trace's program order and happens-before, if the caller caches them.
     skew_ns: the caller's bound on how far the clients' clocks differ.
@@ -190,7 +205,10 @@ def pair_calls(trace: Trace, program: ProgramOrder) -> _Pairs:
 
 
 def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
-    """What `_pair` returns, without sorting, if each client completes a call before its next one. Otherwise None."""
+    """What `_pair` returns, without sorting, if each client completes a call before its next one.
+
+    Otherwise None.
+    """
     if not program.in_file_order:
         return None
     is_client = client_rows(trace)
@@ -199,10 +217,16 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
     invoke = np.empty(count, np.int64)
     completion = np.full(count, -1, np.int64)
     loops = kernels("order", work=len(trace))
-    if not loops.pair_in_turn(trace.process, is_client, is_invoke, len(trace.processes), invoke, completion):
+    if not loops.pair_in_turn(
+        trace.process, is_client, is_invoke, len(trace.processes), invoke, completion
+    ):
         return None
     last = np.where(completion >= 0, completion, invoke)
-    if any(column.differs(invoke, last).any() for column in map(trace.get, ("f", "key", "op")) if column is not None):
+    if any(
+        column.differs(invoke, last).any()
+        for column in map(trace.get, ("f", "key", "op"))
+        if column is not None
+    ):
         return None
     op = trace.get("op")
     if op is not None and (numbered := op.present[is_client]).any():
@@ -227,7 +251,9 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
     unfit = ~is_invoke & previous_invoke & ~answers
     if (again | unfit).any():
         after_gap = np.diff(trace.seq[ordered] - program.index[ordered], prepend=0) > 0
-        lost = _follow_lost_completions(trace, ordered, start_of_group, again & ~with_op, answers, after_gap)
+        lost = _follow_lost_completions(
+            trace, ordered, start_of_group, again & ~with_op, answers, after_gap
+        )
         _note(problems, "invocation without completion", ordered[np.flatnonzero(lost) - 1])
         again = again & ~lost
         unfit = unfit & (with_op | ~after_gap)
@@ -245,7 +271,9 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
     _note(problems, "completion before the invocation of its operation", ordered[first_answers])
     headless = ~is_invoke & ~answers & ~duplicate & ~first_answers & ~unfit
     _note(problems, "completion without invocation", ordered[headless])
-    _note(problems, "invocation while an operation of the process is open", ordered[again & ~with_op])
+    _note(
+        problems, "invocation while an operation of the process is open", ordered[again & ~with_op]
+    )
     begins = is_invoke | (~answers & ~duplicate)
     places = np.flatnonzero(begins)
     places = places[order_by(ordered[places])]
@@ -270,11 +298,16 @@ def client_rows(trace: Trace) -> Bool:
 
 
 def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
-    """Sorts each process's rows by op. Also returns which rows start a group, and which have an op."""
+    """Sorts each process's rows by op.
+
+    Also returns which rows start a group, and which have an op.
+    """
     process = trace.process[rows]
     op = trace.get("op")
     with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
-    number = np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
+    number = (
+        np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
+    )
     same = process[1:] == process[:-1]
     if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
         order = order_by(process, with_op, number)
@@ -283,50 +316,76 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
         number = number[order]
         with_op = with_op[order]
     first = np.ones(len(rows), np.bool_)
-    first[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
+    first[1:] = (
+        (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
+    )
     return rows, first, with_op
 
 
-def _same_call(trace: Trace, ordered: Int64, distance: int = 1, fields: tuple[str, ...] = ("f", "key")) -> Bool:
-    """Whether each row agrees in some fields with the row `distance` before it. A missing field matches anything."""
+def _same_call(
+    trace: Trace, ordered: Int64, distance: int = 1, fields: tuple[str, ...] = ("f", "key")
+) -> Bool:
+    """Whether each row agrees in some fields with the row `distance` before it.
+
+    A missing field matches anything.
+    """
     same = np.ones(len(ordered), np.bool_)
     for name in fields:
         column = trace.get(name)
         if column is not None and len(ordered) > distance:
             values = column.values[ordered]
             present = column.has(ordered)
-            same[distance:] &= (values[distance:] == values[:-distance]) | ~present[distance:] | ~present[:-distance]
+            same[distance:] &= (
+                (values[distance:] == values[:-distance])
+                | ~present[distance:]
+                | ~present[:-distance]
+            )
     return same
 
 
 def _follow_lost_completions(
     trace: Trace, ordered: Int64, first: Bool, again: Bool, answers: Bool, after_gap: Bool
 ) -> Bool:
-    """Which of the invocations `again` follow a call whose completion is missing, and so do not overlap it.
+    """Which of the invocations `again` follow a call whose completion is missing, and so do not
+    overlap it.
 
-    That takes a process that never completes two calls in a row, and a gap in `seq` before the invocation or a
-    completion after it that fits only this invocation.
+    That takes a process that never completes two calls in a row, and a gap in `seq` before the
+    invocation or a completion after it that fits only this invocation.
     """
     group = np.cumsum(first) - 1
     completes = trace.kind[ordered] != Kind.INVOKE
     concurrent = group[1:][completes[1:] & completes[:-1] & ~first[1:] & ~after_gap[1:]]
-    other_value = ~_same_call(trace, ordered, 2, ("value",)) & _same_call(trace, ordered, 1, ("value",))
+    other_value = ~_same_call(trace, ordered, 2, ("value",)) & _same_call(
+        trace, ordered, 1, ("value",)
+    )
     fits_only_last = answers & (~_same_call(trace, ordered, 2) | other_value)
-    lost: Bool = again & ~isin(group, concurrent) & (after_gap | np.append(fits_only_last[1:], False))
+    lost: Bool = (
+        again & ~isin(group, concurrent) & (after_gap | np.append(fits_only_last[1:], False))
+    )
     return lost
 
 
-def _answers_earlier_call(trace: Trace, ordered: Int64, first: Bool, again: Bool, after_gap: Bool) -> Bool:
-    """The completions that follow another one, or that repeat the value of the call before the latest."""
+def _answers_earlier_call(
+    trace: Trace, ordered: Int64, first: Bool, again: Bool, after_gap: Bool
+) -> Bool:
+    """The completions that follow another one, or that repeat the value of the call before the
+    latest.
+    """
     completes = trace.kind[ordered] != Kind.INVOKE
     follows_completion = np.append(False, completes[:-1]) & ~first & ~after_gap
-    repeats_earlier = _same_call(trace, ordered, 2, ("value",)) & ~_same_call(trace, ordered, 1, ("value",))
-    answers_earlier: Bool = completes & (follows_completion | (np.append(False, again[:-1]) & repeats_earlier))
+    repeats_earlier = _same_call(trace, ordered, 2, ("value",)) & ~_same_call(
+        trace, ordered, 1, ("value",)
+    )
+    answers_earlier: Bool = completes & (
+        follows_completion | (np.append(False, again[:-1]) & repeats_earlier)
+    )
     return answers_earlier
 
 
 def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
-    """The doubtful rows: an op with two invocations or completions, or, without op, all from an overlap on."""
+    """The doubtful rows: an op with two invocations or completions, or, without op, all from an
+    overlap on.
+    """
     if not (again | duplicate).any():
         return again
     group = np.cumsum(first) - 1
@@ -348,7 +407,12 @@ def _note(problems: dict[str, Problem], what: str, rows: NDArray[Any]) -> None:
 
 
 def _operations(
-    trace: Trace, invoke: Int64, completion: Int64, doubtful: Bool, problems: dict[str, Problem], times: _Times
+    trace: Trace,
+    invoke: Int64,
+    completion: Int64,
+    doubtful: Bool,
+    problems: dict[str, Problem],
+    times: _Times,
 ) -> Operations:
     row = np.where(invoke >= 0, invoke, completion)
     outcome = np.full(len(row), Outcome.INFO, np.int8)
@@ -369,7 +433,10 @@ def _operations(
     _note(problems, "completion earlier than its invocation", row[backwards])
     recorded = trace.get("value")
     value = None if recorded is None else canonical(recorded)
-    f, key = (None if c is None else _either(c, invoke, completion) for c in (trace.get("f"), trace.get("key")))
+    f, key = (
+        None if c is None else _either(c, invoke, completion)
+        for c in (trace.get("f"), trace.get("key"))
+    )
     return Operations(
         process=trace.process[row],
         invoke=invoke,
@@ -399,10 +466,12 @@ def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
 
 
 def overlapping(trace: Trace, operations: Operations) -> Bool:
-    """Shape (m,): the operations that were invoked while an earlier one of their process was open. O(m log m).
+    """Shape (m,): the operations that were invoked while an earlier one of their process was open.
 
-    Such a session has no order. That does not matter for linearizability. A call without a completion overlaps nothing:
-    its client went on without a response, as it does after `info`.
+    O(m log m).
+
+    Such a session has no order. That does not matter for linearizability. A call without a
+    completion overlaps nothing: its client went on without a response, as it does after `info`.
     """
     process = operations.process
     completion = operations.completion
@@ -427,10 +496,12 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
 
 
 def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
-    """Shape (m,): operations that began more than `slack` before an earlier one of their client ended, by the clock.
+    """Shape (m,): operations that began more than `slack` before an earlier one of their client
+    ended, by the clock.
 
-    Only clients that never have two operations open in program order count, so the clock contradicts that order. A
-    slack of -1 also finds operations that the clock leaves unordered. O(m log m).
+    Only clients that never have two operations open in program order count, so the clock
+    contradicts that order. A slack of -1 also finds operations that the clock leaves unordered.
+    O(m log m).
     """
     n = len(operations)
     early = np.zeros(n, np.bool_)
@@ -446,8 +517,11 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     process = process[order]
     begun = begun[order]
     finished = finished[order]
-    # Any contradiction also shows between neighbors, so the loop visits only the clients where it does.
-    clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))])
+    # Any contradiction also shows between neighbors, so the loop visits only the clients where it
+    # does.
+    clients = unique(
+        process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))]
+    )
     if len(clients):
         clients = difference(clients, operations.process[overlapping(trace, operations)])
     for code in clients:
@@ -459,10 +533,19 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
 
 
 def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> _Times:
-    """Picks the column that orders the operations in real time. rows: one for each operation."""
+    """Picks the column that orders the operations in real time.
+
+    rows: one for each operation.
+    """
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
-    recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
-    whole = [(name, c) for name, c in recorded if c.valid is None or c.valid[client_rows(trace)].all()]
+    recorded = [
+        (name, column)
+        for name, column in candidates
+        if column is not None and column.has(rows).any()
+    ]
+    whole = [
+        (name, c) for name, c in recorded if c.valid is None or c.valid[client_rows(trace)].all()
+    ]
     if not recorded:
         source = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None
@@ -476,7 +559,9 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     return _client_clocks(trace, unique(trace.process[rows]), skew_ns, order), column.values, known
 
 
-def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> TimeSource:
+def _client_clocks(
+    trace: Trace, clients: Int64, skew_ns: int, order: Callable[[], HappensBefore]
+) -> TimeSource:
     """Puts into words what `compare_clocks` decides about the clients."""
     clocks = compare_clocks(trace, clients, skew_ns, order)
     assumed = clocks.basis is Basis.ASSUMED
@@ -485,7 +570,8 @@ def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[
     roundings = [facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred]
     if refuted:
         description = "messages show that the clients' clocks differ"
-    elif assumed or 0 < max(roundings, default=0) == clocks.declared_ns:  # The reader may have set the bound.
+    elif assumed or 0 < max(roundings, default=0) == clocks.declared_ns:
+        # The reader may have set the bound.
         description = "one shared clock (assumed)"
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"

@@ -1,4 +1,6 @@
-"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for `tracekit.checks.isolation`."""
+"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for
+`tracekit.checks.isolation`.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,10 @@ MicroOpList = list[Any]
 
 
 class Call(NamedTuple):
-    """An operation, with the `rows` of its recorded events. `answer` is None unless the outcome is ok."""
+    """An operation, with the `rows` of its recorded events.
+
+    `answer` is None unless the outcome is ok.
+    """
 
     rows: list[int]
     f: str
@@ -39,11 +44,14 @@ class Call(NamedTuple):
 
 
 def restate_workload(trace: Trace, model: str) -> Trace:
-    """Adds the column `txn` if the model is a transactional workload and the trace lacks it. O(steps).
+    """Adds the column `txn` if the model is a transactional workload and the trace lacks it.
+
+    O(steps).
 
     Raises
     ------
-    TracekitError: TK248 at the first call that does not belong to the workload; TK302 for an unknown option.
+    TracekitError: TK248 at the first call that does not belong to the workload; TK302 for an
+        unknown option.
     """
     workload = workload_named(model)
     if workload is None:
@@ -91,7 +99,9 @@ def _calls(trace: Trace) -> list[Call]:
         outcome = Outcome(operations.outcome[at])
         f = operations.f.at(at) if operations.f else ""
         argument, answer = (_parsed(trace.get("value"), row) for row in (rows[0], rows[-1]))
-        calls.append(Call(rows, str(f), outcome, argument, answer if outcome == Outcome.OK else None))
+        calls.append(
+            Call(rows, str(f), outcome, argument, answer if outcome == Outcome.OK else None)
+        )
     return calls
 
 
@@ -104,8 +114,13 @@ def _parsed(values: Column | None, row: int) -> Any:
 
 
 def _with_steps(trace: Trace, steps: Mapping[int, MicroOpList]) -> Trace:
-    """Makes transactions of some rows. steps: the micro-operations of each of those rows."""
-    txn = from_values([[*map(micro_operation, steps[row])] if row in steps else None for row in range(len(trace))])
+    """Makes transactions of some rows.
+
+    steps: the micro-operations of each of those rows.
+    """
+    txn = from_values(
+        [[*map(micro_operation, steps[row])] if row in steps else None for row in range(len(trace))]
+    )
     f = from_values(["txn" if row in steps else None for row in range(len(trace))])
     others = {name: column for name, column in trace.columns.items() if name != "value"}
     return replace(trace, columns={**others, "f": f, "txn": txn})
@@ -113,7 +128,9 @@ def _with_steps(trace: Trace, steps: Mapping[int, MicroOpList]) -> Trace:
 
 def _one_per_call(trace: Trace, calls: list[Call], steps: Callable[[Call], MicroOpList]) -> Trace:
     """Makes one transaction of each call."""
-    return _with_steps(trace, {row: made for call in calls for made in [steps(call)] for row in call.rows})
+    return _with_steps(
+        trace, {row: made for call in calls for made in [steps(call)] for row in call.rows}
+    )
 
 
 def _is_list(value: Any, of: Callable[[Any], bool]) -> bool:
@@ -130,7 +147,9 @@ def _fits_long_fork(call: Call) -> bool:
 
 
 def _long_fork(trace: Trace, calls: list[Call]) -> Trace:
-    return _one_per_call(trace, calls, lambda call: (call.answer if call.f == "read" else call.argument) or [])
+    return _one_per_call(
+        trace, calls, lambda call: (call.answer if call.f == "read" else call.argument) or []
+    )
 
 
 def _fits_dirty_reads(call: Call) -> bool:
@@ -149,19 +168,36 @@ def _dirty_reads(trace: Trace, calls: list[Call]) -> Trace:
 
 
 def _fits_monotonic(call: Call) -> bool:
-    counts = isinstance(call.answer, dict) and all(type(value) is int for value in call.answer.values())
+    counts = isinstance(call.answer, dict) and all(
+        type(value) is int for value in call.answer.values()
+    )
     if call.f == "read":
         return counts
-    return _is_name(call.argument) and (call.answer is None or (counts and call.answer.keys() <= {str(call.argument)}))
+    return _is_name(call.argument) and (
+        call.answer is None or (counts and call.answer.keys() <= {str(call.argument)})
+    )
 
 
 def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
-    """Each key is a register, which shows the order of its increments, or a counter if a result is missing."""
-    blind = {str(call.argument) for call in calls if call.f == "inc" and (call.answer == {} or initial is None)}
-    open_ = [c for c in calls if c.f == "inc" and c.outcome == Outcome.INFO and str(c.argument) not in blind]
+    """Each key is a register, which shows the order of its increments, or a counter if a result is
+    missing.
+    """
+    blind = {
+        str(call.argument)
+        for call in calls
+        if call.f == "inc" and (call.answer == {} or initial is None)
+    }
+    open_ = [
+        c
+        for c in calls
+        if c.f == "inc" and c.outcome == Outcome.INFO and str(c.argument) not in blind
+    ]
     unexplained = _unexplained(calls, initial or 0)
-    # Open increments differ only in their start, so if any choice of them fits, the earliest ones do.
-    taken = {call.rows[0]: next(unexplained.get(str(call.argument), iter(())), None) for call in open_}
+    # Open increments differ only in their start, so if any choice of them fits, the earliest ones
+    # do.
+    taken = {
+        call.rows[0]: next(unexplained.get(str(call.argument), iter(())), None) for call in open_
+    }
 
     def steps(call: Call) -> MicroOpList:
         key = str(call.argument)
@@ -176,25 +212,37 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
         return [] if value is None else [["cas", key, [value - 1, value]]]
 
     return _separate_processes(
-        _one_per_call(trace, calls, steps), [call for call in open_ if taken[call.rows[0]] is not None]
+        _one_per_call(trace, calls, steps),
+        [call for call in open_ if taken[call.rows[0]] is not None],
     )
 
 
 def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
-    """For each key, in ascending order, the values that it must have had but that no increment returned."""
+    """For each key, in ascending order, the values that it must have had but that no increment
+    returned.
+    """
     highest: dict[str, int] = {}
     answered = defaultdict[str, set[int]](set)
     for call in calls:
         for key, value in (call.answer or {}).items():
             highest[key] = max(value, highest.get(key, value))
             answered[key].update([value] if call.f == "inc" else [])
-    return {key: filterfalse(answered[key].__contains__, range(initial + 1, top + 1)) for key, top in highest.items()}
+    return {
+        key: filterfalse(answered[key].__contains__, range(initial + 1, top + 1))
+        for key, top in highest.items()
+    }
 
 
 def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
-    """Gives each of these increments its own process. It stands for any other, so its session order proves nothing."""
+    """Gives each of these increments its own process.
+
+    It stands for any other, so its session order proves nothing.
+    """
     assumption = (
-        "values that no increment returned were written by the earliest increments without a response",
+        (
+            "values that no increment returned were written by the earliest increments without a "
+            "response"
+        ),
     ) * bool(calls)
     # A client left without events would count as unrecorded.
     calls = [call for call in calls if trace.seq[call.rows[0]]]
@@ -205,21 +253,30 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
         seq[call.rows] = np.arange(len(call.rows))
     names = tuple(trace.event(call.rows[0]).replace(":", ".inc") for call in calls)
     return replace(
-        trace, processes=trace.processes + names, process=process, seq=seq, inferred=trace.inferred + assumption
+        trace,
+        processes=trace.processes + names,
+        process=process,
+        seq=seq,
+        inferred=trace.inferred + assumption,
     )
 
 
 def _fits_sequential(call: Call) -> bool:
     match call.f, call.answer:
         case "read", [key, subkeys]:
-            return _is_name(key) and _is_list(subkeys, lambda subkey: subkey is None or _is_name(subkey))
+            return _is_name(key) and _is_list(
+                subkeys, lambda subkey: subkey is None or _is_name(subkey)
+            )
     return call.f == "write" and _is_name(call.argument)
 
 
 def _sequential(trace: Trace, calls: list[Call]) -> Trace:
-    """Makes one transaction per subkey of each call. Their start times are unknown, so invocations are dropped.
+    """Makes one transaction per subkey of each call.
 
-    A write that is not ok stopped partway. It inserted the last subkey that anybody saw, and all earlier ones.
+    Their start times are unknown, so invocations are dropped.
+
+    A write that is not ok stopped partway. It inserted the last subkey that anybody saw, and all
+    earlier ones.
     """
     reads: dict[int, MicroOpList] = {}
     seen = Counter[str]()
@@ -227,14 +284,19 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
         if call.f == "read" and call.answer:
             key = str(call.answer[0])
             listed = list(enumerate(reversed(call.answer[1])))
-            reads[call.rows[-1]] = [["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in listed[::-1]]
+            reads[call.rows[-1]] = [
+                ["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in listed[::-1]
+            ]
             seen[key] = max([seen[key], *(n + 1 for n, subkey in listed if subkey is not None)])
     subkeys = max([1, *map(len, reads.values())])
     steps: dict[int, MicroOpList] = {}
     for call in calls:
         inserted = range(subkeys if call.outcome == Outcome.OK else seen[str(call.argument)])
-        steps[call.rows[-1]] = [["w", f"{call.argument}_{n}", True] for n in inserted if call.f == "write"]
-    # A call that did nothing stays as an empty transaction, because a client without events would count as unrecorded.
+        steps[call.rows[-1]] = [
+            ["w", f"{call.argument}_{n}", True] for n in inserted if call.f == "write"
+        ]
+    # A call that did nothing stays as an empty transaction, because a client without events would
+    # count as unrecorded.
     txns = {row: [[step] for step in made] or [[]] for row, made in (steps | reads).items()}
     return _split_rows(trace, {call.rows[0]: [] for call in calls} | txns)
 

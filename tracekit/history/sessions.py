@@ -1,12 +1,14 @@
 """Sessions: each client's reads and writes in program order, with the write that each read saw.
 
-Each key is a register that is read, written, or both by a compare-and-set. Any other operation, such as an append or
-one with an unreadable value, makes its key *unclear*: reads of that key constrain nothing. Dropping an operation or a
-reads-from edge only removes constraints, so any violation that remains is real.
+Each key is a register that is read, written, or both by a compare-and-set. Any other operation,
+such as an append or one with an unreadable value, makes its key *unclear*: reads of that key
+constrain nothing. Dropping an operation or a reads-from edge only removes constraints, so any
+violation that remains is real.
 
-A write without a response is *open*. It may take effect at any time after its invocation, or never. If no read saw its
-value, it is dropped. Otherwise it happened, and after everything that its session did before, so session order leads
-into it. But the client moved on without a response, so session order does not lead out of it.
+A write without a response is *open*. It may take effect at any time after its invocation, or never.
+If no read saw its value, it is dropped. Otherwise it happened, and after everything that its
+session did before, so session order leads into it. But the client moved on without a response, so
+session order does not lead out of it.
 """
 
 from __future__ import annotations
@@ -26,7 +28,8 @@ UNWRITTEN = -2
 """The source of a read of a value that nobody wrote to its key."""
 
 AMBIGUOUS = -3
-"""The source of a read whose value was written to its key several times, or whose key is unclear."""
+"""The source of a read whose value was written to its key several times, or whose key is
+unclear."""
 
 NONE = -4
 """The source of a write."""
@@ -39,7 +42,8 @@ MEMORIES = frozenset({"register", "cas-register", "kv"})
 
 @immutable
 class Sessions:
-    """The reads that completed and the writes that may have happened, sorted by session and program order.
+    """The reads that completed and the writes that may have happened, sorted by session and program
+    order.
 
     An index into these arrays is called an *entry*.
 
@@ -57,8 +61,10 @@ class Sessions:
     names: for each key, its value in the column `key`, or None if that is absent.
     unclear: the operations that are neither reads nor writes, or whose effect is unknown.
     unclear_keys: shape (len(names),): their keys, on which every read is `AMBIGUOUS`.
-    overlapping: the operations invoked while their client had another one open. If any exist, sessions have no order.
-    initial: the codes that a read of the initial value may return, including that of "" if the model allows it.
+    overlapping: the operations invoked while their client had another one open. If any exist,
+        sessions have no order.
+    initial: the codes that a read of the initial value may return, including that of "" if the
+        model allows it.
     unread: how many open writes were dropped.
     """
 
@@ -100,15 +106,18 @@ def sessions_of(
 
     Parameters
     ----------
-    actions: what the operations do. A successful compare-and-set becomes a read followed by a write.
+    actions: what the operations do. A successful compare-and-set becomes a read followed by a
+        write.
     initial: shape (keys,): the codes of the initial values; None if all are nil.
-    began_late: whether the initial values are unknown, so that a read of an unwritten value constrains nothing.
+    began_late: whether the initial values are unknown, so that a read of an unwritten value
+        constrains nothing.
     unread: operations whose reads are ignored.
     """
     a = actions
     key_of, names = operations.keys
     answered = operations.outcome[a.operation] == Outcome.OK
-    assigns = (a.effect >= 0) & (a.effect != a.equals)  # A compare-and-set from 2 to 2 changes nothing.
+    # A compare-and-set from 2 to 2 changes nothing.
+    assigns = (a.effect >= 0) & (a.effect != a.equals)
     guarded = assigns & (a.equals != ANY)
     known = ~operations.doubtful[a.operation] & (a.effect != COMPUTED)
     seen = known & answered & (a.equals != ANY)
@@ -147,10 +156,16 @@ def sessions_of(
     if None in names and unclear_keys[names.index(None)]:
         unclear_keys[:] = True  # An operation without a key may affect any key.
     source = _sources(key, value, write, unclear_keys, blank)
-    free = ~write & ((source == INITIAL) | (source == UNWRITTEN)) if began_late else np.zeros(len(order), np.bool_)
+    free = (
+        ~write & ((source == INITIAL) | (source == UNWRITTEN))
+        if began_late
+        else np.zeros(len(order), np.bool_)
+    )
     entries = ~(left_out | free)
     renumbered = np.cumsum(entries, dtype=np.int32) - 1
-    source = np.where(source >= 0, renumbered[np.maximum(source, 0)], source)[entries].astype(np.int32)
+    source = np.where(source >= 0, renumbered[np.maximum(source, 0)], source)[entries].astype(
+        np.int32
+    )
     kept_before = np.zeros(len(order) + 1, np.int64)
     np.cumsum(entries, out=kept_before[1:])
     starts = kept_before[starts]
@@ -179,8 +194,13 @@ def sessions_of(
     )
 
 
-def _in_program_order(trace: Trace, operations: Operations, of: Int64, part: Int64) -> tuple[Int64, Int64, Int32]:
-    """Sorts parts of operations by process and program order. Also returns where each process begins, and its code."""
+def _in_program_order(
+    trace: Trace, operations: Operations, of: Int64, part: Int64
+) -> tuple[Int64, Int64, Int32]:
+    """Sorts parts of operations by process and program order.
+
+    Also returns where each process begins, and its code.
+    """
     process = operations.process[of]
     row = operations.row[of]
     # NumPy uses radix sort for 16-bit keys, which is several times faster.

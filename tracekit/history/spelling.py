@@ -1,4 +1,6 @@
-"""Gives calls and values one spelling, since logs write ``GET`` and ``get``, or ``1.0`` and ``1``."""
+"""Gives calls and values one spelling, since logs write ``GET`` and ``get``, or ``1.0`` and
+``1``.
+"""
 
 from __future__ import annotations
 
@@ -24,18 +26,28 @@ def _is_users_own(model: str | Model | None) -> bool:
 
 
 def settle_values(trace: Trace, model: str | Model | None) -> Trace:
-    """Spells the numbers in values alike if they are the same value. A model of the user's own always gets numbers."""
+    """Spells the numbers in values alike if they are the same value.
+
+    A model of the user's own always gets numbers.
+    """
     steps = trace.columns.get("txn")
     members = steps.items if isinstance(steps, ListColumn) and isinstance(steps.items, dict) else {}
-    if VALUE_SPELLING not in trace and not any(map(has_unusual_numbers, (trace.get("value"), members.get("value")))):
+    if VALUE_SPELLING not in trace and not any(
+        map(has_unusual_numbers, (trace.get("value"), members.get("value")))
+    ):
         return trace
     from tracekit.history.numerals import settle_numerals
 
-    return settle_numerals(trace, are_numbers=_is_users_own(model) or str(model).startswith(NUMERIC_MODELS))
+    return settle_numerals(
+        trace, are_numbers=_is_users_own(model) or str(model).startswith(NUMERIC_MODELS)
+    )
 
 
 def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
-    """Puts the names of known calls in lower case. A model of the user's own gets them as they were recorded."""
+    """Puts the names of known calls in lower case.
+
+    A model of the user's own gets them as they were recorded.
+    """
     f = trace.get("f")
     if f is None or f.texts is None or not matching(f.texts, "[A-Z]").any():
         return trace
@@ -45,11 +57,15 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     names = [name.lower() if name.lower() in known else name for name in f.texts.to_pylist()]
     folded = pa.array(names, pa.string()).dictionary_encode()
     codes = np.append(folded.indices.to_numpy(), -1).astype(np.int32)[f.values]
-    return replace(trace, columns={**trace.columns, "f": replace(f, values=codes, texts=folded.dictionary)})
+    return replace(
+        trace, columns={**trace.columns, "f": replace(f, values=codes, texts=folded.dictionary)}
+    )
 
 
 def recorded_spellings(recorded: Trace, folded: Trace) -> dict[str, str]:
-    """For each name that `fold_call_names` changed, the name in the recording, unless it has several."""
+    """For each name that `fold_call_names` changed, the name in the recording, unless it has
+    several.
+    """
     f = recorded.get("f")
     if folded is recorded or f is None or f.texts is None:
         return {}

@@ -1,13 +1,16 @@
-"""Clients that give up on a call without a line and go on, in histories that do not number their calls.
+"""Clients that give up on a call without a line and go on, in histories that do not number their
+calls.
 
-Such a call is taken as unanswered, and a response as that of the latest call. The rows also allow another matching::
+Such a call is taken as unanswered, and a response as that of the latest call. The rows also allow
+another matching::
 
     invoke read ---------------.      the client timed out, or it is still waiting
                invoke read --- ok 1   the response may belong to either call
 
-This file finds the responses for which the other matching is plausible. One is the first response after the abandoned
-call, which may simply be late. If the client did not wait before it went on, it may be pipelining its calls or sharing
-its name among threads, and then every later response may belong to an earlier call.
+This file finds the responses for which the other matching is plausible. One is the first response
+after the abandoned call, which may simply be late. If the client did not wait before it went on, it
+may be pipelining its calls or sharing its name among threads, and then every later response may
+belong to an earlier call.
 """
 
 from __future__ import annotations
@@ -25,32 +28,42 @@ from tracekit.trace.trace import Trace
 
 
 def with_any_matching(trace: Trace, operations: Operations, by_real_time: bool) -> Operations:
-    """The history without the constraints that hold only if each response belongs to the latest call. O(m log m).
+    """The history without the constraints that hold only if each response belongs to the latest
+    call. O(m log m).
 
-    by_real_time: whether the caller orders operations only by their times. A late response to an identical call then
-        just starts earlier. Every other response that is in doubt is disregarded.
+    by_real_time: whether the caller orders operations only by their times. A late response to an
+        identical call then just starts earlier. Every other response that is in doubt is
+        disregarded.
     """
     calls = _Calls(trace, operations)
     abandoned, answered = calls.abandoned_and_next_answered()
     is_in_doubt = calls.may_answer_earlier_calls(abandoned[~calls.has_waited(abandoned, answered)])
 
     is_identical = calls.request[abandoned] == calls.request[answered]
-    may_be_late = is_identical | ((calls.target[abandoned] == calls.target[answered]) & ~calls.echoes[answered])
+    may_be_late = is_identical | (
+        (calls.target[abandoned] == calls.target[answered]) & ~calls.echoes[answered]
+    )
     starts_earlier = is_identical & (operations.outcome[answered] == Outcome.OK) & by_real_time
-    # The first response after a client's first abandoned calls can only belong to those, so their start is enough.
+    # The first response after a client's first abandoned calls can only belong to those, so their
+    # start is enough.
     is_first = ~calls.follows(answered, operations.process)[answered]
     is_in_doubt[answered[starts_earlier & is_first]] = False
     is_in_doubt[answered[may_be_late & ~starts_earlier]] = True
 
     start = operations.start.copy()
     np.minimum.at(start, answered[starts_earlier], operations.start[abandoned[starts_earlier]])
-    start[abandoned] = np.minimum(start[abandoned], start[answered])  # A client's calls keep their order.
+    # A client's calls keep their order.
+    start[abandoned] = np.minimum(start[abandoned], start[answered])
     outcome = np.where(is_in_doubt, Outcome.INFO, operations.outcome).astype(np.int8)
-    return replace(operations, outcome=outcome, start=start, end=np.where(is_in_doubt, NEVER, operations.end))
+    return replace(
+        operations, outcome=outcome, start=start, end=np.where(is_in_doubt, NEVER, operations.end)
+    )
 
 
 class _Calls:
-    """What the rows say about which call a response belongs to. Every array has one entry for each operation.
+    """What the rows say about which call a response belongs to.
+
+    Every array has one entry for each operation.
 
     Attributes
     ----------
@@ -72,13 +85,21 @@ class _Calls:
         for name in ("f", "key"):
             column = trace.get(name)
             if column is not None:
-                is_left_out = self.is_answered & column.has(operations.row) & ~column.has(operations.completion)
-                (unnamed if is_left_out.any() else named).append(column.gather(operations.row, np.int64))
+                is_left_out = (
+                    self.is_answered
+                    & column.has(operations.row)
+                    & ~column.has(operations.completion)
+                )
+                (unnamed if is_left_out.any() else named).append(
+                    column.gather(operations.row, np.int64)
+                )
         self.target = factorize(combine_codes(*named))[1]
         self.request = factorize(combine_codes(self.target, *unnamed))[1]
 
     def abandoned_and_next_answered(self) -> tuple[Int64, Int64]:
-        """The unnumbered calls without a response, and for each the next call of its client that has one."""
+        """The unnumbered calls without a response, and for each the next call of its client that
+        has one.
+        """
         operations = self.operations
         op = self.trace.get("op")
         order = order_by(operations.process, self.seq)
@@ -95,31 +116,44 @@ class _Calls:
         return abandoned[same_client], answered[same_client]
 
     def has_waited(self, abandoned: Int64, answered: Int64) -> Bool:
-        """Whether the client seems to have timed out on each call, rather than to keep several calls open.
+        """Whether the client seems to have timed out on each call, rather than to keep several
+        calls open.
 
-        It has if it waited at least as long as the next response took. Without timestamps, it has if it completed a
-        call before, since a pipeline is filled at the start. A part of a run may lack the rows that show either.
+        It has if it waited at least as long as the next response took. Without timestamps, it has
+        if it completed a call before, since a pipeline is filled at the start. A part of a run may
+        lack the rows that show either.
         """
         trace = self.trace
         operations = self.operations
         time = self.trace.get("time_ns")
         if trace.outline is not None:
             return np.zeros(len(abandoned), np.bool_)
-        rows = np.stack([operations.row[abandoned], operations.row[answered], operations.completion[answered]])
+        rows = np.stack(
+            [operations.row[abandoned], operations.row[answered], operations.completion[answered]]
+        )
         if time is not None and time.texts is None and time.has(rows.ravel()).all():
             first_call, second_call, response = time.values[rows]
-            waited: Bool = (second_call - first_call >= response - second_call) & (second_call > first_call)
+            waited: Bool = (second_call - first_call >= response - second_call) & (
+                second_call > first_call
+            )
             return waited
         return self.follows(np.flatnonzero(self.is_answered), operations.process)[abandoned]
 
     def may_answer_earlier_calls(self, pending: Int64) -> Bool:
-        """The operations whose response also fits one of these calls, or a call that was left over since."""
-        fits = self.follows(pending, self.request) | (self.follows(pending, self.target) & ~self.echoes)
+        """The operations whose response also fits one of these calls, or a call that was left over
+        since.
+        """
+        fits = self.follows(pending, self.request) | (
+            self.follows(pending, self.target) & ~self.echoes
+        )
         may_answer: Bool = fits & self.is_answered
         return may_answer
 
     def follows(self, earlier: Int64, group: NDArray[Any]) -> Bool:
-        """Which operations come after one of `earlier` in their group. A group lies within one client."""
+        """Which operations come after one of `earlier` in their group.
+
+        A group lies within one client.
+        """
         first = np.full(int(group.max()) + 1, NEVER)
         np.minimum.at(first, group[earlier], self.seq[earlier])
         follows: Bool = self.seq > first[group]

@@ -1,6 +1,7 @@
 """Puts the logs of one run on one time axis, if their times lack a date or a zone.
 
-Each log has been unwrapped on its own, so one that starts after midnight is a day behind one that starts before.
+Each log has been unwrapped on its own, so one that starts after midnight is a day behind one that
+starts before.
 """
 
 from __future__ import annotations
@@ -45,7 +46,9 @@ def align(logs: Sequence[Trace]) -> list[Trace]:
 def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
     logs = _with_largest_error([past_rollovers(log) for log in logs])
-    if len(logs) < 2 or not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
+    if len(logs) < 2 or not any(
+        _fact(log, "period_ns") or _fact(log, "local_times") for log in logs
+    ):
         return list(logs)
     hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
     logs = [_in_winter_time(log, hour) if hour else log for log in logs]
@@ -56,17 +59,26 @@ def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     if not ranges:
         return logs
     periods = {log: _fact(log, "period_ns") or 0 for log in ranges}
-    if DAY // 2 in periods.values():  # only a log that passes one o'clock shows that the clock has twelve hours
-        periods |= {log: DAY // 2 for log in ranges if periods[log] == DAY and ranges[log][1] < 13 * HOUR}
-    fixed = max(ranges, key=lambda log: (not periods[log], periods[log], ranges[log][1] - ranges[log][0]))
+    # only a log that passes one o'clock shows that the clock has twelve hours
+    if DAY // 2 in periods.values():
+        periods |= {
+            log: DAY // 2 for log in ranges if periods[log] == DAY and ranges[log][1] < 13 * HOUR
+        }
+    fixed = max(
+        ranges, key=lambda log: (not periods[log], periods[log], ranges[log][1] - ranges[log][0])
+    )
     return [
-        _beside(log, ranges[log], periods[log], fixed, ranges[fixed]) if log in ranges and log is not fixed else log
+        _beside(log, ranges[log], periods[log], fixed, ranges[fixed])
+        if log in ranges and log is not fixed
+        else log
         for log in logs
     ]
 
 
 def _with_largest_error(logs: Sequence[Trace]) -> Sequence[Trace]:
-    """Gives all logs the bound of the one whose computed times are least exact, since a run has only one bound."""
+    """Gives all logs the bound of the one whose computed times are least exact, since a run has
+    only one bound.
+    """
     errors = [_fact(log, "error_ns") or 0 for log in logs]
     largest = max(errors, default=0)
 
@@ -75,24 +87,32 @@ def _with_largest_error(logs: Sequence[Trace]) -> Sequence[Trace]:
         return replace(log, run=replace(log.run, bounds={**log.run.bounds, "skew_ns": bound}))
 
     return [
-        in_every_reading(widen, log) if 0 < error < largest else log for log, error in zip(logs, errors, strict=True)
+        in_every_reading(widen, log) if 0 < error < largest else log
+        for log, error in zip(logs, errors, strict=True)
     ]
 
 
 def _fact(log: Trace, name: str) -> Any:
-    return next((facts_of(phrase)[name] for phrase in log.inferred if name in facts_of(phrase)), None)
+    return next(
+        (facts_of(phrase)[name] for phrase in log.inferred if name in facts_of(phrase)), None
+    )
 
 
 def _shifted(log: Trace, ns: Any) -> Trace:
     time = log.get("time_ns")
     if time is None or not np.any(ns):
         return log
-    return replace(log, columns={**log.columns, "time_ns": replace(time, values=time.values.astype(np.int64) + ns)})
+    return replace(
+        log,
+        columns={**log.columns, "time_ns": replace(time, values=time.values.astype(np.int64) + ns)},
+    )
 
 
 def _in_leap_year(log: Trace) -> Trace:
     time = log.get("time_ns")
-    return log if time is None else _shifted(log, rollovers.to_leap_year(time.values.astype(np.int64)))
+    return (
+        log if time is None else _shifted(log, rollovers.to_leap_year(time.values.astype(np.int64)))
+    )
 
 
 def _in_winter_time(log: Trace, hour: int) -> Trace:
@@ -104,17 +124,30 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
             return log
         shifts = np.zeros(len(log), np.int64)
         times = time.values[time.present]
-        shifts[time.present] = rollovers.in_winter_time(times, np.zeros(len(times), np.int64), hour) * HOUR
+        shifts[time.present] = (
+            rollovers.in_winter_time(times, np.zeros(len(times), np.int64), hour) * HOUR
+        )
         return _shifted(log, shifts)
 
-    return in_every_reading(shift, log) if _fact(log, "local_times") and not _fact(log, "repeated_hour") else log
+    return (
+        in_every_reading(shift, log)
+        if _fact(log, "local_times") and not _fact(log, "repeated_hour")
+        else log
+    )
 
 
-def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, target: tuple[int, int]) -> Trace:
-    """Moves a log as near to another as its period allows, and offers the other places that it would fit."""
+def _beside(
+    log: Trace, times: tuple[int, int], period: int, fixed: Trace, target: tuple[int, int]
+) -> Trace:
+    """Moves a log as near to another as its period allows, and offers the other places that it
+    would fit.
+    """
     shift = nearest_multiple((sum(target) - sum(times)) // 2, period) if period else 0
     if period == YEAR and shift:
-        shift = rollovers.moved_to_year(times[0], rollovers.date_of(times[0]).year + shift // YEAR) - times[0]
+        shift = (
+            rollovers.moved_to_year(times[0], rollovers.date_of(times[0]).year + shift // YEAR)
+            - times[0]
+        )
     log = in_every_reading(partial(_shifted, ns=shift), log) if shift else log
     first = times[0] + shift
     last = times[1] + shift
@@ -124,15 +157,29 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
     slack = abs((target[1] - target[0]) - (last - first)) // 2
     moves: dict[int, tuple[str, str]] = {}
     if period:
-        steps = [k * period for k in range(-MAX_DAYS, MAX_DAYS + 1) if k and abs(apart - k * period) <= slack]
+        steps = [
+            k * period
+            for k in range(-MAX_DAYS, MAX_DAYS + 1)
+            if k and abs(apart - k * period) <= slack
+        ]
         if gap > period // 4:
             steps.append(period if apart > 0 else -period)
-        moves = dict.fromkeys(steps, ("its times fit another day just as well", 'date = "YYYY-MM-DD"'))
+        moves = dict.fromkeys(
+            steps, ("its times fit another day just as well", 'date = "YYYY-MM-DD"')
+        )
     hours = nearest_multiple(apart, HOUR)
     is_local = _fact(log, "local_times") or _fact(fixed, "local_times")
     reach = (target[1] - target[0] + last - first) // 2 + HOUR // 60
-    if is_local and gap > HOUR // 2 and abs(apart - hours) <= reach and abs(hours) <= MAX_ZONE_HOURS * HOUR:
-        moves[hours] = f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}", 'zone = "+HH:MM"'
+    if (
+        is_local
+        and gap > HOUR // 2
+        and abs(apart - hours) <= reach
+        and abs(hours) <= MAX_ZONE_HOURS * HOUR
+    ):
+        moves[hours] = (
+            f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}",
+            'zone = "+HH:MM"',
+        )
     guesses = [
         Guess(
             Assumed.READER,
@@ -141,7 +188,8 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
             f"write {line} in their mapping",
             [
                 Alternative(
-                    f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}",
+                    f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} "
+                    f"{'behind' if ns > 0 else 'ahead'}",
                     evidence,
                     f"give each log a mapping with its own {line}",
                     partial(_shifted, log, ns),

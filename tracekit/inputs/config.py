@@ -1,4 +1,6 @@
-"""``tracekit.toml``, or ``[tool.tracekit]`` in ``pyproject.toml``: settings for a project, and by path."""
+"""``tracekit.toml``, or ``[tool.tracekit]`` in ``pyproject.toml``: settings for a project, and by
+path.
+"""
 
 from __future__ import annotations
 
@@ -36,12 +38,23 @@ KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "lines", "m
 CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
 ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
 CHANNELS = ("causal", "duplicates", "fifo", "reliable")
-BOUNDS = ("delay_ns", "drift_ppm", "gst_ns", "lease_ns", "settle_ns", "skew_ns", "staleness_ns", "staleness_versions")
+BOUNDS = (
+    "delay_ns",
+    "drift_ppm",
+    "gst_ns",
+    "lease_ns",
+    "settle_ns",
+    "skew_ns",
+    "staleness_ns",
+    "staleness_versions",
+)
 
 
 @immutable
 class Section:
-    """Settings for the files that `paths` match: as fields of `Settings`, and as the user wrote them."""
+    """Settings for the files that `paths` match: as fields of `Settings`, and as the user wrote
+    them.
+    """
 
     paths: tuple[str, ...]
     values: Mapping[str, Any]
@@ -50,7 +63,10 @@ class Section:
 
 @immutable_value
 class Config:
-    """The sections of a settings file. Later ones win, and the settings `given` by the caller win over all."""
+    """The sections of a settings file.
+
+    Later ones win, and the settings `given` by the caller win over all.
+    """
 
     path: Path = Path("tracekit.toml")
     sections: tuple[Section, ...] = ()
@@ -58,38 +74,60 @@ class Config:
     given: Mapping[str, Any] = field(default_factory=dict)
 
     def settings(self, *files: str) -> Settings:
-        """The settings of a file, or of a run in several files. A check required of one file is required of the run."""
+        """The settings of a file, or of a run in several files.
+
+        A check required of one file is required of the run.
+        """
         return Settings(**self._merge(files, lambda section: section.values) | dict(self.given))
 
     def describe(self, *files: str) -> tuple[str, ...]:
-        """What the file sets for a run, worded as one of its assumptions. Empty if it sets nothing."""
+        """What the file sets for a run, worded as one of its assumptions.
+
+        Empty if it sets nothing.
+        """
         written = self._merge(files, lambda section: section.written)
-        in_effect = (key for key in written if written[key] is not None and _field(key) not in self.given)
+        in_effect = (
+            key for key in written if written[key] is not None and _field(key) not in self.given
+        )
         used = [_in_words(key, written[key]) for key in in_effect]
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
     def unused(self, files: Sequence[str]) -> list[str]:
-        """A note for each setting without effect, such as an override whose path matches no file, given or not."""
+        """A note for each setting without effect, such as an override whose path matches no file,
+        given or not.
+        """
         root = self.path.parent
         patterns = (pattern for section in self.sections[1:] for pattern in section.paths)
         notes = [
             f'{self.path}: the path "{pattern}" in [[overrides]] matches no file'
             for pattern in patterns
-            if not any(matches(file, [pattern], root) for file in files) and not matches_a_file(pattern, root)
+            if not any(matches(file, [pattern], root) for file in files)
+            and not matches_a_file(pattern, root)
         ]
         if any("initial" in section.values.get("assume", {}) for section in self.sections):
-            notes.append(f'{self.path}: assume.initial has no effect; write model = "kv:initial=VALUE" instead')
+            notes.append(
+                f'{self.path}: assume.initial has no effect; write model = "kv:initial=VALUE" '
+                "instead"
+            )
         return notes
 
     def join_section(self, file: str) -> Section | None:
-        """The section that says whether this file is joined with others, unless the command line does."""
+        """The section that says whether this file is joined with others, unless the command line
+        does.
+        """
         deciding = [section for section in self._matching([file]) if "join" in section.values]
         return deciding[-1] if deciding and "join" not in self.given else None
 
     def _matching(self, files: Sequence[str]) -> list[Section]:
-        return [s for s in self.sections if any(matches(file, s.paths, self.path.parent) for file in files)]
+        return [
+            s
+            for s in self.sections
+            if any(matches(file, s.paths, self.path.parent) for file in files)
+        ]
 
-    def _merge(self, files: Sequence[str], part: Callable[[Section], Mapping[str, Any]]) -> dict[str, Any]:
+    def _merge(
+        self, files: Sequence[str], part: Callable[[Section], Mapping[str, Any]]
+    ) -> dict[str, Any]:
         def merged(some: Sequence[str]) -> dict[str, Any]:
             return reduce(overlay, map(part, self._matching(some)), {})
 
@@ -101,13 +139,20 @@ class Config:
 
 
 def find_config() -> Config:
-    """The nearest settings in or above the current folder, within its repository. Raises as `read_config` does."""
+    """The nearest settings in or above the current folder, within its repository.
+
+    Raises as `read_config` does.
+    """
     for folder in (Path.cwd(), *Path.cwd().parents):
-        own, shared = (Path(relative(folder / name)) for name in ("tracekit.toml", "pyproject.toml"))
+        own, shared = (
+            Path(relative(folder / name)) for name in ("tracekit.toml", "pyproject.toml")
+        )
         with suppress(OSError):  # a parent folder may be unreadable
             if own.is_file():
                 return read_config(own, trusted=False)
-            if shared.is_file() and re.search(rb"(?m)^[\s\[]*tool\.tracekit[\].\s]", shared.read_bytes()):
+            if shared.is_file() and re.search(
+                rb"(?m)^[\s\[]*tool\.tracekit[\].\s]", shared.read_bytes()
+            ):
                 return read_config(shared, trusted=False)
             if (folder / ".git").exists():
                 break
@@ -119,7 +164,8 @@ def read_config(path: Path, trusted: bool = True) -> Config:
 
     Raises
     ------
-    TracekitError: TK340 if it is not TOML, TK341 for a wrong key or value, TK342 for code that is not trusted.
+    TracekitError: TK340 if it is not TOML, TK341 for a wrong key or value, TK342 for code that is
+        not trusted.
     """
     import tomllib
 
@@ -137,7 +183,10 @@ def read_config(path: Path, trusted: bool = True) -> Config:
         table = table.get(key, "")
         if not isinstance(table, dict):
             raise TracekitError(
-                "TK340", "the file has no tracekit settings", at=str(path), want="a [tool.tracekit] table"
+                "TK340",
+                "the file has no tracekit settings",
+                at=str(path),
+                want="a [tool.tracekit] table",
             )
     return _Parser(path, text.split("\n"), trusted).config(table, prefix)
 
@@ -159,7 +208,8 @@ class _Parser:
     lines: list[str]
     trusted: bool
     start: int = 0
-    """Where the current section begins: tomllib keeps no positions, so keys are searched from there."""
+    """Where the current section begins: tomllib keeps no positions, so keys are searched from
+    there."""
     monitors: tuple[str, ...] = ()
 
     def config(self, table: dict[str, Any], prefix: str) -> Config:
@@ -169,7 +219,11 @@ class _Parser:
         overrides = table.pop("overrides", [])
         if not isinstance(overrides, list) or not all(isinstance(one, dict) for one in overrides):
             raise self.wrong_value("overrides", f"tables that each begin with [[{header}]]")
-        baseline = self.baseline(self.text("baseline", table.pop("baseline"))) if "baseline" in table else None
+        baseline = (
+            self.baseline(self.text("baseline", table.pop("baseline")))
+            if "baseline" in table
+            else None
+        )
         sections = [self.section(("**",), table)]
         starts = iter(self.find(rf"^\s*\[\[\s*{header}"))
         for override in overrides:
@@ -177,22 +231,31 @@ class _Parser:
             self.check_keys(override, (*KEYS, "paths"))
             if not override.get("paths"):
                 want = 'paths = ["runs/*.jsonl"]'
-                raise TracekitError("TK341", "this section has no paths", at=self.at("overrides"), want=want)
+                raise TracekitError(
+                    "TK341", "this section has no paths", at=self.at("overrides"), want=want
+                )
             sections.append(self.section(self.texts("paths", override.pop("paths")), override))
         return Config(self.path, tuple(sections), baseline)
 
     def section(self, paths: tuple[str, ...], table: dict[str, Any]) -> Section:
-        written = {key: self.texts(key, value) if key in LISTS else value for key, value in table.items()}
+        written = {
+            key: self.texts(key, value) if key in LISTS else value for key, value in table.items()
+        }
         if "lines" in written:
             written["lines"] = self.table_of_lines(written["lines"])
-        values = {key: self.value(key, value) for key, value in written.items() if key not in READING}
+        values = {
+            key: self.value(key, value) for key, value in written.items() if key not in READING
+        }
         if written.keys() & READING:
             values["from_"] = self.formats(written)
             written |= {key: None for key in READING if key not in written}
         self.monitors = values.get("monitor", self.monitors)
-        for key in sorted(values, key=lambda key: key != "monitor"):  # checks may name the monitors' rules
+        # checks may name the monitors' rules
+        for key in sorted(values, key=lambda key: key != "monitor"):
             with self.pointing_at(key):
-                Settings(**{"monitor": self.monitors if key == "check" else (), key: values[key]}).validate()
+                Settings(
+                    **{"monitor": self.monitors if key == "check" else (), key: values[key]}
+                ).validate()
         return Section(paths, values, written)
 
     def value(self, key: str, value: Any) -> Any:
@@ -208,7 +271,9 @@ class _Parser:
             try:
                 return parse_duration(str(value))
             except ValueError:
-                raise self.wrong_value(key, 'a duration with a unit, such as "5ms", "60s" or "10m"') from None
+                raise self.wrong_value(
+                    key, 'a duration with a unit, such as "5ms", "60s" or "10m"'
+                ) from None
         if key in CHOICES and value not in CHOICES[key]:
             raise self.wrong_value(key, listed([f'"{choice}"' for choice in CHOICES[key]], "or"))
         text = self.text(key, value)
@@ -234,7 +299,9 @@ class _Parser:
             raise self.wrong_value("lines", 'a [lines] table, or else line = ["TEMPLATE => VERB"]')
         for template, meaning in table.items():
             if not isinstance(meaning, str):
-                raise self.wrong_value(template, '"TEMPLATE" = "VERB"; other settings belong above [lines]')
+                raise self.wrong_value(
+                    template, '"TEMPLATE" = "VERB"; other settings belong above [lines]'
+                )
         return tuple(as_lines(table))
 
     def formats(self, written: Mapping[str, Any]) -> tuple[str, ...]:
@@ -262,10 +329,17 @@ class _Parser:
         return self.resolve(name)
 
     def baseline(self, name: str) -> str:
-        """``--update-baseline`` creates the file if it is missing. As ``~/.profile``, it would be run."""
+        """``--update-baseline`` creates the file if it is missing.
+
+        As ``~/.profile``, it would be run.
+        """
         file = self.file("baseline", name)
         target = Path(os.path.realpath(file))
-        if not (os.path.exists(target) or target.suffix == ".json" or self.path.parent.resolve() in target.parents):  # noqa: PTH110 (it never raises)
+        if not (
+            os.path.exists(target)  # noqa: PTH110 (it never raises)
+            or target.suffix == ".json"
+            or self.path.parent.resolve() in target.parents
+        ):
             self.require_trust("baseline", "create a file outside its folder")
         return file
 
@@ -280,8 +354,12 @@ class _Parser:
 
     def require_trust(self, key: str, action: str) -> None:
         if not self.trusted:  # the folder may be an archive of logs from a stranger
-            hint = f"if you trust it, add --config {quoted(str(self.path))}; otherwise add --no-config"
-            raise TracekitError("TK342", f"this configuration file would {action}", at=self.at(key), help=hint)
+            hint = (
+                f"if you trust it, add --config {quoted(str(self.path))}; otherwise add --no-config"
+            )
+            raise TracekitError(
+                "TK342", f"this configuration file would {action}", at=self.at(key), help=hint
+            )
 
     def resolve(self, name: str) -> str:
         return str(self.path.parent / name)
@@ -303,7 +381,11 @@ class _Parser:
                 near = ["from"] if key.startswith(("mapping", "format")) else nearest(key, keys, 1)
                 want = ", ".join(sorted(keys))
                 raise TracekitError(
-                    "TK341", f"the setting {key} is not valid here", at=self.at(key), want=want, near=near
+                    "TK341",
+                    f"the setting {key} is not valid here",
+                    at=self.at(key),
+                    want=want,
+                    near=near,
                 )
 
     def wrong_value(self, key: str, want: str | None) -> TracekitError:
@@ -315,12 +397,18 @@ class _Parser:
         try:
             yield
         except TracekitError as error:
-            error.at = self.at(key) + (f"\n{error.at}" if error.at and not re.fullmatch(r"--\w+", error.at) else "")
+            error.at = self.at(key) + (
+                f"\n{error.at}" if error.at and not re.fullmatch(r"--\w+", error.at) else ""
+            )
             raise
 
     def at(self, key: str) -> str:
         found = self.find(rf"""^([^#]*[\[.{{,])?\s*["']?{re.escape(key)}["']?\s*[=.\]]""")
-        return f"{self.path}, line {found[0] + 1}:  {self.lines[found[0]].strip()}" if found else str(self.path)
+        return (
+            f"{self.path}, line {found[0] + 1}:  {self.lines[found[0]].strip()}"
+            if found
+            else str(self.path)
+        )
 
     def find(self, pattern: str) -> list[int]:
         return [k for k in range(self.start, len(self.lines)) if re.search(pattern, self.lines[k])]

@@ -1,4 +1,6 @@
-"""Opens archives as folders and pipes as files, and names the binary files that tracekit cannot read."""
+"""Opens archives as folders and pipes as files, and names the binary files that tracekit cannot
+read.
+"""
 
 from __future__ import annotations
 
@@ -31,11 +33,13 @@ if TYPE_CHECKING:
     import zipfile
 
 Member = tuple[str, int, Callable[[], bytes] | str | None]
-"""An entry's name, its size, and what reads it. A hard link has an earlier file's name there, and a folder has None."""
+"""An entry's name, its size, and what reads it. A hard link has an earlier file's name there, and a
+folder has None."""
 
 MAX_MEMBERS = 100_000
 MAX_TAR_HEADER = 1 << 17
-"""The limit on a tar entry's long name or attributes. Python may need quadratic time to parse them."""
+"""The limit on a tar entry's long name or attributes. Python may need quadratic time to parse
+them."""
 TAR = rb"(?s).{257}ustar[\0 ]"
 ZIP = rb"PK(?:\x03\x04|\x05\x06)"
 AS_CSV = "save the sheet as CSV, and name that file"
@@ -71,7 +75,9 @@ def is_pipe(path: Path) -> bool:
 
 
 def opened(path: Path) -> Path:
-    """Returns an archive as a folder, a pipe as a file, and anything else as it is. Nothing is written to disk.
+    """Returns an archive as a folder, a pipe as a file, and anything else as it is.
+
+    Nothing is written to disk.
 
     Raises
     ------
@@ -98,7 +104,9 @@ def opened(path: Path) -> Path:
 
 
 def _is_office(path: Path, start: bytes) -> bool:
-    return bool(re.match(OFFICE, start) or (re.match(ZIP, start) and path.suffix.lower() in OFFICE_SUFFIXES))
+    return bool(
+        re.match(OFFICE, start) or (re.match(ZIP, start) and path.suffix.lower() in OFFICE_SUFFIXES)
+    )
 
 
 def _seekable(path: Path) -> Path:
@@ -111,7 +119,10 @@ def _seekable(path: Path) -> Path:
 
 
 def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
-    """Returns the regular files in an archive, by the parts of their paths. Symbolic links are left out."""
+    """Returns the regular files in an archive, by the parts of their paths.
+
+    Symbolic links are left out.
+    """
     import lzma
     import tarfile
     import zipfile
@@ -120,7 +131,9 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
     expansion = Expansion(compressed, str(path))
     files: dict[tuple[str, ...], bytes] = {}
     try:
-        for number, (name, size, read) in enumerate(_tar_members(path) if is_tar else _zip_members(path), 1):
+        for number, (name, size, read) in enumerate(
+            _tar_members(path) if is_tar else _zip_members(path), 1
+        ):
             if number > MAX_MEMBERS:
                 raise _past_limit(path, f"more than {MAX_MEMBERS:,} files and folders")
             if read is None:
@@ -136,9 +149,20 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
             if _parts(name) and files.setdefault(_parts(name), contents) != contents:
                 summary = f"the archive has two different files named {'/'.join(_parts(name))}"
                 raise TracekitError(
-                    "TK202", summary, at=str(path), help="give each file in the archive a different name"
+                    "TK202",
+                    summary,
+                    at=str(path),
+                    help="give each file in the archive a different name",
                 )
-    except (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, OSError, ValueError) as error:
+    except (
+        tarfile.TarError,
+        zipfile.BadZipFile,
+        zlib.error,
+        lzma.LZMAError,
+        EOFError,
+        OSError,
+        ValueError,
+    ) as error:
         raise TracekitError(
             "TK202", "the archive is damaged", at=str(path), found=str(error), help="copy it again"
         ) from None
@@ -155,11 +179,16 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
 
 
 def _past_limit(path: Path, what: str) -> TracekitError:
-    return TracekitError("TK117", f"the archive has {what}", at=str(path), help="unpack the files that you need")
+    return TracekitError(
+        "TK117", f"the archive has {what}", at=str(path), help="unpack the files that you need"
+    )
 
 
 def _limit_inner_expansion(files: Iterable[bytes], compressed: int, at: str) -> None:
-    """Keeps two layers of compression from multiplying their limits. Real data shrink only once, and cost nothing."""
+    """Keeps two layers of compression from multiplying their limits.
+
+    Real data shrink only once, and cost nothing.
+    """
     inner = [data for data in files if compression_of(data)]
     expansion = Expansion(compressed, at)
     for data in inner if sum(map(len, inner)) > 2 * compressed else ():
@@ -197,7 +226,10 @@ def _tar_members(path: Path) -> Iterator[Member]:
                 raise _past_limit(path, f"a header of more than {MAX_TAR_HEADER:,} bytes")
             return super()._proc_member(archive)  # type: ignore[misc]
 
-    with open_binary(path) as stream, tarfile.open(fileobj=stream, mode="r|", tarinfo=StrictHeader) as archive:
+    with (
+        open_binary(path) as stream,
+        tarfile.open(fileobj=stream, mode="r|", tarinfo=StrictHeader) as archive,
+    ):
         for member in archive:
             if member.islnk():
                 yield member.name, 0, member.linkname
@@ -218,11 +250,18 @@ def _zip_members(path: Path) -> Iterator[Member]:
         with zipfile.ZipFile(seekable) as archive:
             for member in archive.infolist():
                 is_file = not member.is_dir() and member.external_attr >> 28 != 0o12
-                yield member.filename, member.file_size, partial(_unzip, archive, member, path) if is_file else None
+                yield (
+                    member.filename,
+                    member.file_size,
+                    partial(_unzip, archive, member, path) if is_file else None,
+                )
 
 
 def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> bytes:
-    """Reads at most the declared size. Except for deflate, `zipfile` would expand all that it reads at once."""
+    """Reads at most the declared size.
+
+    Except for deflate, `zipfile` would expand all that it reads at once.
+    """
     import zipfile
 
     if member.compress_type != zipfile.ZIP_BZIP2:
@@ -241,21 +280,35 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
 
 
 def refuse_container(path: Path, head: bytes) -> None:
-    """Raises TracekitError TK201 if a file that has been `opened` and decompressed is still a container."""
-    if re.match(TAR, head) or (re.match(ZIP, head) and not _is_office(path, head)):  # it is never skipped
+    """Raises TracekitError TK201 if a file that has been `opened` and decompressed is still a
+    container.
+    """
+    # it is never skipped
+    if re.match(TAR, head) or (re.match(ZIP, head) and not _is_office(path, head)):
         raise TracekitError(
-            "TK201", "the file is an archive inside an archive", at=str(path), help="unpack the outer one"
+            "TK201",
+            "the file is an archive inside an archive",
+            at=str(path),
+            help="unpack the outer one",
         )
     if compression_of(head):  # neither is this
-        raise TracekitError("TK201", "the file is compressed twice", at=str(path), help="decompress it once")
+        raise TracekitError(
+            "TK201", "the file is compressed twice", at=str(path), help="decompress it once"
+        )
 
 
 def refuse_known_binary(path: Path, head: bytes) -> None:
-    """Raises TracekitError TK201 that names the kind of file and what to do, if it is one of `BINARIES`."""
+    """Raises TracekitError TK201 that names the kind of file and what to do, if it is one of
+    `BINARIES`.
+    """
     refuse_container(path, head)
     known = next((entry[1:] for entry in BINARIES if re.match(entry[0], head)), None)
     known = SPREADSHEET if _is_office(path, head) else known
     if known := known or (FRESSIAN if ".fressian" in path.suffixes else None):
         raise TracekitError(
-            "TK201", f"the file is {known[0]}", at=str(path), help=known[1], kind=ErrorKind.FOREIGN_BINARY
+            "TK201",
+            f"the file is {known[0]}",
+            at=str(path),
+            help=known[1],
+            kind=ErrorKind.FOREIGN_BINARY,
         )

@@ -1,4 +1,6 @@
-"""Finishes the reading of logs that ``--line`` or [lines] describes, once all files have been read."""
+"""Finishes the reading of logs that ``--line`` or [lines] describes, once all files have been
+read.
+"""
 
 from __future__ import annotations
 
@@ -42,11 +44,23 @@ def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:
             raise _matches_nothing(line, uses[str(line)], Description(tuple(lines)))
 
 
-def _matches_nothing(line: Line, uses: Sequence[TemplateUse], description: Description) -> TracekitError:
-    nearest = max((use for use in uses if use.place), key=lambda use: closeness(line, use.example), default=None)
-    advice = "copy a line from the log and mark its values; {name} takes one word, {name...} several, and ... any text"
+def _matches_nothing(
+    line: Line, uses: Sequence[TemplateUse], description: Description
+) -> TracekitError:
+    nearest = max(
+        (use for use in uses if use.place),
+        key=lambda use: closeness(line, use.example),
+        default=None,
+    )
+    advice = (
+        "copy a line from the log and mark its values; {name} takes one word, {name...} several, "
+        "and ... any text"
+    )
     if nearest and compile_line(line, description).found.found_in(pa.array([nearest.example]))[0]:
-        advice = "an earlier template takes such lines; put this one first, or give that one both verbs: => VERB; VERB"
+        advice = (
+            "an earlier template takes such lines; put this one first, "
+            "or give that one both verbs: => VERB; VERB"
+        )
     optional = re.sub(r"^[^\s;]+", r"\g<0>?", line.meaning)
     return TracekitError(
         "TK212",

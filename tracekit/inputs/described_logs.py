@@ -1,4 +1,7 @@
-"""Reads all the files that one description is for. A template that is wrong for one of them is wrong for all."""
+"""Reads all the files that one description is for.
+
+A template that is wrong for one of them is wrong for all.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,9 @@ def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
     """Does what `Logs.read_all` does. Raises TracekitError TK212 or TK213."""
     names = name_files(files.values(), join=bool(reader.join))
     logs, errors = _read_as(reader, files, names)
-    renamed = rename_by_content(names, [files[path] for log, paths in logs.items() if len(log) for path in paths])
+    renamed = rename_by_content(
+        names, [files[path] for log, paths in logs.items() if len(log) for path in paths]
+    )
     if renamed != names:
         logs, errors = _read_as(reader, files, renamed)
     share_names = len({file.name for file in files.values()}) < len(files)
@@ -31,24 +36,34 @@ def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
     if share_names:
         logs = {_with_folder(log, files[paths[0]]): paths for log, paths in logs.items()}
     for format in filter(has_lines, reader.formats if logs else ()):
-        require_matches(mapping_in(format).lines, (account for log in logs for account in log.accounts))
+        require_matches(
+            mapping_in(format).lines, (account for log in logs for account in log.accounts)
+        )
     return logs, errors
 
 
 def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) -> Outcome:
-    formats = [with_file_names(format, names) if has_lines(format) else format for format in reader.formats]
+    formats = [
+        with_file_names(format, names) if has_lines(format) else format for format in reader.formats
+    ]
     return replace(reader, formats=formats).read_all(files)
 
 
 def _in_folder(place: str, file: Path) -> str:
-    return f"{file.parent.name}/{place}" if file.parent.name and place.startswith(f"{file.name}:") else place
+    return (
+        f"{file.parent.name}/{place}"
+        if file.parent.name and place.startswith(f"{file.name}:")
+        else place
+    )
 
 
 def _with_folder(log: Trace, file: Path) -> Trace:
     """Makes the places in READ say which of the files with one name they are in."""
     accounts = []
     for account in log.accounts:
-        shapes = tuple(replace(shape, place=_in_folder(shape.place, file)) for shape in account.shapes)
+        shapes = tuple(
+            replace(shape, place=_in_folder(shape.place, file)) for shape in account.shapes
+        )
         uses = tuple(replace(use, place=_in_folder(use.place, file)) for use in account.templates)
         accounts.append(replace(account, shapes=shapes, templates=uses))
     return replace(log, accounts=tuple(accounts))

@@ -26,7 +26,9 @@ UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool 
 
 
 class Drafted(str):
-    """The format `INFER`, with the mappings that have been drafted already from all the logs of a run."""
+    """The format `INFER`, with the mappings that have been drafted already from all the logs of a
+    run.
+    """
 
     drafts: Mapping[Path, Draft]
 
@@ -37,10 +39,16 @@ class Drafted(str):
 
 
 def logs_in(file: Path) -> list[Path]:
-    """Returns the logs in a file that no reader knows: a table as JSON Lines, or each source's lines unwrapped."""
+    """Returns the logs in a file that no reader knows: a table as JSON Lines, or each source's
+    lines unwrapped.
+    """
     head = head_of(file)
     if head.startswith(MAGIC):
-        logs: list[Path] = [as_json_lines(file, first_rows(read_encoded_table(file)))] if not is_declared(file) else []
+        logs: list[Path] = (
+            [as_json_lines(file, first_rows(read_encoded_table(file)))]
+            if not is_declared(file)
+            else []
+        )
         return [log for log in logs if _needs_draft(log)]
     if is_wrapped(head):
         from tracekit.inputs.unwrapping import Unwrapped
@@ -51,7 +59,11 @@ def logs_in(file: Path) -> list[Path]:
 
 def unknown_sources(unwrapped: Unwrapped) -> list[Path]:
     """Does what `logs_in` does for a file whose lines have been unwrapped."""
-    logs = (unwrapped.log([name], with_times=True) for name in unwrapped.sources if _needs_draft(unwrapped.log([name])))
+    logs = (
+        unwrapped.log([name], with_times=True)
+        for name in unwrapped.sources
+        if _needs_draft(unwrapped.log([name]))
+    )
     return [log for log in logs if not unwrapped.adds_times or _needs_draft(log)]
 
 
@@ -60,19 +72,28 @@ def _needs_draft(log: Path) -> bool:
     return bool(head) and not is_binary(head) and not own_reader(log, head)
 
 
-def draft_of(logs: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
-    """Drafts one mapping for some of `logs_in`. Raises TracekitError TK210 if that is not possible."""
+def draft_of(
+    logs: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()
+) -> Draft:
+    """Drafts one mapping for some of `logs_in`.
+
+    Raises TracekitError TK210 if that is not possible.
+    """
     from tracekit.mappings.drafts.infer import draft
 
     found = draft(without_servers(logs), about, echoes)
-    if not any(isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs):
+    if not any(
+        isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs
+    ):
         return found
     comments, _, body = found.text.partition("\n\n")
     return replace(found, text=f"{comments}\n\n{UNWRAP}\n{body}")
 
 
 def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
-    """Leaves out the servers' logs if the others are a history, unless they can have a draft of their own."""
+    """Leaves out the servers' logs if the others are a history, unless they can have a draft of
+    their own.
+    """
     if len(logs) < 2:
         return logs
     from tracekit.inputs.server_logs import of_clients
@@ -82,7 +103,10 @@ def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
     if len(clients) == len(logs) or not _has_draft(clients, of_calls=True):
         return logs
     apart = [alike for alike in by_kind(logs) if not any(log in clients for log in alike)]
-    kept = [*clients, *(log for alike in apart if _has_draft(alike, of_calls=False) for log in alike)]
+    kept = [
+        *clients,
+        *(log for alike in apart if _has_draft(alike, of_calls=False) for log in alike),
+    ]
     return [log for log in logs if log in kept]
 
 
@@ -94,7 +118,10 @@ def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
 
 
 def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Drafted:
-    """Drafts a mapping for each kind of log. A log that gets none here gets its own, or an error, when it is read."""
+    """Drafts a mapping for each kind of log.
+
+    A log that gets none here gets its own, or an error, when it is read.
+    """
     if not logs:
         return Drafted({})
     from tracekit.inputs.kinds_of_logs import Kinds
@@ -105,5 +132,7 @@ def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Drafted:
 def how_to_save(arguments: Sequence[str]) -> str:
     """Says how to save the draft for some files."""
     name = Path(arguments[0]).name.partition(".")[0].strip("-") or "log"
-    infer = shell.command("convert", *shell.inputs(arguments if len(arguments) <= 5 else ["FILES"]), "--infer")
+    infer = shell.command(
+        "convert", *shell.inputs(arguments if len(arguments) <= 5 else ["FILES"]), "--infer"
+    )
     return f"to review or edit the drafted mapping: {infer} > {shell.quoted(f'{name}.toml')}"

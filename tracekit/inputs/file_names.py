@@ -1,7 +1,7 @@
 """Gives the files of one run distinct names, where ``@file`` in a mapping supplies the process.
 
-``@file`` ends at the first dot, so ``10.0.0.1.txt`` and ``10.0.0.2.txt`` would be one process, and so would
-``n1/raft.log`` and ``n2/raft.log``. Only names that collide are changed.
+``@file`` ends at the first dot, so ``10.0.0.1.txt`` and ``10.0.0.2.txt`` would be one process, and
+so would ``n1/raft.log`` and ``n2/raft.log``. Only names that collide are changed.
 """
 
 from __future__ import annotations
@@ -26,14 +26,20 @@ from tracekit.trace.trace import Trace
 TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"
 
 
-def choose_renamings(logs: Mapping[Path, Trace], formats: Sequence[str], *, join: bool) -> dict[Path, str]:
-    """Returns the format with which to read each file again so that it gets one of the `distinct_names`."""
+def choose_renamings(
+    logs: Mapping[Path, Trace], formats: Sequence[str], *, join: bool
+) -> dict[Path, str]:
+    """Returns the format with which to read each file again so that it gets one of the
+    `distinct_names`.
+    """
     given = {}
     for format in filter(is_mapping, formats):
         mapping = mapping_in(format)
         if any(source.target == "process" and FILE in source.paths for source in mapping.sources):
             given[DRAFTED if mapping.drafted else mapping.name] = format
-    shipped = {format.name: str(FOLDER / f"{format.name}.toml") for format in FORMATS if format.scattered}
+    shipped = {
+        format.name: str(FOLDER / f"{format.name}.toml") for format in FORMATS if format.scattered
+    }
     mappings = {}
     for file, log in logs.items():
         # A well-known server is called after its file only if no line names it.
@@ -41,7 +47,9 @@ def choose_renamings(logs: Mapping[Path, Trace], formats: Sequence[str], *, join
         if readers := readers_of(log) & candidates.keys():
             mappings[file] = candidates[min(readers)]
     names = distinct_names({file: logs[file] for file in mappings}, join=join)
-    return {file: with_file_names(mappings[file], {file.name: name}) for file, name in names.items()}
+    return {
+        file: with_file_names(mappings[file], {file.name: name}) for file, name in names.items()
+    }
 
 
 def distinct_names(logs: Mapping[Path, Trace], *, join: bool) -> dict[Path, str]:
@@ -76,16 +84,23 @@ def _collisions(files: Iterable[Path], key: Callable[[Path], Hashable]) -> list[
 
 
 def _names_in_folder(files: Sequence[Path], logs: Mapping[Path, Trace]) -> dict[Path, str]:
-    """Keeps all of each name but its extensions. Names that differ only by rotation stay the same."""
+    """Keeps all of each name but its extensions.
+
+    Names that differ only by rotation stay the same.
+    """
     longer = {file: re.sub(EXTENSIONS, "", file.name) for file in files}
     for rotated in filter(has_live_file, named_alike({str(file): file for file in files})):
         longer |= dict.fromkeys(rotated.files.values(), re.sub(EXTENSIONS, "", rotated.live.name))
     by_undated: dict[str, str] = {}
-    names = {file: by_undated.setdefault(re.sub(TIMESTAMP, "", name), name) for file, name in longer.items()}
+    names = {
+        file: by_undated.setdefault(re.sub(TIMESTAMP, "", name), name)
+        for file, name in longer.items()
+    }
     if len(by_undated) > 1:
         return names
     are_numbered = all(file.suffix[1:].isdecimal() for file in files)
-    if are_numbered and _are_simultaneous([logs[file] for file in files]):  # raft.log.1 and raft.log.2
+    # raft.log.1 and raft.log.2
+    if are_numbered and _are_simultaneous([logs[file] for file in files]):
         return {file: file.name for file in files}
     return {}
 
@@ -105,7 +120,10 @@ def _are_simultaneous(logs: Sequence[Trace]) -> bool:
 
 
 def _folder_names(folders: Sequence[Path], *, join: bool) -> dict[Path, str]:
-    """Names folders by the last part in which they differ. Parts above that name runs, unless all are one run."""
+    """Names folders by the last part in which they differ.
+
+    Parts above that name runs, unless all are one run.
+    """
     parts = {folder: folder.absolute().parts for folder in folders}
     names: dict[Path, list[str]] = defaultdict(list)
     for level in range(1, min(map(len, parts.values())) + 1):

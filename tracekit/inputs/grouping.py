@@ -20,23 +20,31 @@ from tracekit.trace.trace import Trace
 
 HOUR_NS = 3600 * 10**9
 MAX_TRIED = 12
-"""Each separate log is also checked together with the others, unless there are more than this many."""
+"""Each separate log is also checked together with the others, unless there are more than this
+many."""
 
 
 def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list[Trace]]:
     """The logs of each run, in the order of their first log.
 
-    Two logs belong together if they record different processes, and one mentions a process that the other records or
-    both name the same cluster.
+    Two logs belong together if they record different processes, and one mentions a process that the
+    other records or both name the same cluster.
 
-    mapped: they are programs' own logs, which seldom name their peers. Being from the same hour is then enough.
+    mapped: they are programs' own logs, which seldom name their peers. Being from the same hour is
+        then enough.
     """
     recorded = [_recorded_processes(log) for log in logs]
     mentioned = [_mentioned_processes(log) - own for log, own in zip(logs, recorded, strict=True)]
     systems = [log.fragment.system if log.fragment else "" for log in logs]
-    # A single client's log does not name the other clients either, and an excerpt of a server's log may not.
+    # A single client's log does not name the other clients either, and an excerpt of a server's log
+    # may not.
     anonymous = [
-        mapped or (len(own) == 1 and "time_ns" in log and (_names_no_peers(log) or bool(log.fragment and not system)))
+        mapped
+        or (
+            len(own) == 1
+            and "time_ns" in log
+            and (_names_no_peers(log) or bool(log.fragment and not system))
+        )
         for log, own, system in zip(logs, recorded, systems, strict=True)
     ]
 
@@ -47,7 +55,8 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
             return True
         return anonymous[one] and anonymous[other] and _are_contemporary(logs[one], logs[other])
 
-    # Many runs of one test record the same processes. Groups are filed by these, so that they are ruled out together.
+    # Many runs of one test record the same processes. Groups are filed by these, so that they are
+    # ruled out together.
     groups: dict[frozenset[str], list[list[int]]] = {}
     for log, own in enumerate(recorded):
         joined = [log]
@@ -71,7 +80,10 @@ def _names_no_peers(log: Trace) -> bool:
 
 
 def group_by_period(logs: Sequence[Trace], *, mapped: bool) -> list[list[Trace]]:
-    """Does what `group_into_runs` does. If that puts a process in a run twice, each period is grouped by itself."""
+    """Does what `group_into_runs` does.
+
+    If that puts a process in a run twice, each period is grouped by itself.
+    """
     groups = group_into_runs(logs, mapped=mapped)
     if not any(map(_repeats_a_process, groups)):
         return groups
@@ -104,16 +116,23 @@ def is_mapped(log: Trace) -> bool:
     if UNLINKED in log.run.other or any(is_function(one.reader) for one in log.accounts):
         return True
     shipped = {format.name for format in FORMATS}
-    return any(one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts)
+    return any(
+        one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts
+    )
 
 
 def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:
-    """Keeps folders apart if they record the same process, because they then hold different runs."""
+    """Keeps folders apart if they record the same process, because they then hold different
+    runs.
+    """
     folders: dict[tuple[str, ...], dict[Trace, str]] = defaultdict(dict)
     for log, file in files.items():
         folders[Path(file).absolute().parent.parts[depth : depth + 1]][log] = file
     if len(folders) > 1:
-        processes = [{name for log in folder for name in _recorded_processes(log)} for folder in folders.values()]
+        processes = [
+            {name for log in folder for name in _recorded_processes(log)}
+            for folder in folders.values()
+        ]
         if sum(map(len, processes)) == len(set().union(*processes)):
             yield list(files)
             return
@@ -133,55 +152,85 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
     if log.fragment:
         return log.fragment.mentions
     peer = log.get("peer")
-    peers = [] if peer is None or peer.texts is None else [peer.text(c) for c in unique(peer.values[peer.present])]
+    peers = (
+        []
+        if peer is None or peer.texts is None
+        else [peer.text(c) for c in unique(peer.values[peer.present])]
+    )
     return frozenset([*(log.processes[: log.components] if "vclock" in log else ()), *peers])
 
 
 def _are_contemporary(*logs: Trace) -> bool:
-    """Whether the logs declare the same claims and model, and none ends long before another begins."""
+    """Whether the logs declare the same claims and model, and none ends long before another
+    begins.
+    """
     if all(UNLINKED in log.run.other for log in logs):  # Their few events may well be hours apart.
         return True
-    # A draft's claims declare nothing. But a log without times would lose the order of its lines in a join.
-    are_drafted = all("time_ns" in log and any(one.reader == DRAFTED for one in log.accounts) for log in logs)
+    # A draft's claims declare nothing. But a log without times would lose the order of its lines in
+    # a join.
+    are_drafted = all(
+        "time_ns" in log and any(one.reader == DRAFTED for one in log.accounts) for log in logs
+    )
     if len({(None if are_drafted else log.run.claims, log.run.model) for log in logs}) > 1:
         return False
     return _time_between(logs) < HOUR_NS
 
 
 def _time_between(logs: Sequence[Trace]) -> int:
-    """The time from the end of the first log to the start of the last. It is negative if they all overlap."""
+    """The time from the end of the first log to the start of the last.
+
+    It is negative if they all overlap.
+    """
     ranges = [times for log in on_nearest_days(logs) if (times := time_range(log))]
     return max(first for first, _ in ranges) - min(last for _, last in ranges) if ranges else -1
 
 
 def guess_joined(logs: Sequence[Trace]) -> Guess:
-    """The guess that logs are one run. The same threads at other times, or on clocks from 0, speak against it."""
+    """The guess that logs are one run.
+
+    The same threads at other times, or on clocks from 0, speak against it.
+    """
     threads = list(map(_threads, logs))
     stopwatches = all((times := time_range(log)) is None or 0 <= times[0] < HOUR_NS for log in logs)
     others = []
     shared = set.intersection(*threads)
     if shared and (stopwatches or _time_between(logs) > 0):
         evidence = f"each of them has a process called {min(shared)}"
-        others.append(Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,)))
-    return Guess(Assumed.READER, "the logs are one run", "they record different processes", "--join", others)
+        others.append(
+            Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,))
+        )
+    return Guess(
+        Assumed.READER, "the logs are one run", "they record different processes", "--join", others
+    )
 
 
 def _threads(log: Trace) -> set[str]:
-    """The names that follow that of the file, as in ``n1/main``. In ``n1/raft`` from ``n1/raft.log``, there is none."""
+    """The names that follow that of the file, as in ``n1/main``.
+
+    In ``n1/raft`` from ``n1/raft.log``, there is none.
+    """
     threads = {name.rpartition("/")[2] for name in _recorded_processes(log) if "/" in name}
     file = Path(log.path or "").name
     return {thread for thread in threads if not f"{file}.".startswith(f"{thread}.")}
 
 
 def seem_one_run(logs: Sequence[Trace]) -> bool:
-    """Whether logs that nothing connects may still be one run: they record the same things of different processes."""
+    """Whether logs that nothing connects may still be one run: they record the same things of
+    different processes.
+    """
     recorded = [_recorded_processes(log) for log in logs]
     if len(logs) < 2:
         return False
-    if sum(map(len, recorded)) > len(frozenset().union(*recorded)):  # Excerpts of one server may follow each other.
+    # Excerpts of one server may follow each other.
+    if sum(map(len, recorded)) > len(frozenset().union(*recorded)):
         return all(log.fragment for log in logs) and 0 < _time_between(logs) < HOUR_NS
-    subjects = [{name.partition(".")[0] for name in log.columns if name == "f" or "." in name} for log in logs]
-    if len({(log.run.claims, log.run.model) for log in logs}) > 1 or not set.intersection(*subjects):
+    subjects = [
+        {name.partition(".")[0] for name in log.columns if name == "f" or "." in name}
+        for log in logs
+    ]
+    if len({(log.run.claims, log.run.model) for log in logs}) > 1 or not set.intersection(
+        *subjects
+    ):
         return False
     if all(len(own) == 1 for own in recorded):
         return _time_between(logs) < MAX_ZONE_HOURS * HOUR_NS + HOUR_NS
@@ -192,7 +241,9 @@ def seem_one_run(logs: Sequence[Trace]) -> bool:
 def guess_separate(number: int, joined: Callable[[], Trace]) -> Guess:
     """The guess that each of some logs is a run of its own, although they `seem_one_run`."""
     evidence = f"the {number} logs record different processes or periods"
-    other = Alternative("they are one run", evidence, "--join", joined if number <= MAX_TRIED else None)
+    other = Alternative(
+        "they are one run", evidence, "--join", joined if number <= MAX_TRIED else None
+    )
     return Guess(
         Assumed.READER,
         "this log is a separate run",

@@ -1,4 +1,6 @@
-"""Says a draft of prose as ``--line`` options, but only if they read the same files to the same events."""
+"""Says a draft of prose as ``--line`` options, but only if they read the same files to the same
+events.
+"""
 
 from __future__ import annotations
 
@@ -43,11 +45,16 @@ def with_guessed_lines(
     logs: Sequence[Path],
     join: Callable[[list[Trace]], Trace],
 ) -> Mapping[Path, list[Trace]]:
-    """Adds the draft's lines to the accounts of the files that it has read. logs: those files without wrappers."""
+    """Adds the draft's lines to the accounts of the files that it has read.
+
+    logs: those files without wrappers.
+    """
     data = read_if_small(logs)
     if data is None:
         return drafted
-    names = rename_by_content(name_files(drafted), [file for file, traces in drafted.items() if traces])
+    names = rename_by_content(
+        name_files(drafted), [file for file, traces in drafted.items() if traces]
+    )
     for mark_time in (False, True):
         with suppress(TracekitError):
             lines = translate(mapping, data, mark_time=mark_time)
@@ -56,8 +63,12 @@ def with_guessed_lines(
             format = with_file_names(format_of_lines(lines), names)
             described = {file: read_traces(file, format) for file in drafted}
             run = finish_run(join(_flatten(described)))
-            if all(use.count for use in joint_uses(run.accounts)) and have_same_events(join(_flatten(drafted)), run):
-                return {file: _with_uses(traces, described[file]) for file, traces in drafted.items()}
+            if all(use.count for use in joint_uses(run.accounts)) and have_same_events(
+                join(_flatten(drafted)), run
+            ):
+                return {
+                    file: _with_uses(traces, described[file]) for file, traces in drafted.items()
+                }
     return drafted
 
 
@@ -89,7 +100,9 @@ def _contents(trace: Trace) -> dict[str, pa.Array]:
         has_content |= numbers_of(columns[name].is_valid())
     columns["process"] = pa.array(trace.processes, pa.string()).take(trace.process)
     columns["kind"] = pa.array(trace.kind)
-    rows = order_by(numbers_of(pc.rank(columns["process"], tiebreaker="dense")).astype(np.int64), trace.seq)
+    rows = order_by(
+        numbers_of(pc.rank(columns["process"], tiebreaker="dense")).astype(np.int64), trace.seq
+    )
     rows = rows[has_content[rows]]
     columns = {name: column.take(rows) for name, column in columns.items() if name != "index"}
     for name in columns.keys() & IDS:
@@ -98,7 +111,9 @@ def _contents(trace: Trace) -> dict[str, pa.Array]:
 
 
 def _in_one_spelling(trace: Trace) -> dict[str, pa.Array]:
-    """Returns a trace's columns without the differences between drafts and lines that mean nothing."""
+    """Returns a trace's columns without the differences between drafts and lines that mean
+    nothing.
+    """
     columns = {name: _decode(column.to_arrow()) for name, column in trace.columns.items()}
     if "name" in columns:
         is_implied = pc.is_in(columns["name"], pa.array(["", *implied_names()]))
@@ -108,7 +123,9 @@ def _in_one_spelling(trace: Trace) -> dict[str, pa.Array]:
         columns["vclock"] = pc.replace_substring_regex(texts, "( 0)+$", "")
     if {"f", "op", "value"} <= columns.keys():  # The response to a write may repeat its value.
         is_write = numbers_of(pc.equal(columns["f"], "write").fill_null(False))
-        columns["value"] = pc.if_else(is_write & ~trace.is_kind(Kind.INVOKE), None, columns["value"])
+        columns["value"] = pc.if_else(
+            is_write & ~trace.is_kind(Kind.INVOKE), None, columns["value"]
+        )
     if "raft.vote" in columns:  # A vote for 1 is a vote for "Node 1".
         votes = Values.of_texts(columns["raft.vote"].cast(pa.string()))
         resolved = resolve_names(votes.labels, trace.processes)
@@ -125,7 +142,10 @@ def _flatten(files: Mapping[Path, list[Trace]]) -> list[Trace]:
 
 
 def _with_uses(drafted: list[Trace], described: list[Trace]) -> list[Trace]:
-    """Puts the uses of the templates in a file into the first of its accounts. An idle process has none."""
+    """Puts the uses of the templates in a file into the first of its accounts.
+
+    An idle process has none.
+    """
     if not drafted:
         return drafted
     first, *others = drafted

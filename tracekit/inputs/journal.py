@@ -25,7 +25,8 @@ NAMES = (
 )  # fmt: skip
 """The fields of an entry that are read."""
 BINARY_FIELD = re.compile(rb"\n(?P<name>[A-Z0-9_]++)\n(?P<size>.{4}\0{4})", re.DOTALL)
-"""Matches the start of an exported field that is not plain text: its name, and its size in 64 bits, little-endian."""
+"""Matches the start of an exported field that is not plain text: its name, and its size in 64 bits,
+little-endian."""
 FIELD = r"^(?:    )?(?P<name>[A-Z0-9_]+)="
 MESSAGE_INDENT = " " * len("    MESSAGE=")
 
@@ -37,7 +38,9 @@ def read_json(texts: pa.Array) -> Fields:
     entries = json_fields(texts, NAMES)
     messages = _decode_byte_lists(entries["MESSAGE"], matches(texts, r'"MESSAGE" ?: ?\[\s*\d'))
     if messages.null_count:  # Without --all, a field of 4 KiB or more is printed as null.
-        messages = pc.if_else(matches(texts, r'"MESSAGE" ?: ?null'), messages, pc.coalesce(messages, texts))
+        messages = pc.if_else(
+            matches(texts, r'"MESSAGE" ?: ?null'), messages, pc.coalesce(messages, texts)
+        )
     return _describe_entries(entries | {"MESSAGE": messages})
 
 
@@ -45,14 +48,19 @@ def _decode_byte_lists(texts: pa.Array, are_lists: Bool) -> pa.Array:
     """A message with control characters is written as the list of its bytes."""
     are_lists = are_lists & numbers_of(texts.is_valid())
     lists = texts.filter(are_lists).to_pylist()
-    messages = (bytes(int(number) % 256 for number in re.findall(r"\d{1,3}", text)) for text in lists)
+    messages = (
+        bytes(int(number) % 256 for number in re.findall(r"\d{1,3}", text)) for text in lists
+    )
     return pc.replace_with_mask(texts, are_lists, pa.array(map(valid_utf8, messages), texts.type))
 
 
 def spell_out_binary_fields(data: bytes) -> bytes:
-    """Rewrites each binary field of ``-o export`` as one text field for each of its lines. Line numbers stay the same.
+    """Rewrites each binary field of ``-o export`` as one text field for each of its lines.
 
-    Only its size says where such a field ends, so this must come before anything else that reads the bytes.
+    Line numbers stay the same.
+
+    Only its size says where such a field ends, so this must come before anything else that reads
+    the bytes.
     """
     parts = []
     copied = searched = 0
@@ -72,7 +80,8 @@ def spell_out_binary_fields(data: bytes) -> bytes:
 def read_fields(numbers: Int64, texts: pa.Array) -> tuple[Int64, Fields, list[Loss]]:
     """Reads ``-o export`` or ``-o verbose``, which have a line for each field.
 
-    Returns the rows that hold messages, the fields of their entries, and the lines that belong to no field.
+    Returns the rows that hold messages, the fields of their entries, and the lines that belong to
+    no field.
     """
     heading_times = prefix_fields(JOURNAL_VERBOSE.start, texts)["time"]
     is_heading = numbers_of(heading_times.is_valid())
@@ -85,7 +94,9 @@ def read_fields(numbers: Int64, texts: pa.Array) -> tuple[Int64, Fields, list[Lo
         is_continued = matches(texts, "^ {5}")
         is_understood |= is_continued
         names = pc.if_else(is_continued, pc.fill_null_forward(names), names)
-        values = pc.if_else(is_continued, pc.replace_substring_regex(texts, f"^{MESSAGE_INDENT}", ""), values)
+        values = pc.if_else(
+            is_continued, pc.replace_substring_regex(texts, f"^{MESSAGE_INDENT}", ""), values
+        )
     else:
         follows_blank_line = np.diff(numbers, prepend=0) > 1
         starts_entry = follows_blank_line | matches(texts, "^__CURSOR=")
@@ -103,31 +114,46 @@ def read_fields(numbers: Int64, texts: pa.Array) -> tuple[Int64, Fields, list[Lo
     entries = {name: of_each_message(values, name_codes == code) for code, name in enumerate(NAMES)}
     described = _describe_entries(entries | {"MESSAGE": values.take(messages)})
     described["time"] = pc.coalesce(described["time"], of_each_message(heading_times, is_heading))
-    strays = zip(numbers[~is_understood].tolist(), texts.filter(~is_understood).to_pylist(), strict=True)
+    strays = zip(
+        numbers[~is_understood].tolist(), texts.filter(~is_understood).to_pylist(), strict=True
+    )
     return messages, described, [Loss(line, 1, DAMAGED_ENTRY, text) for line, text in strays]
 
 
 def _describe_entries(entries: Fields) -> Fields:
-    """Translates journald's fields. It cuts the lines of a service at 48 KiB, and Docker cuts them at 16 KiB."""
-    continues = matches(entries["_LINE_BREAK"], "^line-max$") | matches(entries["CONTAINER_PARTIAL_MESSAGE"], "^true$")
+    """Translates journald's fields.
+
+    It cuts the lines of a service at 48 KiB, and Docker cuts them at 16 KiB.
+    """
+    continues = matches(entries["_LINE_BREAK"], "^line-max$") | matches(
+        entries["CONTAINER_PARTIAL_MESSAGE"], "^true$"
+    )
     continues &= ~matches(entries["CONTAINER_PARTIAL_LAST"], "^true$")
     return {
         "text": entries["MESSAGE"],
         "time": format_microseconds(entries["__REALTIME_TIMESTAMP"]),
         "host": entries["_HOSTNAME"],
         "pid": entries["_PID"],
-        "program": pc.coalesce(entries["CONTAINER_NAME"], entries["SYSLOG_IDENTIFIER"], entries["_COMM"]),
+        "program": pc.coalesce(
+            entries["CONTAINER_NAME"], entries["SYSLOG_IDENTIFIER"], entries["_COMM"]
+        ),
         "unit": entries["_SYSTEMD_UNIT"],
         "partial": pa.array(continues, mask=~continues),
         # Without an id, only the priority tells a container's stdout from its stderr.
-        "stream": pc.coalesce(entries["CONTAINER_PARTIAL_ID"], entries["_STREAM_ID"], entries["PRIORITY"]),
+        "stream": pc.coalesce(
+            entries["CONTAINER_PARTIAL_ID"], entries["_STREAM_ID"], entries["PRIORITY"]
+        ),
         "ordinal": entries["CONTAINER_PARTIAL_ORDINAL"],
     }
 
 
 def format_microseconds(texts: pa.Array) -> pa.Array:
     """Writes microseconds since 1970 in ISO 8601."""
-    times = pc.if_else(matches(texts, r"^\d{1,17}$"), texts, None).cast(pa.int64()).cast(pa.timestamp("us"))
+    times = (
+        pc.if_else(matches(texts, r"^\d{1,17}$"), texts, None)
+        .cast(pa.int64())
+        .cast(pa.timestamp("us"))
+    )
     return concatenate(pc.replace_substring(times.cast(pa.large_string()), " ", "T"), "Z")
 
 
@@ -149,9 +175,11 @@ def find_notices(fields: Fields) -> Bool:
 
 
 def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tuple[Loss, Int64]]:
-    """Yields the loss of each notice, with the first and the last line of each writer that may have suffered it.
+    """Yields the loss of each notice, with the first and the last line of each writer that may have
+    suffered it.
 
-    A notice comes only when its unit may write again. The loss began right after that unit's previous line.
+    A notice comes only when its unit may write again. The loss began right after that unit's
+    previous line.
     """
     rows = np.flatnonzero(~is_notice)
     if not len(rows):
@@ -162,8 +190,12 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
     named = rows[matches(programs, ".")[rows]]
     if len(named):
         rows = named
-    table = pa.table({"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}).take(rows)
-    writers = table.group_by(["host", "unit", "program"], use_threads=False).aggregate([("row", "list")])
+    table = pa.table(
+        {"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}
+    ).take(rows)
+    writers = table.group_by(["host", "unit", "program"], use_threads=False).aggregate(
+        [("row", "list")]
+    )
     rows_of_writer = [numbers_of(own.values) for own in writers["row_list"]]
     identities = writers.select(["host", "unit", "program"]).to_pylist()
 
@@ -171,7 +203,9 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
         notice = re.match(SUPPRESSED, fields["text"][row].as_py(), re.ASCII)
         if notice is None:
             continue
-        affected = [rows_of_writer[k] for k in _find_writers(identities, hosts[row].as_py(), notice["unit"])]
+        affected = [
+            rows_of_writer[k] for k in _find_writers(identities, hosts[row].as_py(), notice["unit"])
+        ]
         previous = [own[np.searchsorted(own, row) - 1] for own in affected if own[0] < row]
         start = min(previous, default=-1) + 1
         loss = Loss(int(numbers[start]), int(notice["count"]), DROPPED, notice[0])
@@ -179,9 +213,14 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
 
 
 def _find_writers(writers: list[dict[str, str]], host: str, unit: str) -> list[int]:
-    """Returns the writers that may belong to a unit. The short styles show only programs, which may have any name."""
+    """Returns the writers that may belong to a unit.
+
+    The short styles show only programs, which may have any name.
+    """
     unit = unit.rpartition("/")[2]
-    on_host = {k: writer for k, writer in enumerate(writers) if not host or writer["host"] in (host, "")}
+    on_host = {
+        k: writer for k, writer in enumerate(writers) if not host or writer["host"] in (host, "")
+    }
     if not unit.endswith((".service", ".scope")):
         return list(on_host)
     members = [k for k, writer in on_host.items() if writer["unit"] == unit]

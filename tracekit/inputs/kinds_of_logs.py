@@ -1,4 +1,6 @@
-"""Drafts each kind of log by itself, so that adding the servers' logs does not change how the clients' are read."""
+"""Drafts each kind of log by itself, so that adding the servers' logs does not change how the
+clients' are read.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,9 @@ class Kinds:
     def __init__(self, logs: Sequence[Path], draft: Callable[..., Draft]) -> None:
         self.logs = list(logs)
         self.draft = draft
-        self.texts = {log: start_of(log).decode("utf-8", "replace") for log in logs} if len(logs) > 1 else {}
+        self.texts = (
+            {log: start_of(log).decode("utf-8", "replace") for log in logs} if len(logs) > 1 else {}
+        )
 
     def drafts(self) -> dict[Path, Draft]:
         """Returns the draft for each log that can have one."""
@@ -43,8 +47,13 @@ class Kinds:
         if not histories:
             return self._by_format(self.logs, ())
         ignored = list(dict.fromkeys(patterns.values()))
-        own = {log: draft for log, draft in self._by_format(servers, ignored).items() if draft.checkable}
-        # Servers without a draft of their own get the clients', which still accounts for their other lines.
+        own = {
+            log: draft
+            for log, draft in self._by_format(servers, ignored).items()
+            if draft.checkable
+        }
+        # Servers without a draft of their own get the clients', which still accounts for their
+        # other lines.
         return drafts | dict.fromkeys(servers, histories[0].ignoring(ignored)) | own
 
     def _by_format(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
@@ -54,10 +63,16 @@ class Kinds:
         return drafts
 
     def _by_words(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
-        """Tries one draft for all logs, and takes out each group that a draft of its own reads better."""
+        """Tries one draft for all logs, and takes out each group that a draft of its own reads
+        better.
+        """
         joint = self._try(logs, ignored)
         groups = self._groups(logs) if len(logs) > 1 and (joint is None or joint.topic) else []
-        meant = dict(zip(logs, joint.meant, strict=False)) if joint and len(joint.meant) <= len(logs) else {}
+        meant = (
+            dict(zip(logs, joint.meant, strict=False))
+            if joint and len(joint.meant) <= len(logs)
+            else {}
+        )
         drafts: dict[Path, Draft] = {}
         for group in groups if 1 < len(groups) <= MAX_GROUPS else ():
             own = self._try(group, ignored)
@@ -68,9 +83,13 @@ class Kinds:
         drafts = self._with_like_together(drafts, ignored)
         rest = [log for log in logs if log not in drafts]
         other = self._try(rest, ignored) if rest else None
-        return drafts | dict.fromkeys(rest, other if other and other.checkable else next(iter(drafts.values())))
+        return drafts | dict.fromkeys(
+            rest, other if other and other.checkable else next(iter(drafts.values()))
+        )
 
-    def _with_like_together(self, drafts: dict[Path, Draft], ignored: Sequence[str]) -> dict[Path, Draft]:
+    def _with_like_together(
+        self, drafts: dict[Path, Draft], ignored: Sequence[str]
+    ) -> dict[Path, Draft]:
         """Groups with one topic share a draft, unless that understands fewer lines."""
         for topic in {draft.topic for draft in drafts.values()}:
             logs = [log for log, draft in drafts.items() if draft.topic == topic]
@@ -96,7 +115,11 @@ class Kinds:
         groups: list[tuple[set[str], list[Path]]] = []
         for log in logs:
             words = set(re.findall(r"(?<![\w=])[A-Za-z_]{2,}\b", self.texts[log][:START]))
-            alike = (members for known, members in groups if len(known & words) >= SHARED_WORDS * len(known | words))
+            alike = (
+                members
+                for known, members in groups
+                if len(known & words) >= SHARED_WORDS * len(known | words)
+            )
             members = next(alike, None)
             if members is not None:
                 members.append(log)
@@ -106,7 +129,10 @@ class Kinds:
 
 
 def _reads_better(own: Draft, joint: Draft | None, meant: int) -> bool:
-    """Whether a group's own draft loses nothing that the joint one finds in it. meant: how many rows that is."""
+    """Whether a group's own draft loses nothing that the joint one finds in it.
+
+    meant: how many rows that is.
+    """
     if not own.checkable or (own.topic == MESSAGES and not own.has_clocks):
         return False
     if joint is None or not joint.checkable or not meant:

@@ -1,4 +1,7 @@
-"""Reads the logs in several files. What cannot be decided for one file alone is decided here: drafts and rotation."""
+"""Reads the logs in several files.
+
+What cannot be decided for one file alone is decided here: drafts and rotation.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,14 @@ from typing import TYPE_CHECKING
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.drafting import Drafted, draft_by_kind, draft_of, how_to_save, logs_in, without_servers
+from tracekit.inputs.drafting import (
+    Drafted,
+    draft_by_kind,
+    draft_of,
+    how_to_save,
+    logs_in,
+    without_servers,
+)
 from tracekit.inputs.near_traces import Outcome, is_better, needs_draft, readers_of
 from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, existing, read_span_files
@@ -30,7 +40,8 @@ if TYPE_CHECKING:
     from tracekit.mappings.drafts.infer import Draft
 
 MAX_SHARED_BYTES = 4 << 20
-"""Files up to this size may be read side by side. A larger one keeps all processors busy by itself."""
+"""Files up to this size may be read side by side. A larger one keeps all processors busy by
+itself."""
 
 Paths = tuple[str, ...]
 Origins = dict[Trace, Paths]
@@ -62,14 +73,26 @@ class Logs:
     """The mapping, `with_file_names`, for each file whose process has been renamed."""
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
-        """Returns the logs, and the errors by path. Raises TracekitError TK3xx for a wrong setting."""
-        if self.join is not False and (spans := read_span_files(list(files.values()), self.formats)):
+        """Returns the logs, and the errors by path.
+
+        Raises TracekitError TK3xx for a wrong setting.
+        """
+        if self.join is not False and (
+            spans := read_span_files(list(files.values()), self.formats)
+        ):
             return dict.fromkeys(spans, tuple(files)), {}
         outcomes = self._read_each({(path,): file for path, file in files.items()})
         if self.join is not False and len(files) > 1:
             outcomes = self._put_together(files, outcomes)
-        logs = {log: paths for paths, found in outcomes.items() if isinstance(found, list) for log in found}
-        return logs, {paths[0]: error for paths, error in outcomes.items() if isinstance(error, TracekitError)}
+        logs = {
+            log: paths
+            for paths, found in outcomes.items()
+            if isinstance(found, list)
+            for log in found
+        }
+        return logs, {
+            paths[0]: error for paths, error in outcomes.items() if isinstance(error, TracekitError)
+        }
 
     def _try(self, file: Path, formats: Sequence[str]) -> Outcome:
         if renaming := self._renamings.get(file):
@@ -93,7 +116,9 @@ class Logs:
 
         in_parallel = self.in_parallel and all(map(_is_small, files))
         with share(try_in_worker, len(files), in_parallel=in_parallel) as workers:
-            return [workers.result(number, partial(try_file, number)) for number in range(len(files))]
+            return [
+                workers.result(number, partial(try_file, number)) for number in range(len(files))
+            ]
 
     # Files that nothing recognizes
 
@@ -102,67 +127,122 @@ class Logs:
         is_asked = INFER in self.formats
         outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
         if stated:
-            unknown = {paths: file for paths, file in files.items() if is_asked and _is_misfit(outcomes[paths])}
+            unknown = {
+                paths: file
+                for paths, file in files.items()
+                if is_asked and _is_misfit(outcomes[paths])
+            }
             return outcomes | self._read_as_drafted(unknown, is_asked)
         alike = self._read_like_the_others(files, outcomes)
         outcomes |= alike
         if is_asked:
-            return outcomes | self._read_as_drafted({p: file for p, file in files.items() if p not in alike}, is_asked)
-        unknown = {p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])}
+            return outcomes | self._read_as_drafted(
+                {p: file for p, file in files.items() if p not in alike}, is_asked
+            )
+        unknown = {
+            p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])
+        }
         drafted = self._read_as_drafted(unknown, is_asked)
-        return outcomes | {p: found for p, found in drafted.items() if is_better(found, outcomes[p], files[p])}
+        return outcomes | {
+            p: found for p, found in drafted.items() if is_better(found, outcomes[p], files[p])
+        }
 
     def _read_like_the_others(
         self, files: Mapping[Paths, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Outcome]:
-        """An excerpt of one server's log may lack the lines by which the other servers' logs were recognized."""
-        unknown = [p for p, one in outcomes.items() if getattr(one, "kind", None) is ErrorKind.UNKNOWN_FORMAT]
-        logs = [log for found in outcomes.values() if unknown and isinstance(found, list) for log in found]
+        """An excerpt of one server's log may lack the lines by which the other servers' logs were
+        recognized.
+        """
+        unknown = [
+            p
+            for p, one in outcomes.items()
+            if getattr(one, "kind", None) is ErrorKind.UNKNOWN_FORMAT
+        ]
+        logs = [
+            log
+            for found in outcomes.values()
+            if unknown and isinstance(found, list)
+            for log in found
+        ]
         readers = sorted({account.reader for log in logs for account in log.accounts})
         servers = [name for name in readers if (known := find_format(name)) and known.scattered]
         again = {paths: self._try(files[paths], servers) for paths in unknown if servers}
-        alike: dict[Paths, Outcome] = {paths: found for paths, found in again.items() if isinstance(found, list)}
+        alike: dict[Paths, Outcome] = {
+            paths: found for paths, found in again.items() if isinstance(found, list)
+        }
         rest = {paths: files[paths] for paths in again if paths not in alike}
         for name in servers if rest else ():
-            siblings = [files[paths] for paths, log in _single_logs(outcomes).items() if name in readers_of(log)]
+            siblings = [
+                files[paths]
+                for paths, log in _single_logs(outcomes).items()
+                if name in readers_of(log)
+            ]
             alike |= self._find_idle(rest, name, siblings)
         return alike
 
-    def _find_idle(self, files: Mapping[Paths, Path], format: str, siblings: Sequence[Path]) -> dict[Paths, Outcome]:
-        """A server that never led may log no event. It still writes what its siblings write, and a client does not."""
+    def _find_idle(
+        self, files: Mapping[Paths, Path], format: str, siblings: Sequence[Path]
+    ) -> dict[Paths, Outcome]:
+        """A server that never led may log no event.
+
+        It still writes what its siblings write, and a client does not.
+        """
         from tracekit.inputs.server_logs import written_like
 
         similar = written_like(siblings, files.values())
-        outcomes = {paths: self._try(file, [format]) for paths, file in files.items() if file in similar}
+        outcomes = {
+            paths: self._try(file, [format]) for paths, file in files.items() if file in similar
+        }
         return {paths: outcome for paths, outcome in outcomes.items() if _is_idle(outcome)}
 
     def _read_as_drafted(self, files: Mapping[Paths, Path], is_asked: bool) -> dict[Paths, Outcome]:
         """Reads files with one draft for each kind, unless they are separate runs.
 
-        is_asked: whether ``--from infer`` is given. If not, a draft that no check can use is dropped.
+        is_asked: whether ``--from infer`` is given. If not, a draft that no check can use is
+            dropped.
         """
         outcomes: dict[Paths, Outcome] = {}
         for group in [[paths] for paths in files] if self.join is False else [list(files)]:
             logs = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
             kept = without_servers([log for some in logs.values() for log in some])
-            alike = [paths for paths in group if not logs[paths] or any(log in kept for log in logs[paths])]
+            alike = [
+                paths
+                for paths in group
+                if not logs[paths] or any(log in kept for log in logs[paths])
+            ]
             drafts = draft_by_kind(kept, self.about).drafts
             drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
-            own = {paths: {drafts[log] for log in some if log in drafts} for paths, some in logs.items()}
+            own = {
+                paths: {drafts[log] for log in some if log in drafts}
+                for paths, some in logs.items()
+            }
             for paths in alike:
                 if own[paths] or (is_asked and (logs[paths] or len(self.formats) > 1)):
-                    note = how_to_save([path for others in alike if own[others] == own[paths] for path in others])
+                    note = how_to_save(
+                        [path for others in alike if own[others] == own[paths] for path in others]
+                    )
                     found = self._try(files[paths], (Drafted(drafts),))
-                    outcomes[paths] = [_with_note(log, note) for log in found] if isinstance(found, list) else found
-            outcomes |= self._with_guessed_lines({p: outcomes[p] for p in alike if own[p]}, files, drafts)
+                    outcomes[paths] = (
+                        [_with_note(log, note) for log in found]
+                        if isinstance(found, list)
+                        else found
+                    )
+            outcomes |= self._with_guessed_lines(
+                {p: outcomes[p] for p in alike if own[p]}, files, drafts
+            )
         return outcomes
 
     def _with_guessed_lines(
-        self, outcomes: Mapping[Paths, Outcome], files: Mapping[Paths, Path], drafts: Mapping[Path, Draft]
+        self,
+        outcomes: Mapping[Paths, Outcome],
+        files: Mapping[Paths, Path],
+        drafts: Mapping[Path, Draft],
     ) -> dict[Paths, Outcome]:
         """Adds the lines that READ shows, if one draft of prose has read all the files."""
         distinct = list(set(drafts.values()))
-        traces = {paths: outcome for paths, outcome in outcomes.items() if isinstance(outcome, list)}
+        traces = {
+            paths: outcome for paths, outcome in outcomes.items() if isinstance(outcome, list)
+        }
         if not self.join_logs or not traces or len(distinct) != 1 or not distinct[0].is_of_prose:
             return {}
         from tracekit.inputs.guessed_lines import with_guessed_lines
@@ -173,21 +253,30 @@ class Logs:
 
     # Rotation
 
-    def _put_together(self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]) -> dict[Paths, Outcome]:
+    def _put_together(
+        self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]
+    ) -> dict[Paths, Outcome]:
         """Finds the files that are one log: first those that are named so, and then any others."""
         from tracekit.inputs.rotation import Rotated, find_by_content
 
         rotated = self._find_by_name(files, outcomes)
         joined = self._read_joined(rotated, files, outcomes)
-        sources = {paths: rotated[paths].live if paths in rotated else files[paths[0]] for paths in joined}
+        sources = {
+            paths: rotated[paths].live if paths in rotated else files[paths[0]] for paths in joined
+        }
         if self._name_files({sources[paths]: log for paths, log in _single_logs(joined).items()}):
             outcomes = self._read_each({(path,): file for path, file in files.items()})
             joined = self._read_joined(rotated, files, outcomes)
 
         # Each log goes by its first file.
         logs = {paths[0]: log for paths, log in _single_logs(joined).items()}
-        units = {paths[0]: rotated.get(paths) or Rotated(file, {paths[0]: file}) for paths, file in sources.items()}
-        longer = {tuple(log.files): log for log in find_by_content(units, logs, join=bool(self.join))}
+        units = {
+            paths[0]: rotated.get(paths) or Rotated(file, {paths[0]: file})
+            for paths, file in sources.items()
+        }
+        longer = {
+            tuple(log.files): log for log in find_by_content(units, logs, join=bool(self.join))
+        }
         if not longer:
             return joined
         taken = {path for paths in longer for path in paths}
@@ -195,7 +284,10 @@ class Logs:
         return self._read_joined(others | longer, files, outcomes)
 
     def _name_files(self, logs: Mapping[Path, Trace]) -> bool:
-        """Chooses distinct names for the files that name their process. Returns whether any name has changed."""
+        """Chooses distinct names for the files that name their process.
+
+        Returns whether any name has changed.
+        """
         from tracekit.inputs.grouping import is_mapped
 
         if len({file.name.partition(".")[0] for file in logs}) == len(logs):
@@ -208,33 +300,57 @@ class Logs:
         self._renamings = choose_renamings(mapped, self.formats, join=bool(self.join))
         return bool(self._renamings)
 
-    def _find_by_name(self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Rotated]:
-        """Finds the files that are named like a rotated log, or whose lines name the same server."""
+    def _find_by_name(
+        self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]
+    ) -> dict[Paths, Rotated]:
+        """Finds the files that are named like a rotated log, or whose lines name the same
+        server.
+        """
         from tracekit.inputs.rotation import confirmed, continued, named_alike
 
         rotated = {}
-        for candidate in named_alike({path: file for path, file in files.items() if file.is_file()}):
+        for candidate in named_alike(
+            {path: file for path, file in files.items() if file.is_file()}
+        ):
             found = {path: outcomes[(path,)] for path in candidate.files}
-            logs = {path: one[0] for path, one in found.items() if isinstance(one, list) and len(one) == 1}
-            is_whole = all(path in logs or _is_misfit(one) or _is_idle(one) for path, one in found.items())
+            logs = {
+                path: one[0]
+                for path, one in found.items()
+                if isinstance(one, list) and len(one) == 1
+            }
+            is_whole = all(
+                path in logs or _is_misfit(one) or _is_idle(one) for path, one in found.items()
+            )
             if is_whole and (log := confirmed(candidate, logs, bool(self.join))):
                 rotated[tuple(log.files)] = log
         single = {
             path: found[0]
             for (path,), found in outcomes.items()
-            if isinstance(found, list) and len(found) == 1 and not any(path in paths for paths in rotated)
+            if isinstance(found, list)
+            and len(found) == 1
+            and not any(path in paths for paths in rotated)
         }
         return rotated | {tuple(log.files): log for log in continued(files, single)}
 
     def _read_joined(
-        self, rotated: Mapping[Paths, Rotated], files: Mapping[str, Path], outcomes: dict[Paths, Outcome]
+        self,
+        rotated: Mapping[Paths, Rotated],
+        files: Mapping[str, Path],
+        outcomes: dict[Paths, Outcome],
     ) -> dict[Paths, Outcome]:
-        """Reads the files again if some are the pieces of one log. outcomes: those of the single files."""
+        """Reads the files again if some are the pieces of one log.
+
+        outcomes: those of the single files.
+        """
         from tracekit.trace.torn import with_marks_of
 
         if not rotated:
             return outcomes
-        rest = {(path,): file for path, file in files.items() if not any(path in paths for paths in rotated)}
+        rest = {
+            (path,): file
+            for path, file in files.items()
+            if not any(path in paths for paths in rotated)
+        }
         again = self._read_each({paths: log.joined() for paths, log in rotated.items()} | rest)
         for paths, log in rotated.items():
             whole = again.pop(paths)
@@ -244,7 +360,9 @@ class Logs:
             elif log.is_doubtful or log.may_be_nodes:
                 again |= {path: _as_own_log(piece, whole[0], log) for path, piece in pieces.items()}
             else:
-                singly = [trace for piece in pieces.values() if isinstance(piece, list) for trace in piece]
+                singly = [
+                    trace for piece in pieces.values() if isinstance(piece, list) for trace in piece
+                ]
                 mark = partial(in_every_reading, partial(with_marks_of, singly))
                 again[paths] = [self._as_one_log(mark(trace), log) for trace in whole]
         return dict(sorted(again.items(), key=lambda entry: list(files).index(entry[0][0])))
@@ -252,20 +370,30 @@ class Logs:
     def _as_one_log(self, trace: Trace, log: Rotated) -> Trace:
         names = [file.name for file in log.files.values()]
         trace = replace(
-            in_every_reading(log.with_gaps, trace), path=f"{log.live.parent / names[0]}, {', '.join(names[1:])}"
+            in_every_reading(log.with_gaps, trace),
+            path=f"{log.live.parent / names[0]}, {', '.join(names[1:])}",
         )
         if self.join:
             return trace
-        guess = Guess(Assumed.READER, f"{listed(names)} are one rotated log", log.evidence, "--join")
+        guess = Guess(
+            Assumed.READER, f"{listed(names)} are one rotated log", log.evidence, "--join"
+        )
         return replace(trace, inferred=(*trace.inferred, guess))
 
 
 def draft_for(files: Mapping[str, Path]) -> Draft:
-    """Drafts one mapping for some files, as reading them does. Raises TracekitError TK210 if they need several."""
+    """Drafts one mapping for some files, as reading them does.
+
+    Raises TracekitError TK210 if they need several.
+    """
     from tracekit.inputs.rotation import has_live_file, named_alike
 
     rotated = list(filter(has_live_file, named_alike(files)))
-    whole = [existing(file) for path, file in files.items() if not any(path in log.files for log in rotated)]
+    whole = [
+        existing(file)
+        for path, file in files.items()
+        if not any(path in log.files for log in rotated)
+    ]
     whole = [*(log.joined() for log in rotated), *map(as_file, whole)]
     return draft_of([log for file in whole for log in logs_in(file)] or whole)
 
@@ -281,14 +409,23 @@ def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
         evidence = "they record different processes"
         apart = "name them n1.log, n2.log and so on"
         together = f"rename the newest to {rotated.live.name}"
-    reread = None if rotated.may_be_nodes else partial(replace, whole)  # nodes are joined, and each would be the whole
-    other = Alternative("they are one log", "the files are named like a rotated log", together, reread)
+    # nodes are joined, and each would be the whole
+    reread = None if rotated.may_be_nodes else partial(replace, whole)
+    other = Alternative(
+        "they are one log", "the files are named like a rotated log", together, reread
+    )
     guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])
-    return [replace(log, inferred=(*log.inferred, guess)) for log in piece] if isinstance(piece, list) else piece
+    return (
+        [replace(log, inferred=(*log.inferred, guess)) for log in piece]
+        if isinstance(piece, list)
+        else piece
+    )
 
 
 def _single_logs(outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Trace]:
-    return {paths: one[0] for paths, one in outcomes.items() if isinstance(one, list) and len(one) == 1}
+    return {
+        paths: one[0] for paths, one in outcomes.items() if isinstance(one, list) and len(one) == 1
+    }
 
 
 def _is_small(file: Path) -> bool:
@@ -317,5 +454,8 @@ def _is_idle(outcome: Outcome) -> bool:
 
 
 def _with_note(log: Trace, note: str) -> Trace:
-    accounts = (replace(one, notes=(*one.notes, note)) if one.reader == DRAFTED else one for one in log.accounts)
+    accounts = (
+        replace(one, notes=(*one.notes, note)) if one.reader == DRAFTED else one
+        for one in log.accounts
+    )
     return replace(log, accounts=tuple(accounts))

@@ -1,7 +1,9 @@
-"""Files that exist only in memory: the members of an archive, a pipe's contents, a log without its wrapper.
+"""Files that exist only in memory: the members of an archive, a pipe's contents, a log without its
+wrapper.
 
-Readers get them as paths, so each reader serves every container without knowing it. A file that was put together from
-other files' lines has an `Origin`, by which the events point at the lines that the user can open.
+Readers get them as paths, so each reader serves every container without knowing it. A file that was
+put together from other files' lines has an `Origin`, by which the events point at the lines that
+the user can open.
 """
 
 from __future__ import annotations
@@ -125,7 +127,11 @@ class MemoryPath(VirtualPath):
     def iterdir(self) -> Iterator[Self]:  # type: ignore[override]
         """Yields what a folder contains."""
         entry = self._entry()
-        names = (path.name for path in Path(self).iterdir()) if entry is None or isinstance(entry, bytes) else entry
+        names = (
+            (path.name for path in Path(self).iterdir())
+            if entry is None or isinstance(entry, bytes)
+            else entry
+        )
         return (self / name for name in names)
 
     def open(self, mode: str = "r", *args: Any, **options: Any) -> Any:
@@ -141,21 +147,30 @@ def _absolute(path: Path) -> str:
 
 
 def with_origin(trace: Trace, file: Path) -> Trace:
-    """Makes the events and accounts of a trace that was read from a file point at the original lines."""
+    """Makes the events and accounts of a trace that was read from a file point at the original
+    lines.
+    """
     origin = file.origin if isinstance(file, MemoryPath) else None
     if origin is None or not len(origin.lines):
         return trace
     relocate = partial(in_every_reading, partial(_relocate, name=file.name, origin=origin))
     if trace.fragment:
         inner = trace.fragment.relocate or (lambda rebuilt: rebuilt)
-        trace = replace(trace, fragment=replace(trace.fragment, relocate=lambda rebuilt: relocate(inner(rebuilt))))
+        trace = replace(
+            trace,
+            fragment=replace(trace.fragment, relocate=lambda rebuilt: relocate(inner(rebuilt))),
+        )
     return relocate(trace)
 
 
 def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
     def place(written: str) -> str:
         source, _, number = written.rpartition(":")
-        if Path(source).name != name or not number.isdecimal() or not 0 < int(number[:18]) <= len(origin.lines):
+        if (
+            Path(source).name != name
+            or not number.isdecimal()
+            or not 0 < int(number[:18]) <= len(origin.lines)
+        ):
             return written
         return f"{origin.names[origin.files[int(number) - 1]]}:{origin.lines[int(number) - 1]}"
 
@@ -170,13 +185,25 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
         columns["line"] = Column(np.where(own, origin.lines[rows], line.values), line.valid)
     accounts = []
     for account in trace.accounts:
-        located = replace(account, shapes=tuple(replace(shape, place=place(shape.place)) for shape in account.shapes))
-        located = replace(located, templates=tuple(replace(use, place=place(use.place)) for use in account.templates))
+        located = replace(
+            account,
+            shapes=tuple(replace(shape, place=place(shape.place)) for shape in account.shapes),
+        )
+        located = replace(
+            located,
+            templates=tuple(replace(use, place=place(use.place)) for use in account.templates),
+        )
         if account.source == name:
             notes = (*account.notes, origin.note) if origin.note else account.notes
-            located = replace(located, source=origin.title, unit=origin.unit or account.unit, notes=notes)
+            located = replace(
+                located, source=origin.title, unit=origin.unit or account.unit, notes=notes
+            )
         accounts.append(located)
     skipped = tuple(replace(entry, place=place(entry.place)) for entry in trace.set_aside.first)
-    inferred = with_evidence(trace.inferred, partial(re.sub, rf"(?<!\S){re.escape(name)}:\d+", lambda at: place(at[0])))
+    inferred = with_evidence(
+        trace.inferred, partial(re.sub, rf"(?<!\S){re.escape(name)}:\d+", lambda at: place(at[0]))
+    )
     set_aside = SetAsides(trace.set_aside.counts, skipped)
-    return replace(trace, columns=columns, accounts=tuple(accounts), set_aside=set_aside, inferred=inferred)
+    return replace(
+        trace, columns=columns, accounts=tuple(accounts), set_aside=set_aside, inferred=inferred
+    )

@@ -1,7 +1,8 @@
 """Decides whether a draft is to read a file that was not, or only partly, understood.
 
-Anyone's table may have columns named `process` and `kind`. Read as a trace, its ``recv`` rows would be skipped and its
-``vector_clock`` would go unchecked. A trace with a damaged row, however, must stay a trace, so that the damage shows.
+Anyone's table may have columns named `process` and `kind`. Read as a trace, its ``recv`` rows would
+be skipped and its ``vector_clock`` would go unchecked. A trace with a damaged row, however, must
+stay a trace, so that the damage shows.
 """
 
 from __future__ import annotations
@@ -46,7 +47,11 @@ def _has_words_of_its_own(log: Trace) -> bool:
         is_slip = any(is_near_miss(kind, word) for kind in used for word in words)
         return not is_slip and all(re.fullmatch(r"[A-Za-z][\w .:-]+", word) for word in words)
     others = log.columns.keys() - FIELD.keys()
-    return bool(others) and not log.columns.keys() & {"value", "txn"} and not others & domain_fields().keys()
+    return (
+        bool(others)
+        and not log.columns.keys() & {"value", "txn"}
+        and not others & domain_fields().keys()
+    )
 
 
 def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> bool:
@@ -57,14 +62,24 @@ def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> boo
     if isinstance(known, TracekitError):
         return known.kind is ErrorKind.UNKNOWN_FORMAT or fields >= ORDERING & _column_names(file)
     old_events, old_fields = _evidence(known)
-    gains = events >= old_events and fields >= old_fields and (events, fields) != (old_events, old_fields)
+    gains = (
+        events >= old_events
+        and fields >= old_fields
+        and (events, fields) != (old_events, old_fields)
+    )
     return gains or any(UNREAD in readers_of(log) for log in known)
 
 
 def _evidence(logs: Sequence[Trace]) -> tuple[int, set[str]]:
     """Returns the number of events, and the fields that checks read."""
     names = {name for log in logs for name, column in log.columns.items() if column.present.any()}
-    return sum(map(len, logs)), (names & {*FIELD, *domain_fields()}) - {"source", "line", "index", "name", "peer"}
+    return sum(map(len, logs)), (names & {*FIELD, *domain_fields()}) - {
+        "source",
+        "line",
+        "index",
+        "name",
+        "peer",
+    }
 
 
 def _column_names(file: Path | None) -> set[str]:

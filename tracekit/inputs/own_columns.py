@@ -1,6 +1,7 @@
 """Reads Parquet files and data frames whose columns are not the schema's.
 
-A mapping gets the columns as they are. Drafts, and the readers of other formats, get the rows as JSON Lines.
+A mapping gets the columns as they are. Drafts, and the readers of other formats, get the rows as
+JSON Lines.
 """
 
 from __future__ import annotations
@@ -21,9 +22,15 @@ from tracekit.trace.trace import Trace
 
 def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
     """Reads a table. A mapping for CSV fits it as well as one for JSON Lines."""
-    mapping = mapping_in(format) if format and is_mapping(format) else _choose(path, table, format).mapping
+    mapping = (
+        mapping_in(format)
+        if format and is_mapping(format)
+        else _choose(path, table, format).mapping
+    )
     if mapping and mapping.layout.kind in ("csv", "jsonl"):
-        return [read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)]
+        return [
+            read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)
+        ]
     log = as_json_lines(path, table)
     return [with_origin(trace, log) for trace in read_log(log, format)]
 
@@ -42,6 +49,9 @@ def _choose(path: Path, table: pa.Table, format: str | None) -> Choice:
             at=str(path),
             found=f"columns {', '.join(sorted(table.column_names))}"[:400],
             kind=error.kind,
-            want="columns process and kind (tracekit explain trace-format), or a mapping that provides them",
+            want=(
+                "columns process and kind (tracekit explain trace-format), "
+                "or a mapping that provides them"
+            ),
             help="tracekit explain mapping shows how to write one",
         ) from None

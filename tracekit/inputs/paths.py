@@ -23,7 +23,8 @@ OWN_OUTPUT = re.compile(
     rb'[\s\[{]*("schema": "tracekit\.(result|baseline)|"\$schema": "[^"]*sarif|"check_name"|\]\s*$)'
 )
 KEPT_LOGS = ".tracekit-server-logs"
-"""A file that marks where ``tracekit record`` keeps its servers' output. That is no run of the folder around it."""
+"""A file that marks where ``tracekit record`` keeps its servers' output. That is no run of the
+folder around it."""
 
 
 @dataclass
@@ -33,7 +34,8 @@ class Files:
     Attributes
     ----------
     paths: all of them, each once, by the name that messages use.
-    named: those that an argument names or matches. The others merely lie in a folder, and need not be recordings.
+    named: those that an argument names or matches. The others merely lie in a folder, and need not
+        be recordings.
     folders: for each argument that means only folders, the files in them.
     errors: by argument, why it means no file.
     """
@@ -50,7 +52,10 @@ class Files:
 
 
 def find_files(arguments: Sequence[str]) -> Files:
-    """Expands globs, folders and archives, and reads pipes. A file that is meant twice keeps its first name."""
+    """Expands globs, folders and archives, and reads pipes.
+
+    A file that is meant twice keeps its first name.
+    """
     files = Files()
     names: dict[str, str] = {}
     for argument in arguments:
@@ -70,7 +75,8 @@ def find_files(arguments: Sequence[str]) -> Files:
 
 
 def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[str, Path, bool]]:
-    """Yields the files that an argument means, each with its name and whether it does not merely lie in a folder.
+    """Yields the files that an argument means, each with its name and whether it does not merely
+    lie in a folder.
 
     errors: receives the archives that cannot be opened.
 
@@ -80,17 +86,25 @@ def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[s
     """
     named = expand_glob(argument)
     if not named:
-        hint = "check that the recording step has run, and that the path is right for the current folder"
+        hint = (
+            "check that the recording step has run, and that the path is right for the current "
+            "folder"
+        )
         raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
     for name, match in named:
         for path in _open(match, errors):
             inside = list(_walk(path, set(), errors)) if path.is_dir() else []
-            is_all = isinstance(path, MemoryPath) and len(inside) == 1  # an archive of one file is that file
-            yield from [(str(file), file, is_all or file == path) for file in inside] or [(name, path, True)]
+            # an archive of one file is that file
+            is_all = isinstance(path, MemoryPath) and len(inside) == 1
+            yield from [(str(file), file, is_all or file == path) for file in inside] or [
+                (name, path, True)
+            ]
 
 
 def expand_glob(argument: str) -> list[tuple[str, Path]]:
-    """Returns the paths that a glob matches, each with its name, sorted. Any other argument means itself.
+    """Returns the paths that a glob matches, each with its name, sorted.
+
+    Any other argument means itself.
 
     The name of a file or folder that exists, such as ``run[1].jsonl``, is never taken for a glob.
     """
@@ -104,7 +118,8 @@ def expand_glob(argument: str) -> list[tuple[str, Path]]:
         if isinstance(path, VirtualPath):
             named.append((str(path), path))
         elif path != folder:
-            named.append((prefix + str(path.relative_to(folder)), path))  # It keeps the user's spelling.
+            # It keeps the user's spelling.
+            named.append((prefix + str(path.relative_to(folder)), path))
         elif prefix:
             named.append((prefix, path))
     return sorted(named, key=lambda match: match[0])
@@ -113,7 +128,11 @@ def expand_glob(argument: str) -> list[tuple[str, Path]]:
 def _split_glob(argument: str) -> tuple[str, str]:
     """Splits an argument before its first segment that has a wildcard and does not exist."""
     for segment in re.finditer(f"[^/{re.escape(os.sep)}]+", argument):
-        if has_wildcard(segment[0]) and not _exists(argument[: segment.end()]) and not os.path.lexists(argument):
+        if (
+            has_wildcard(segment[0])
+            and not _exists(argument[: segment.end()])
+            and not os.path.lexists(argument)
+        ):
             return argument[: segment.start()], argument[segment.start() :]
     return argument, ""
 
@@ -142,7 +161,9 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
     try:
         entries = sorted(folder.iterdir(), key=lambda entry: (entry.is_symlink(), entry.name))
     except OSError as error:
-        raise TracekitError("TK343", "cannot list the folder", at=str(folder), found=error.strerror) from None
+        raise TracekitError(
+            "TK343", "cannot list the folder", at=str(folder), found=error.strerror
+        ) from None
     if format_of_folder(folder) or parts_of(folder):
         yield folder
         return
@@ -171,7 +192,10 @@ def _is_own_output(path: Path) -> bool:
 
 
 def relative(path: str | Path, root: str | Path = ".") -> str:
-    """The path relative to a folder, with forward slashes. It is absolute if it is on another drive."""
+    """The path relative to a folder, with forward slashes.
+
+    It is absolute if it is on another drive.
+    """
     try:
         return Path(os.path.relpath(path, root)).as_posix()
     except ValueError:
@@ -179,7 +203,10 @@ def relative(path: str | Path, root: str | Path = ".") -> str:
 
 
 def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
-    """Whether a glob relative to `root` matches the path or a folder above it. Only ``**`` matches across slashes."""
+    """Whether a glob relative to `root` matches the path or a folder above it.
+
+    Only ``**`` matches across slashes.
+    """
     here, folder = os.getcwd(), str(root)  # noqa: PTH109 (a large baseline asks a million times)
     parts = _parts(here, ".", path, folder)
     return any(_begins_with(parts, _parts(here, folder, pattern, folder)) for pattern in patterns)
@@ -192,7 +219,10 @@ def matches_a_file(pattern: str, root: Path) -> bool:
 
 @cache
 def _parts(here: str, start: str, path: str, root: str) -> tuple[str, ...]:
-    """The parts of `path`, made relative to `root` instead of `start`. Both folders are relative to `here`."""
+    """The parts of `path`, made relative to `root` instead of `start`.
+
+    Both folders are relative to `here`.
+    """
     return Path(relative(Path(here, start, path), Path(here, root))).parts
 
 
@@ -201,4 +231,6 @@ def _begins_with(parts: Sequence[str], pattern: Sequence[str]) -> bool:
         return True
     if pattern[0] == "**":
         return any(_begins_with(parts[skipped:], pattern[1:]) for skipped in range(len(parts) + 1))
-    return bool(parts) and fnmatchcase(parts[0], pattern[0]) and _begins_with(parts[1:], pattern[1:])
+    return (
+        bool(parts) and fnmatchcase(parts[0], pattern[0]) and _begins_with(parts[1:], pattern[1:])
+    )

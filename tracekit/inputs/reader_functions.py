@@ -1,4 +1,6 @@
-"""``--from reader.py:events``: the user's function takes a path, and yields a dictionary for each event."""
+"""``--from reader.py:events``: the user's function takes a path, and yields a dictionary for each
+event.
+"""
 
 from __future__ import annotations
 
@@ -32,16 +34,26 @@ EXAMPLE = 'dictionaries such as {"verb": "leader", "process": "n1", "term": 3}'
 COMPRESSED = (".gz", ".zst", ".xz", ".bz2", ".lz4")
 
 
-def read_with_function(formats: Sequence[str], files: Sequence[Path], *, join: bool = False) -> list[list[Trace]]:
+def read_with_function(
+    formats: Sequence[str], files: Sequence[Path], *, join: bool = False
+) -> list[list[Trace]]:
     """Returns the logs in each file. Those with verbs are unlinked.
 
     Raises
     ------
-    TracekitError: TK214 if the function fails or yields something else; TK211 or TK213 for a verb or its fields.
+    TracekitError: TK214 if the function fails or yields something else; TK211 or TK213 for a verb
+        or its fields.
     """
     if len(formats) > 1:
-        advice = "convert the function's files first: tracekit convert FILE --from reader.py:NAME -o FILE.parquet"
-        raise _error("a reader function cannot be combined with other formats or lines", "--from", help=advice)
+        advice = (
+            "convert the function's files first: tracekit convert FILE --from reader.py:NAME -o "
+            "FILE.parquet"
+        )
+        raise _error(
+            "a reader function cannot be combined with other formats or lines",
+            "--from",
+            help=advice,
+        )
     reader = formats[0]
     with redirect_stdout(sys.stderr):  # What the function prints must not end up in JSON output.
         function = _load(reader)
@@ -64,17 +76,27 @@ def _load(reader: str) -> Callable[[Path], Any]:
     except OSError as error:
         raise _error("cannot open the reader's file", file, found=error.strerror) from None
     except LoadError as failure:
-        raise _error("the reader's file cannot be run", file, found=describe_failure(failure.error)) from failure.error
+        raise _error(
+            "the reader's file cannot be run", file, found=describe_failure(failure.error)
+        ) from failure.error
     function: Callable[[Path], Any] | None = defined.get(name)
     if callable(function):
         return function
-    names = [key for key, value in defined.items() if isfunction(value) and value.__module__ == defined["__name__"]]
-    summary = f"the file has no function {name}" if name else "the name of the reader function is missing"
+    names = [
+        key
+        for key, value in defined.items()
+        if isfunction(value) and value.__module__ == defined["__name__"]
+    ]
+    summary = (
+        f"the file has no function {name}" if name else "the name of the reader function is missing"
+    )
     raise _error(summary, reader, want=listed([f"{file}:{one}" for one in names or ["NAME"]], "or"))
 
 
 def _call(function: Callable[[Path], Any], reader: str, file: Path) -> list[Any]:
-    """Returns copies of what the function yields, since it may change and yield one dictionary again and again."""
+    """Returns copies of what the function yields, since it may change and yield one dictionary
+    again and again.
+    """
     with _on_disk(file) as path:
         try:
             result = function(path)
@@ -83,9 +105,13 @@ def _call(function: Callable[[Path], Any], reader: str, file: Path) -> list[Any]
         except (MemoryError, TracekitError):
             raise
         except (Exception, SystemExit) as error:
-            raise _error(f"the reader function failed on {file}", reader, found=describe_failure(error)) from error
+            raise _error(
+                f"the reader function failed on {file}", reader, found=describe_failure(error)
+            ) from error
     found = f"it returned {reprlib.repr(result)}"
-    raise _error(f"the reader function yielded nothing for {file}", reader, found=found, want=EXAMPLE)
+    raise _error(
+        f"the reader function yielded nothing for {file}", reader, found=found, want=EXAMPLE
+    )
 
 
 def _copy(record: Any, reader: str) -> Any:
@@ -93,12 +119,17 @@ def _copy(record: Any, reader: str) -> Any:
         return plain(record)
     except TypeError as error:
         want = "strings, numbers, dates, None, and lists or dictionaries of these"
-        raise _error("the reader function yielded an unusable value", reader, found=str(error), want=want) from None
+        raise _error(
+            "the reader function yielded an unusable value", reader, found=str(error), want=want
+        ) from None
 
 
 @contextmanager
 def _on_disk(file: Path) -> Iterator[Path]:
-    """Yields a path that `open` can read. A copy keeps the names of the file and its folder, which may be a process."""
+    """Yields a path that `open` can read.
+
+    A copy keeps the names of the file and its folder, which may be a process.
+    """
     _, is_compressed = size_of(file)
     if not is_compressed and not isinstance(file, VirtualPath):
         yield file
@@ -117,7 +148,12 @@ def _validate(records: Sequence[Any], reader: str, file: Path, *, has_verbs: boo
         raise _error(f"the reader function yielded nothing for {file}", reader, want=EXAMPLE)
     for number, record in enumerate(records, 1):
         if problem := _find_problem(record, has_verbs):
-            raise _error(f"record {number} of {file} {problem}", reader, found=reprlib.repr(record), want=EXAMPLE)
+            raise _error(
+                f"record {number} of {file} {problem}",
+                reader,
+                found=reprlib.repr(record),
+                want=EXAMPLE,
+            )
 
 
 def _find_problem(record: Any, has_verbs: bool) -> str | None:
@@ -130,15 +166,23 @@ def _find_problem(record: Any, has_verbs: bool) -> str | None:
     return None
 
 
-def _read_verbs(yielded: Mapping[Path, Sequence[Record]], reader: str, join: bool) -> dict[Path, list[Trace]]:
+def _read_verbs(
+    yielded: Mapping[Path, Sequence[Record]], reader: str, join: bool
+) -> dict[Path, list[Trace]]:
     names = name_files(yielded, join=join)
     try:
-        files = {file: Records(_label(file), own, names[str(file)], reader) for file, own in yielded.items()}
+        files = {
+            file: Records(_label(file), own, names[str(file)], reader)
+            for file, own in yielded.items()
+        }
         mapping = describe_records(list(files.values()))
         return {file: records.read(mapping) for file, records in files.items()}
     except TracekitError as error:
         if error.help and "template" in error.help:
-            error.help = "correct what the function yields; tracekit explain lines lists the fields of each verb"
+            error.help = (
+                "correct what the function yields; tracekit explain lines lists the fields of each "
+                "verb"
+            )
         raise
 
 
@@ -154,7 +198,9 @@ def _label(file: Path) -> Path:
 
 
 def _as_read_from(file: Path, reader: str, log: Trace) -> Trace:
-    accounts = tuple(replace(one, source=file.name, reader=reader, unit="record") for one in log.accounts)
+    accounts = tuple(
+        replace(one, source=file.name, reader=reader, unit="record") for one in log.accounts
+    )
     return replace(log, path=str(file), accounts=accounts)
 
 

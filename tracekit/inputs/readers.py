@@ -38,7 +38,10 @@ def is_function(format: str) -> bool:
 
 
 def has_lines(format: str | None) -> bool:
-    """Whether a value of ``--from`` says what lines mean. Raises TracekitError TK211 if one of them is invalid."""
+    """Whether a value of ``--from`` says what lines mean.
+
+    Raises TracekitError TK211 if one of them is invalid.
+    """
     try:
         return bool(format and is_mapping(format) and mapping_in(format).lines)
     except TracekitError as error:
@@ -48,7 +51,10 @@ def has_lines(format: str | None) -> bool:
 
 
 class WithFileNames(str):
-    """The name of a mapping's file, with what ``@file`` stands for. See `tracekit.inputs.file_names`."""
+    """The name of a mapping's file, with what ``@file`` stands for.
+
+    See `tracekit.inputs.file_names`.
+    """
 
     file_names: Mapping[str, str]
 
@@ -77,14 +83,18 @@ def mapping_in(format: str) -> MappingFile:
 
 
 class Choice(NamedTuple):
-    """What reads a log: a format's name, a mapping with the name of its file, or a mapping with its drafted text."""
+    """What reads a log: a format's name, a mapping with the name of its file, or a mapping with its
+    drafted text.
+    """
 
     name: str = ""
     mapping: MappingFile | None = None
     draft: str = ""
 
 
-def choose_reader(log: Path, head: bytes, format: str | None, *, sample: Path | None = None) -> Choice:
+def choose_reader(
+    log: Path, head: bytes, format: str | None, *, sample: Path | None = None
+) -> Choice:
     """Decides what reads a log, whole or in pieces. Raises TracekitError TK2xx if nothing does.
 
     sample: the lines to draft a mapping from, if not the whole log.
@@ -108,7 +118,10 @@ def choose_reader(log: Path, head: bytes, format: str | None, *, sample: Path | 
 
 
 def read_log(log: Path, format: str | None) -> list[Trace]:
-    """Reads a log as it is. Raises TracekitError TK2xx if it is not of the format, or of no known one."""
+    """Reads a log as it is.
+
+    Raises TracekitError TK2xx if it is not of the format, or of no known one.
+    """
     head = head_of(log)
     refuse_container(log, head)
     choice = choose_reader(log, head, format)
@@ -130,7 +143,10 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
 
 
 def read_known(log: Path, format: Format) -> list[Trace]:
-    """Reads a log of a known format. A plugin's reader may open its file by name, and may keep no account."""
+    """Reads a log of a known format.
+
+    A plugin's reader may open its file by name, and may keep no account.
+    """
     if is_built_in(format):
         return format.read(log)
     if isinstance(log, MemoryPath) and log.is_file():
@@ -138,7 +154,9 @@ def read_known(log: Path, format: Format) -> list[Trace]:
 
         with tempfile.TemporaryDirectory(prefix="tracekit-") as folder:
             Path(folder, log.name).write_bytes(log.read_bytes())
-            traces = [replace(trace, path=str(log)) for trace in format.read(Path(folder, log.name))]
+            traces = [
+                replace(trace, path=str(log)) for trace in format.read(Path(folder, log.name))
+            ]
     else:
         traces = format.read(log)
     if len(traces) != 1 or traces[0].accounts or "line" not in traces[0] or is_binary(head_of(log)):
@@ -146,7 +164,9 @@ def read_known(log: Path, format: Format) -> list[Trace]:
     from tracekit.formats.accounting import Ledger
 
     # Only the plugin could say which of the other lines matter.
-    return [Ledger(log.name, format.name, read_bytes(log)).close(traces[0], Clues(by_likeness=False))]
+    return [
+        Ledger(log.name, format.name, read_bytes(log)).close(traces[0], Clues(by_likeness=False))
+    ]
 
 
 def try_each(readings: Sequence[Reading]) -> list[list[Trace] | TracekitError]:
@@ -162,7 +182,9 @@ def try_each(readings: Sequence[Reading]) -> list[list[Trace] | TracekitError]:
 
 def skipped_rows(traces: Sequence[Trace]) -> int:
     """Counts the rows and fields that were skipped, although no mapping says to ignore them."""
-    return sum(trace.set_aside.count - trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
+    return sum(
+        trace.set_aside.count - trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces
+    )
 
 
 def recorded_fields(traces: Sequence[Trace]) -> int:

@@ -1,4 +1,6 @@
-"""Reads the executions in one file: unwraps it, recognizes its format, and maps it if it has none."""
+"""Reads the executions in one file: unwraps it, recognizes its format, and maps it if it has
+none.
+"""
 
 from __future__ import annotations
 
@@ -40,12 +42,22 @@ from tracekit.trace.trace import Trace
 
 Reader = Callable[[Path, Sequence[str]], list[Trace]]
 """Reads the executions in a file, given the names of its possible formats."""
-STORED = ("history.edn", "history.edn.gz", "history.txt", "history.txt.gz", "jepsen.log", "jepsen.log.gz")
+STORED = (
+    "history.edn",
+    "history.edn.gz",
+    "history.txt",
+    "history.txt.gz",
+    "jepsen.log",
+    "jepsen.log.gz",
+)
 """Where Jepsen keeps a test's history, in the order of preference."""
 
 
 def read_trace(
-    path: str | os.PathLike[str], format: str | Sequence[str] | None = None, *, lines: Lines | None = None
+    path: str | os.PathLike[str],
+    format: str | Sequence[str] | None = None,
+    *,
+    lines: Lines | None = None,
 ) -> Trace:
     """Reads the run in a file. The parameters are those of `read_traces`.
 
@@ -76,10 +88,11 @@ def read_traces(
 
     Parameters
     ----------
-    path: a file; ``-`` for standard input, or a pipe; a folder or an archive with a Jepsen test or a partitioned table;
-        or, if there is no such file, the name of a sample.
-    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one. If you give
-        several, the one that skips the fewest rows is used. By default, the format is detected from the content.
+    path: a file; ``-`` for standard input, or a pipe; a folder or an archive with a Jepsen test or
+        a partitioned table; or, if there is no such file, the name of a sample.
+    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft
+        one. If you give several, the one that skips the fewest rows is used. By default, the format
+        is detected from the content.
     lines: what the lines of a log mean, as for `analyze`.
 
     Raises
@@ -95,7 +108,10 @@ def read_traces(
         if owner := format_of_folder(file):
             return owner.read(file)
         return read_traces(_only_recording(file), format, progress)
-    traces = (with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress))
+    traces = (
+        with_origin(without_false_order(trace, file), file)
+        for trace in _read_file(file, format, progress)
+    )
     logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
     return _finish_described(file, logs, format) if logs and UNLINKED in logs[0].run.other else logs
 
@@ -104,8 +120,13 @@ def _as_list(format: str | Sequence[str] | None) -> list[str]:
     return [format] if isinstance(format, str) else list(format or ())
 
 
-def _finish_described(file: Path, logs: list[Trace], format: str | Sequence[str] | None) -> list[Trace]:
-    """Links the runs of a file that is read by itself. One of several files has been given a name, and must wait."""
+def _finish_described(
+    file: Path, logs: list[Trace], format: str | Sequence[str] | None
+) -> list[Trace]:
+    """Links the runs of a file that is read by itself.
+
+    One of several files has been given a name, and must wait.
+    """
     from tracekit.inputs.described import finish_run, require_matches
 
     formats = _as_list(format)
@@ -118,7 +139,10 @@ def _finish_described(file: Path, logs: list[Trace], format: str | Sequence[str]
 
 
 def _beside_described(file: Path, empty: Trace) -> list[Trace]:
-    """Reads a file that no template matches in its own format, if it has one. It may be the clients' history."""
+    """Reads a file that no template matches in its own format, if it has one.
+
+    It may be the clients' history.
+    """
     if empty.set_aside.count or any(account.used for account in empty.accounts):
         return [empty]
     with suppress(TracekitError):
@@ -128,11 +152,16 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
 
 
 def _with_uses(trace: Trace, uses: tuple[TemplateUse, ...]) -> Trace:
-    return replace(trace, accounts=tuple(replace(account, templates=uses) for account in trace.accounts))
+    return replace(
+        trace, accounts=tuple(replace(account, templates=uses) for account in trace.accounts)
+    )
 
 
 def existing(path: str | os.PathLike[str]) -> Path:
-    """Returns a file, a folder or a sample, `opened`. Raises TracekitError TK101 if there is none with this name."""
+    """Returns a file, a folder or a sample, `opened`.
+
+    Raises TracekitError TK101 if there is none with this name.
+    """
     file = opened(as_path(path))
     if file.exists():
         return file
@@ -141,7 +170,9 @@ def existing(path: str | os.PathLike[str]) -> Path:
     raise TracekitError("TK101", "the file does not exist", at=str(file), help=_suggest_files(file))
 
 
-def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progress | None) -> list[Trace]:
+def _read_file(
+    file: Path, format: str | Sequence[str] | None, progress: Progress | None
+) -> list[Trace]:
     formats = _as_list(format)
     if any(map(is_function, formats)):
         from tracekit.inputs.reader_functions import read_with_function
@@ -152,9 +183,13 @@ def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progres
             return read_with_best_format(file, format, progress)[1]
         format = format[0] if format else None
     head = head_of(file)
-    if format == NATIVE or (head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)):
+    if format == NATIVE or (
+        head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)
+    ):
         traces = [read_parquet(file, progress=progress)]
-    elif head.startswith(MAGIC) and not (format and is_mapping(format) and mapping_in(format).layout.kind == "spans"):
+    elif head.startswith(MAGIC) and not (
+        format and is_mapping(format) and mapping_in(format).layout.kind == "spans"
+    ):
         from tracekit.inputs.own_columns import read_rows
 
         traces = read_rows(file, read_encoded_table(file), format)
@@ -172,7 +207,10 @@ def _is_native(file: Path, format: str | None) -> bool:
 
 
 def read_span_files(files: Sequence[Path], formats: Sequence[str]) -> list[Trace]:
-    """Reads several files as one execution if the format is a mapping with ``[spans]``. Otherwise returns nothing."""
+    """Reads several files as one execution if the format is a mapping with ``[spans]``.
+
+    Otherwise returns nothing.
+    """
     if len(files) < 2 or len(formats) != 1 or not is_mapping(formats[0]):
         return []
     from tracekit.mappings.mapped import read_spans_with
@@ -189,12 +227,21 @@ def validate_format(name: str) -> None:
         format_named(name)
 
 
-def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress | None) -> tuple[str, list[Trace]]:
-    """Returns the format that skips the fewest rows, and its traces. Ties go to most fields, then to the first."""
+def read_with_best_format(
+    file: Path, formats: Sequence[str], progress: Progress | None
+) -> tuple[str, list[Trace]]:
+    """Returns the format that skips the fewest rows, and its traces.
+
+    Ties go to most fields, then to the first.
+    """
     for name in formats:  # a broken mapping is an error, not a reason to use another
         validate_format(name)
     outcomes = try_each([partial(_read_file, file, name, progress) for name in formats])
-    readings = {name: traces for name, traces in zip(formats, outcomes, strict=True) if isinstance(traces, list)}
+    readings = {
+        name: traces
+        for name, traces in zip(formats, outcomes, strict=True)
+        if isinstance(traces, list)
+    }
     if readings:
         best = min(readings, key=lambda name: _rank(readings[name]))
         return best, readings[best]
@@ -203,7 +250,9 @@ def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress
         "TK201",
         "the file is not in any of the formats given with --from",
         at=str(file),
-        found="\n".join(f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)),
+        found="\n".join(
+            f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)
+        ),
         help="give --from once for each kind of file",
     )
 
@@ -240,5 +289,8 @@ def _suggest_files(path: Path) -> str | None:
         return None
     near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
     if near:
-        return f"similar files: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
+        return (
+            "similar files: "
+            f"{', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
+        )
     return None

@@ -9,7 +9,15 @@ import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.format import Format
-from tracekit.formats.text import HEAD, MAX_FIRST_LINE, first_line, head_of, is_binary, open_stream, size_of
+from tracekit.formats.text import (
+    HEAD,
+    MAX_FIRST_LINE,
+    first_line,
+    head_of,
+    is_binary,
+    open_stream,
+    size_of,
+)
 from tracekit.inputs.containers import refuse_known_binary
 from tracekit.registry import find_format, formats, formats_for
 from tracekit.trace.columns import matching
@@ -44,11 +52,15 @@ def format_named(name: str) -> Format:
 def recognise(path: Path, head: bytes) -> Format | None:
     """Returns the format of a file, given its start. Raises TracekitError TK201 if several fit.
 
-    Raises TK117 if none fits a first line that was cut off. Such a file may be a recording, so it is never skipped.
+    Raises TK117 if none fits a first line that was cut off. Such a file may be a recording, so it
+    is never skipped.
     """
-    # A file may be a single line of many megabytes. Look at all of it only if its beginning is not enough.
+    # A file may be a single line of many megabytes. Look at all of it only if its beginning is not
+    # enough.
     fitting = _formats_that_read(path, head[:HEAD])
-    if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
+    if len(head) > HEAD and (
+        len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())
+    ):
         fitting = _formats_that_read(path, head)
     if not fitting and len(head) >= HEAD and not is_binary(head):
         fitting = _scattered_in(path)
@@ -80,10 +92,17 @@ def _formats_that_read(path: Path, head: bytes) -> list[Format]:
 
 
 def late_start(path: Path) -> TracekitError | None:
-    """Returns error TK117 if a file of no known format is a server's log whose events begin late. O(bytes)."""
+    """Returns error TK117 if a file of no known format is a server's log whose events begin late.
+
+    O(bytes).
+    """
     try:
         size, is_compressed = size_of(path)
-        if (size <= MAX_SET_UP and not is_compressed) or is_binary(head := head_of(path)) or len(head) < HEAD:
+        if (
+            (size <= MAX_SET_UP and not is_compressed)
+            or is_binary(head := head_of(path))
+            or len(head) < HEAD
+        ):
             return None
         fitting = _scattered_in(path, sys.maxsize)
         if not fitting:
@@ -99,23 +118,37 @@ def late_start(path: Path) -> TracekitError | None:
 
 
 def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
-    """Returns the scattered formats that recognize the first piece of the file that any of them does."""
+    """Returns the scattered formats that recognize the first piece of the file that any of them
+    does.
+    """
     scattered = [f for f in formats().values() if f.scattered]
-    phrases = "|".join("".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases)
+    phrases = "|".join(
+        "".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases
+    )
     with open_stream(path) as stream:
         for _ in range(limit // HEAD // BATCH):
-            pieces = [piece for _ in range(BATCH) if (piece := stream.read(HEAD) + stream.readline(HEAD))]
+            pieces = [
+                piece for _ in range(BATCH) if (piece := stream.read(HEAD) + stream.readline(HEAD))
+            ]
             if not pieces:
                 break
-            for piece, has_phrase in zip(pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True):
-                fitting = [f for f in scattered if (has_phrase or not f.phrases) and f.can_read(path, piece)]
+            for piece, has_phrase in zip(
+                pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True
+            ):
+                fitting = [
+                    f
+                    for f in scattered
+                    if (has_phrase or not f.phrases) and f.can_read(path, piece)
+                ]
                 if fitting:
                     return fitting
     return []
 
 
 def own_reader(path: Path, head: bytes) -> Format | None:
-    """Does what `recognise` does, but not for plain tables and JSON Lines, which a draft may read better."""
+    """Does what `recognise` does, but not for plain tables and JSON Lines, which a draft may read
+    better.
+    """
     known = recognise(path, head)
     if known is None or known.fallback or known.name in GENERIC:
         return None
@@ -125,12 +158,17 @@ def own_reader(path: Path, head: bytes) -> Format | None:
 def unknown_format(path: Path, head: bytes) -> TracekitError:
     """Returns error TK201 for a file that no format recognizes."""
     if not head:
-        return TracekitError("TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE)
+        return TracekitError(
+            "TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE
+        )
     refuse_known_binary(path, head)
     return TracekitError(
         "TK201",
         "unknown file format",
         at=f"{path}, line 1:  {first_line(head)}",
         kind=ErrorKind.UNKNOWN_FORMAT,
-        help="tracekit list formats shows the known formats, and tracekit explain lines shows how to read others",
+        help=(
+            "tracekit list formats shows the known formats, and tracekit explain lines shows how "
+            "to read others"
+        ),
     )

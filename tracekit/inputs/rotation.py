@@ -1,8 +1,9 @@
 """Recognizes the files of a rotated log, and puts them together again.
 
-Names alone do not decide: ``raft.log.1`` and ``raft.log.2`` may be two nodes, and files with dates may be the runs of
-two nights. So each file is first read by itself, and its times, processes and numbering must fit too. Files with
-any other names are put together if their content proves that they are one log.
+Names alone do not decide: ``raft.log.1`` and ``raft.log.2`` may be two nodes, and files with dates
+may be the runs of two nights. So each file is first read by itself, and its times, processes and
+numbering must fit too. Files with any other names are put together if their content proves that
+they are one log.
 """
 
 from __future__ import annotations
@@ -98,15 +99,27 @@ class Rotated:
         if not self.missing:
             return trace
         names = [f"{self.live.name}.{number}" for number in self.missing]
-        shapes = tuple(Shape("this file of the rotated log is missing", name, 1, (ANY_FIELD,)) for name in names)
+        shapes = tuple(
+            Shape("this file of the rotated log is missing", name, 1, (ANY_FIELD,))
+            for name in names
+        )
         account = Account(
-            self.live.name, "a rotated log", "file", len(self.files) + len(names), len(self.files), 0, shapes
+            self.live.name,
+            "a rotated log",
+            "file",
+            len(self.files) + len(names),
+            len(self.files),
+            0,
+            shapes,
         )
         return replace(trace, accounts=(*trace.accounts, account))
 
 
 class JoinedPath(MemoryPath):
-    """The files of a rotated log as one. They are put together on first use, which a reader of pieces never makes."""
+    """The files of a rotated log as one.
+
+    They are put together on first use, which a reader of pieces never makes.
+    """
 
     live: Path
     files: Sequence[Path] = ()
@@ -148,7 +161,9 @@ class JoinedPath(MemoryPath):
         contents = [read_binary(file) for file in files]
         if all(data.startswith(MAGIC) for data in contents):
             return as_one_file(self.live, self.live.parent, files)
-        texts = [as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents]
+        texts = [
+            as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents
+        ]
         texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
         sizes = [text.count(b"\n") for text in texts]
         origin = Origin(
@@ -163,7 +178,11 @@ class JoinedPath(MemoryPath):
 def _names_of(files: Sequence[Path]) -> list[str]:
     """Adds the folders if two files have the same name."""
     names = [file.name for file in files]
-    return names if len(set(names)) == len(names) else [f"{file.parent.name}/{file.name}" for file in files]
+    return (
+        names
+        if len(set(names)) == len(names)
+        else [f"{file.parent.name}/{file.name}" for file in files]
+    )
 
 
 def _is_foreign_binary(file: Path) -> bool:
@@ -178,40 +197,56 @@ def _parse(file: Path) -> _Name:
             live = file.parent / (match["stem"] + (match["end"] or "") or "log")
             parts = match.groupdict()
             if "day" in parts:
-                return _Name(live, None, match["day"] + (match["later"] or ""), len(match["later"] or "") <= len("T23"))
+                return _Name(
+                    live,
+                    None,
+                    match["day"] + (match["later"] or ""),
+                    len(match["later"] or "") <= len("T23"),
+                )
             return _Name(live, int(match["number"] or 1), "", kind == 1)
     return _Name(file.parent / name)
 
 
 def _parse_all(files: Mapping[str, Path]) -> dict[str, _Name]:
-    """Beside ``10.0.0.1.log.1``, the file ``10.0.0.1.log`` is the live one, although it has a number."""
+    """Beside ``10.0.0.1.log.1``, the file ``10.0.0.1.log`` is the live one, although it has a
+    number.
+    """
     names = {path: _parse(file) for path, file in files.items()}
     live = {name.live for name in names.values()}
     return {path: _Name(file) if file in live else names[path] for path, file in files.items()}
 
 
 def named_alike(files: Mapping[str, Path]) -> Iterator[Rotated]:
-    """Yields the sets of files whose names are those of a rotated log, in the order that the names suggest."""
+    """Yields the sets of files whose names are those of a rotated log, in the order that the names
+    suggest.
+    """
     sets: dict[Path, dict[str, _Name]] = defaultdict(dict)
     for path, name in _parse_all(files).items():
         sets[name.live][path] = name
     for live, names in sets.items():
         ages = {
-            path: (n.number is None, not n.date, -(n.number or 0), natural_order(n.date)) for path, n in names.items()
+            path: (n.number is None, not n.date, -(n.number or 0), natural_order(n.date))
+            for path, n in names.items()
         }
-        if len(names) > 1 and len(set(map(repr, ages.values()))) == len(names):  # not app.log beside app.log.gz
+        # not app.log beside app.log.gz
+        if len(names) > 1 and len(set(map(repr, ages.values()))) == len(names):
             numbers = {name.number for name in names.values() if name.number is not None}
             missing = sorted(set(range(min(numbers), max(numbers))) - numbers) if numbers else []
-            yield Rotated(live, {path: files[path] for path in sorted(names, key=ages.__getitem__)}, missing)
+            yield Rotated(
+                live, {path: files[path] for path in sorted(names, key=ages.__getitem__)}, missing
+            )
 
 
 def has_live_file(candidate: Rotated) -> bool:
     """Whether the file that was still being written is among them."""
-    return any(name.number is None and not name.date for name in _parse_all(candidate.files).values())
+    return any(
+        name.number is None and not name.date for name in _parse_all(candidate.files).values()
+    )
 
 
 def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rotated | None:
-    """Returns the files in the order of their events if they continue each other, and otherwise None.
+    """Returns the files in the order of their events if they continue each other, and otherwise
+    None.
 
     logs: the files that could be read by themselves.
     join: whether the user says that they are one run.
@@ -229,25 +264,32 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     ranges = {path: times for path in paths if path in logs and (times := _dated_range(logs[path]))}
     is_timed = len(ranges) == len(logs) > 1
     if is_timed and not follow_each_other(list(ranges.values())):
-        older = paths[:-1] if has_live else paths  # Log4j gives the highest number to the newest file
+        # Log4j gives the highest number to the newest file
+        older = paths[:-1] if has_live else paths
         paths = [*reversed(older), *paths[len(older) :]]
         if is_dated or not follow_each_other([ranges[path] for path in paths if path in ranges]):
             return None
     ordered = [logs[path] for path in paths if path in logs]
     if any(starts_again(before, after) for before, after in pairwise(map(counters_of, ordered))):
         return None
-    shares_process = any(first_seqs(before).keys() & first_seqs(after).keys() for before, after in pairwise(ordered))
+    shares_process = any(
+        first_seqs(before).keys() & first_seqs(after).keys() for before, after in pairwise(ordered)
+    )
     by_times = is_timed and (is_dated or paths == list(candidate.files))
     if not (has_live or by_times or (shares_process and (join or is_timed)) or (join and is_dated)):
         return None
-    is_doubtful = not (join or has_live) and has_long_pause([ranges[path] for path in paths if path in ranges])
+    is_doubtful = not (join or has_live) and has_long_pause(
+        [ranges[path] for path in paths if path in ranges]
+    )
     files = {path: candidate.files[path] for path in paths}
     may_be_nodes = not (has_live or is_dated or shares_process)
     return replace(candidate, files=files, is_doubtful=is_doubtful, may_be_nodes=may_be_nodes)
 
 
 def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[Rotated]:
-    """The files in which one server of a well-known system goes on, as after ``kubectl logs --previous``."""
+    """The files in which one server of a well-known system goes on, as after
+    ``kubectl logs --previous``.
+    """
     from tracekit.mappings.shipped import FORMATS
 
     of_servers = {format.name for format in FORMATS if format.scattered}
@@ -260,12 +302,20 @@ def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[
         if len(names) == 1 and (times := time_range(log)):
             by_server[files[path].parent, *readers, *names].append((times, path))
     for parts in map(sorted, by_server.values()):
-        if len(parts) > 1 and all(0 <= start - end < HOUR for ((_, end), _), ((start, _), _) in pairwise(parts)):
+        if len(parts) > 1 and all(
+            0 <= start - end < HOUR for ((_, end), _), ((start, _), _) in pairwise(parts)
+        ):
             ordered = {path: files[path] for _, path in parts}
-            yield Rotated(files[parts[-1][1]], ordered, evidence="they name the same server and follow each other")
+            yield Rotated(
+                files[parts[-1][1]],
+                ordered,
+                evidence="they name the same server and follow each other",
+            )
 
 
-def find_by_content(known: Mapping[str, Rotated], logs: Mapping[str, Trace], *, join: bool) -> Iterator[Rotated]:
+def find_by_content(
+    known: Mapping[str, Rotated], logs: Mapping[str, Trace], *, join: bool
+) -> Iterator[Rotated]:
     """Yields the files that are one log, whatever their names.
 
     known: the files of each of the `logs`, which may be just one.
@@ -282,25 +332,38 @@ def find_by_content(known: Mapping[str, Rotated], logs: Mapping[str, Trace], *, 
             is_proven = any(_is_in_both_runs(members[number], before, after) for number in spanning)
         return is_proven and _can_append(known[before.path], known[after.path])
 
-    for series in find_series(members, lambda member: (readers_of(member.log), declared_run(member))):
+    for series in find_series(
+        members, lambda member: (readers_of(member.log), declared_run(member))
+    ):
         for stretch in split_series(series, continues):
             parts = [known[member.path] for member in stretch]
             files = {path: file for part in parts for path, file in part.files.items()}
             missing = [number for part in parts for number in part.missing]
-            yield Rotated(parts[-1].live, files, missing, evidence="their events continue each other")
+            yield Rotated(
+                parts[-1].live, files, missing, evidence="their events continue each other"
+            )
 
 
 def _is_in_both_runs(peer: Member, before: Member, after: Member) -> bool:
-    """Whether a peer's log belongs with both files. A server is no peer of its clients, and may outlive a test."""
+    """Whether a peer's log belongs with both files.
+
+    A server is no peer of its clients, and may outlive a test.
+    """
     if peer.processes & (before.processes | after.processes):
         return False
     if readers_of(peer.log) != readers_of(before.log) or ("f" in peer.log) != ("f" in before.log):
         return False
-    return all(len(group_into_runs([peer.log, one.log], mapped=is_mapped(peer.log))) == 1 for one in (before, after))
+    return all(
+        len(group_into_runs([peer.log, one.log], mapped=is_mapped(peer.log))) == 1
+        for one in (before, after)
+    )
 
 
 def _can_append(*logs: Rotated) -> bool:
-    """Whether files mean the same when they are put together. Tables with different headers would not."""
+    """Whether files mean the same when they are put together.
+
+    Tables with different headers would not.
+    """
     parts = [file for log in logs for file in log.files.values()]
     if not all(part.is_file() for part in parts) or any(map(_is_foreign_binary, parts)):
         return False
@@ -313,4 +376,8 @@ def _can_append(*logs: Rotated) -> bool:
 
 def _dated_range(log: Trace) -> tuple[int, int] | None:
     """Times without a date or a year cannot be compared between files."""
-    return None if any(facts_of(phrase).get("period_ns") for phrase in log.inferred) else time_range(log)
+    return (
+        None
+        if any(facts_of(phrase).get("period_ns") for phrase in log.inferred)
+        else time_range(log)
+    )

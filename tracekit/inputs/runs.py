@@ -1,7 +1,7 @@
 """From files to runs. Every command and every Python function gets its runs from `read_runs`.
 
-Each file is read with its settings, stray files are skipped, the logs of one run are joined, and what the user
-declares about the run is applied.
+Each file is read with its settings, stray files are skipped, the logs of one run are joined, and
+what the user declares about the run is applied.
 """
 
 from __future__ import annotations
@@ -28,7 +28,8 @@ from tracekit.trace.run import EXCERPT, UNLINKED
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
-"""Such a file is never skipped: if it cannot be read, a test may have crashed while recording it."""
+"""Such a file is never skipped: if it cannot be read, a test may have crashed while recording
+it."""
 
 
 @dataclass
@@ -61,7 +62,9 @@ def read_runs(
     merge_spans: bool = False,
     in_parallel: bool = False,
 ) -> Inputs:
-    """The runs in some files. A file that cannot be read becomes an error, and costs only its own run.
+    """The runs in some files.
+
+    A file that cannot be read becomes an error, and costs only its own run.
 
     Parameters
     ----------
@@ -92,7 +95,9 @@ def read_runs(
                 failed[path] = unread[path] = late
             else:
                 inputs.skipped[path] = error.summary
-        inputs.skipped |= _server_logs(failed, files, logs) if failed and logs and join is not False else {}
+        inputs.skipped |= (
+            _server_logs(failed, files, logs) if failed and logs and join is not False else {}
+        )
         if join and not failed.keys() <= inputs.skipped.keys():
             continue  # a part of a run may show false violations
         runs = _group(logs, join, merge_spans)
@@ -101,15 +106,21 @@ def read_runs(
             _add_run(inputs, group, config, guessed)
     for paths in files.folders:  # a folder without any recording must not pass
         if inputs.skipped.keys() >= set(paths):
-            inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
+            inputs.skipped = {
+                path: why for path, why in inputs.skipped.items() if path not in paths
+            }
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
     _suggest_lines(inputs.errors, files)
-    inputs.runs = {_with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()}
+    inputs.runs = {
+        _with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()
+    }
     return inputs
 
 
 def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
-    """Tells a run its files, and each skipped file in or below their folders, since that may belong to it."""
+    """Tells a run its files, and each skipped file in or below their folders, since that may belong
+    to it.
+    """
     if not own:
         return run
     folders = {Path(file).parent for file in own}
@@ -130,7 +141,8 @@ def read_run(
 ) -> Trace:
     """`read_runs` for callers that take exactly one run.
 
-    Several sources are the logs of one run. The files of a single folder or glob must show that they are.
+    Several sources are the logs of one run. The files of a single folder or glob must show that
+    they are.
 
     note: receives each of `Inputs.notes`.
     output: a file that the caller is going to write.
@@ -138,14 +150,18 @@ def read_run(
 
     Raises
     ------
-    TracekitError: the error of a file; TK206 if there are several runs; TK305 if the output is an input.
+    TracekitError: the error of a file; TK206 if there are several runs; TK305 if the output is an
+        input.
     """
     arguments = [source for source in sources if isinstance(source, str)]
     loaded = [source for source in sources if isinstance(source, Trace)]
     files = find_files(arguments)
     if output and any(same_file(source, output) for source in (*files.on_disk, *settings.files)):
         raise TracekitError(
-            "TK305", "the output would overwrite an input file", at=output, help="write to another file"
+            "TK305",
+            "the output would overwrite an input file",
+            at=output,
+            help="write to another file",
         )
     config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
     inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
@@ -161,7 +177,10 @@ def read_run(
             "the file holds several runs",
             at=arguments[0],
             found=f"{len(inputs.runs)} runs",
-            help="tracekit analyze checks each of them; in Python, tracekit.read_traces returns them all",
+            help=(
+                "tracekit analyze checks each of them; in Python, tracekit.read_traces returns "
+                "them all"
+            ),
         )
     raise TracekitError(
         "TK206",
@@ -173,17 +192,27 @@ def read_run(
 
 
 def unjoined_logs(runs: Origins, config: Config) -> list[str]:
-    """Files that each record a different single process and were not joined. They may well be one run."""
+    """Files that each record a different single process and were not joined.
+
+    They may well be one run.
+    """
     processes = {
         files[0]: trace.processes[0]
         for trace, files in runs.items()
-        if len(trace.processes) == 1 and EXCERPT not in trace.run.other and config.settings(files[0]).join is None
+        if len(trace.processes) == 1
+        and EXCERPT not in trace.run.other
+        and config.settings(files[0]).join is None
     }
     return list(processes) if len(set(processes.values())) == len(processes) > 1 else []
 
 
 def _read_logs(
-    paths: list[str], files: Files, config: Config, read: Reader, join: bool | None, in_parallel: bool
+    paths: list[str],
+    files: Files,
+    config: Config,
+    read: Reader,
+    join: bool | None,
+    in_parallel: bool,
 ) -> tuple[Origins, dict[str, TracekitError]]:
     by_format: dict[Sequence[str], dict[str, Path]] = defaultdict(dict)
     for path in paths:
@@ -205,7 +234,9 @@ def _read_logs(
         logs |= some
         failed |= errors
     # Settings may declare only some logs of a run complete.
-    return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed
+    return {
+        log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()
+    }, failed
 
 
 def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:
@@ -215,8 +246,12 @@ def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join:
     return {log: (path,) for path, logs in zip(files, by_file, strict=True) for log in logs}
 
 
-def _server_logs(failed: Mapping[str, TracekitError], files: Files, logs: Origins) -> dict[str, str]:
-    """Of the files that nothing could read, those that are the logs of a history's servers, with the reason to skip."""
+def _server_logs(
+    failed: Mapping[str, TracekitError], files: Files, logs: Origins
+) -> dict[str, str]:
+    """Of the files that nothing could read, those that are the logs of a history's servers, with
+    the reason to skip.
+    """
     from tracekit.inputs.server_logs import SKIPPED, is_server_log
 
     misfits = [
@@ -227,7 +262,9 @@ def _server_logs(failed: Mapping[str, TracekitError], files: Files, logs: Origin
     return {path: SKIPPED for path in misfits if is_server_log(files.paths[path], logs)}
 
 
-def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool) -> bool:
+def _may_skip(
+    path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool
+) -> bool:
     if error.kind is ErrorKind.ALL_IGNORED:
         return beside_others
     if join or path in files.named:  # the user said that it belongs to the run
@@ -242,14 +279,18 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
     if join is not False and any(UNLINKED in log.run.other for log in logs):
         from tracekit.inputs.described_files import group_described
 
-        return group_described(logs, partial(_group_by_content, join=join, merge_spans=merge_spans), join=bool(join))
+        return group_described(
+            logs, partial(_group_by_content, join=join, merge_spans=merge_spans), join=bool(join)
+        )
     return _group_by_content(logs, join, merge_spans)
 
 
 def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     if join is False or len(logs) < 2:
         return [{log: files} for log, files in logs.items()]
-    if not join and (excerpts := {log: files for log, files in logs.items() if EXCERPT in log.run.other}):
+    if not join and (
+        excerpts := {log: files for log, files in logs.items() if EXCERPT in log.run.other}
+    ):
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
     from tracekit.formats.tracing.span_files import merge_traced
@@ -270,10 +311,16 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
     """For each run, what is guessed about the logs that belong to it."""
     from tracekit.inputs.grouping import guess_joined, guess_separate, seem_one_run
 
-    guesses: list[tuple[str, ...]] = [(guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs]
+    guesses: list[tuple[str, ...]] = [
+        (guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs
+    ]
     by_folder = defaultdict(list)
     for number, logs in enumerate(runs):
-        if len(logs) == 1 and len(files := _files_of(logs)) == 1 and EXCERPT not in next(iter(logs)).run.other:
+        if (
+            len(logs) == 1
+            and len(files := _files_of(logs)) == 1
+            and EXCERPT not in next(iter(logs)).run.other
+        ):
             by_folder[Path(files[0]).absolute().parent].append(number)
     everywhere = [number for numbers in by_folder.values() for number in numbers]
     for numbers in (everywhere, *by_folder.values()):
@@ -282,7 +329,9 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
             with suppress(TracekitError):  # logs that cannot be joined are not one run
                 joined = as_run(logs, config)
                 for number in numbers:
-                    guesses[number] = guesses[number] or (guess_separate(len(logs), partial(replace, joined)),)
+                    guesses[number] = guesses[number] or (
+                        guess_separate(len(logs), partial(replace, joined)),
+                    )
     return guesses
 
 
@@ -301,7 +350,10 @@ def _files_of(logs: Origins) -> tuple[str, ...]:
 
 
 def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
-    """Joins the logs of one run, and applies what the user declares about it. is_asked: see `join_as_asked`."""
+    """Joins the logs of one run, and applies what the user declares about it.
+
+    is_asked: see `join_as_asked`.
+    """
     files = _files_of(logs)
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
@@ -332,7 +384,9 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
 
 def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
     """Shows how to read the files of unknown formats. Skipped files do not pay for this."""
-    unknown = {path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT}
+    unknown = {
+        path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT
+    }
     if unknown:
         from tracekit.inputs.unknown_logs import suggest_lines
 

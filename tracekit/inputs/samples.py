@@ -34,9 +34,16 @@ def find_sample(name: str) -> Path | None:
 
 
 def find_schedule(path: Path) -> Path:
-    """The file of a fault schedule. The samples name theirs as ``sample_traces/NAME.toml``, which works anywhere."""
+    """The file of a fault schedule.
+
+    The samples name theirs as ``sample_traces/NAME.toml``, which works anywhere.
+    """
     own = shipped("sample_traces") / path.name
-    return own if path.parent == Path("sample_traces") and not path.exists() and own.is_file() else path
+    return (
+        own
+        if path.parent == Path("sample_traces") and not path.exists() and own.is_file()
+        else path
+    )
 
 
 def samples() -> list[dict[str, Any]]:
@@ -49,7 +56,9 @@ def samples() -> list[dict[str, Any]]:
             "name": entry["path"].removesuffix(".parquet"),
             "summary": entry["about"],
             **entry,
-            "group": next(title for title, starts in GROUPS.items() if entry["path"].startswith(starts)),
+            "group": next(
+                title for title, starts in GROUPS.items() if entry["path"].startswith(starts)
+            ),
         }
         for entry in manifest["sample"]
     ]

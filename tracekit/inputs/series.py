@@ -1,7 +1,8 @@
 """Finds the logs that may continue each other, from their content alone.
 
-A *series* is a list of logs that share processes, follow each other in time, and restart no counter. Tests that ran
-back to back are a series too, so only `is_one_log` proves more. `tracekit.analysis.continuations` settles the rest.
+A *series* is a list of logs that share processes, follow each other in time, and restart no
+counter. Tests that ran back to back are a series too, so only `is_one_log` proves more.
+`tracekit.analysis.continuations` settles the rest.
 """
 
 from __future__ import annotations
@@ -73,7 +74,9 @@ class _Series:
     def accepts(self, member: Member, new_clients: bool) -> bool:
         """Whether a log can come next."""
         last = self.members[-1]
-        if self.processes.isdisjoint(member.processes) and not (new_clients and _may_be_restart(last, member)):
+        if self.processes.isdisjoint(member.processes) and not (
+            new_clients and _may_be_restart(last, member)
+        ):
             return False
         if any(facts_of(statement).get(STARTS_TEST) for statement in member.log.inferred):
             return False
@@ -91,30 +94,45 @@ class _Series:
 def _may_be_restart(before: Member, after: Member) -> bool:
     """Clients may have new names after a restart."""
     are_histories = "f" in before.log and "f" in after.log
-    return are_histories and 0 <= after.times[0] - before.times[1] < HOUR and before.folder == after.folder
+    return (
+        are_histories
+        and 0 <= after.times[0] - before.times[1] < HOUR
+        and before.folder == after.folder
+    )
 
 
 def members_of(logs: Mapping[str, Trace]) -> list[Member]:
-    """Returns the logs that can be in a series, oldest first. Fragments and spans have their own ways of joining."""
+    """Returns the logs that can be in a series, oldest first.
+
+    Fragments and spans have their own ways of joining.
+    """
     plain = {
         path: log
         for path, log in logs.items()
         if "time_ns" in log and not (log.fragment or "span.id" in log or EXCERPT in log.run.other)
     }
     aligned = zip(plain, on_nearest_days(list(plain.values())), strict=True)
-    members = [Member(path, _with_plain_clients(log), times) for path, log in aligned if (times := time_range(log))]
+    members = [
+        Member(path, _with_plain_clients(log), times)
+        for path, log in aligned
+        if (times := time_range(log))
+    ]
     return sorted(members, key=lambda member: (member.times, natural_order(member.path)))
 
 
 def _with_plain_clients(log: Trace) -> Trace:
-    """Removes the file's name, which a draft puts before each client if several files have the same clients."""
+    """Removes the file's name, which a draft puts before each client if several files have the same
+    clients.
+    """
     if "f" not in log or all(account.reader != DRAFTED for account in log.accounts):
         return log
     from tracekit.mappings.rows import stem
 
     for prefix in (f"{log.path}/", f"{stem(Path(log.path or ''))}/"):
         if all(name.startswith(prefix) for name in log.processes):
-            return replace(log, processes=tuple(name.removeprefix(prefix) for name in log.processes))
+            return replace(
+                log, processes=tuple(name.removeprefix(prefix) for name in log.processes)
+            )
     return log
 
 
@@ -129,17 +147,25 @@ def find_series(
     for member in members:
         begun = by_kind[kind_of(member)]
         ended = bisect_right(begun, member.times[0], key=_Series.middle)
-        fitting = [k for k in range(max(0, ended - MAX_CANDIDATES), ended) if begun[k].accepts(member, new_clients)]
+        fitting = [
+            k
+            for k in range(max(0, ended - MAX_CANDIDATES), ended)
+            if begun[k].accepts(member, new_clients)
+        ]
         series = _Series([], set())
         if fitting:
             series = begun.pop(max(fitting, key=lambda k: begun[k].likeness(member)))
         series.members.append(member)
         series.processes |= member.processes
         insort(begun, series, key=_Series.middle)
-    return [series.members for begun in by_kind.values() for series in begun if len(series.members) > 1]
+    return [
+        series.members for begun in by_kind.values() for series in begun if len(series.members) > 1
+    ]
 
 
-def split_series(series: Sequence[Member], continues: Callable[[Member, Member], bool]) -> Iterator[list[Member]]:
+def split_series(
+    series: Sequence[Member], continues: Callable[[Member, Member], bool]
+) -> Iterator[list[Member]]:
     """Yields each stretch of two or more logs in which every log `continues` the one before."""
     cuts = [number for number, pair in enumerate(pairwise(series), 1) if not continues(*pair)]
     for start, end in pairwise([0, *cuts, len(series)]):
@@ -157,7 +183,10 @@ def declared_run(member: Member) -> Hashable:
 
 
 def follow_each_other(ranges: Sequence[Range]) -> bool:
-    """Whether each file goes on after the one before. A call may begin in one file and be logged in the next."""
+    """Whether each file goes on after the one before.
+
+    A call may begin in one file and be logged in the next.
+    """
     return all(
         next_end >= end and 2 * (end - next_start) <= end - start
         for (start, end), (next_start, next_end) in pairwise(ranges)
@@ -165,17 +194,25 @@ def follow_each_other(ranges: Sequence[Range]) -> bool:
 
 
 def has_long_pause(ranges: Sequence[Range]) -> bool:
-    """Whether two neighbors are over an hour apart, and much further than any of the files is long."""
+    """Whether two neighbors are over an hour apart, and much further than any of the files is
+    long.
+    """
     longest = max((end - start for start, end in ranges), default=0)
     return any(start - end > max(HOUR, 10 * longest) for (_, end), (start, _) in pairwise(ranges))
 
 
 def keeps_order(before: Member, after: Member) -> bool:
-    """Whether each process's events are in the order of their times if one file is appended to the other."""
+    """Whether each process's events are in the order of their times if one file is appended to the
+    other.
+    """
     if before.times[1] <= after.times[0]:
         return True
     earlier = _logging_times(before.log)
-    return all(earlier[name][1] <= first for name, (first, _) in _logging_times(after.log).items() if name in earlier)
+    return all(
+        earlier[name][1] <= first
+        for name, (first, _) in _logging_times(after.log).items()
+        if name in earlier
+    )
 
 
 def _logging_times(log: Trace) -> dict[str, Range]:
@@ -189,7 +226,9 @@ def _logging_times(log: Trace) -> dict[str, Range]:
 
 
 def counters_of(log: Trace) -> dict[str, Range]:
-    """Returns the range of a recorded `index` under `ALL`, or else that of each process's vector clock or `seq`."""
+    """Returns the range of a recorded `index` under `ALL`, or else that of each process's vector
+    clock or `seq`.
+    """
     index = None if has_line_order(log) else log.get("index")
     if index is not None and index.present.any():
         numbers = index.values[index.present]
@@ -206,7 +245,9 @@ def starts_again(before: Mapping[str, Range], after: Mapping[str, Range]) -> boo
     return any(first <= before[name][0] for name, (first, _) in after.items() if name in before)
 
 
-def _ranges_by_process(log: Trace, values: Int64, rows: Bool | slice = slice(None)) -> dict[str, Range]:
+def _ranges_by_process(
+    log: Trace, values: Int64, rows: Bool | slice = slice(None)
+) -> dict[str, Range]:
     lowest = np.full(len(log.processes), np.iinfo(np.int64).max)
     highest = np.full(len(log.processes), np.iinfo(np.int64).min)
     np.minimum.at(lowest, log.process[rows], values[rows])
@@ -219,15 +260,25 @@ def _ranges_by_process(log: Trace, values: Int64, rows: Bool | slice = slice(Non
 
 
 def is_one_log(before: Member, after: Member) -> bool:
-    """Whether neighbors in a series cannot be two runs, because a counter or a call goes on from one to the other."""
-    steps = [first - before.counters[name][1] for name, (first, _) in after.counters.items() if name in before.counters]
+    """Whether neighbors in a series cannot be two runs, because a counter or a call goes on from
+    one to the other.
+    """
+    steps = [
+        first - before.counters[name][1]
+        for name, (first, _) in after.counters.items()
+        if name in before.counters
+    ]
     if steps and min(steps) == 1:
         return True
     ending = _processes_at_edge(after.log, 0, (Kind.OK, Kind.FAIL, Kind.INFO))
-    return bool(ending and ending & _processes_at_edge(before.log, 1, (Kind.INVOKE,))) and keeps_order(before, after)
+    return bool(
+        ending and ending & _processes_at_edge(before.log, 1, (Kind.INVOKE,))
+    ) and keeps_order(before, after)
 
 
 def _processes_at_edge(log: Trace, edge: int, kinds: Sequence[Kind]) -> set[str]:
     """Returns the clients whose first (0) or last (1) event of a call has one of some kinds."""
-    rows = _ranges_by_process(log, np.arange(len(log)), log.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO))
+    rows = _ranges_by_process(
+        log, np.arange(len(log)), log.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
+    )
     return {name for name, ends in rows.items() if int(log.kind[ends[edge]]) in kinds} - {NEMESIS}

@@ -1,7 +1,9 @@
-"""Recognizes the servers' own logs beside the clients' history, when nothing can read them as events.
+"""Recognizes the servers' own logs beside the clients' history, when nothing can read them as
+events.
 
-Such a log is skipped instead of failing the command, and `tracekit.analysis.causes` searches it for the cause of a
-violation. Skipping a call could hide a violation or invent one, so one line that looks like a call prevents that.
+Such a log is skipped instead of failing the command, and `tracekit.analysis.causes` searches it for
+the cause of a violation. Skipping a call could hide a violation or invent one, so one line that
+looks like a call prevents that.
 """
 
 from __future__ import annotations
@@ -21,7 +23,9 @@ from tracekit.inputs.mentions import names_key
 from tracekit.inputs.server_line import same_server, servers_of
 from tracekit.trace.trace import Trace
 
-SKIPPED = "this server log has no events to check, but it is still searched for the causes of violations"
+SKIPPED = (
+    "this server log has no events to check, but it is still searched for the causes of violations"
+)
 START = 1 << 20
 MAX_KEYS = 100
 MAX_COMPARED = 5
@@ -30,31 +34,45 @@ REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"
 
 
 def has_server_name(path: Path) -> bool:
-    """Whether a file is named after a server's role, as ``primary.log`` and ``replica-2/out.log`` are."""
+    """Whether a file is named after a server's role, as ``primary.log`` and ``replica-2/out.log``
+    are.
+    """
     return not set(word_list("server_files")).isdisjoint(split_words(name_of_file(path)))
 
 
 def of_clients(logs: Sequence[Path]) -> list[Path]:
-    """Leaves out the logs that are named like servers, if they are only about replication and others remain.
+    """Leaves out the logs that are named like servers, if they are only about replication and
+    others remain.
 
     One mapping for both sorts would take what servers apply for calls, or the servers for clients.
     """
     servers = {log: start_of(log) for log in logs if has_server_name(log)}
-    if not 0 < len(servers) < len(logs) or not any(re.search(REPLICATION, data) for data in servers.values()):
+    if not 0 < len(servers) < len(logs) or not any(
+        re.search(REPLICATION, data) for data in servers.values()
+    ):
         return list(logs)
-    return [log for log in logs if log not in servers] if all(map(_only_messages, servers.values())) else list(logs)
+    return (
+        [log for log in logs if log not in servers]
+        if all(map(_only_messages, servers.values()))
+        else list(logs)
+    )
 
 
 def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
-    """Whether a file is named like a history's server, and no line of it looks like an event other than a message."""
+    """Whether a file is named like a history's server, and no line of it looks like an event other
+    than a message.
+    """
     histories = [log for log in logs if "f" in log and "key" in log]
     is_known = any(same_server(name_of_file(path), servers_of(log)) for log in histories)
     if not histories or not (is_known or has_server_name(path)):
         return False
-    if any(has_server_name(Path(log.path or "")) for log in histories):  # Then servers log their own calls.
+    # Then servers log their own calls.
+    if any(has_server_name(Path(log.path or "")) for log in histories):
         return False
     start = start_of(path)
-    if is_binary(start) or not (is_known or _mentions_a_key(start.decode("utf-8", "replace"), histories)):
+    if is_binary(start) or not (
+        is_known or _mentions_a_key(start.decode("utf-8", "replace"), histories)
+    ):
         return False
     with suppress(TracekitError):
         return all(_only_messages(piece.data) for piece in Text(path).pieces())
@@ -62,14 +80,22 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
 
 
 def written_like(known: Sequence[Path], files: Collection[Path]) -> list[Path]:
-    """Returns the files of which at least half the lines are in the known logs too, apart from numbers and hosts."""
+    """Returns the files of which at least half the lines are in the known logs too, apart from
+    numbers and hosts.
+    """
     usual = {line for log in known[:MAX_COMPARED] for line in _wordings(log)}
     wordings = {file: _wordings(file) for file in files}
-    return [file for file, lines in wordings.items() if 2 * sum(map(usual.__contains__, lines)) >= len(lines) > 0]
+    return [
+        file
+        for file, lines in wordings.items()
+        if 2 * sum(map(usual.__contains__, lines)) >= len(lines) > 0
+    ]
 
 
 def _wordings(log: Path) -> list[bytes]:
-    return [re.sub(WORD_WITH_DIGIT, b"0", line) for line in start_of(log).splitlines() if line.strip()]
+    return [
+        re.sub(WORD_WITH_DIGIT, b"0", line) for line in start_of(log).splitlines() if line.strip()
+    ]
 
 
 def start_of(path: Path) -> bytes:
@@ -83,7 +109,10 @@ def _only_messages(data: bytes) -> bool:
     """Whether no line has the words of a call, or of any other event than a send or a receive."""
     calls = {word for words in WORDS["calls"].values() for word in words.split() if len(word) > 1}
     shapes = Ledger("", "", data).settle(Clues(by_words=True))[0].shapes
-    return all(set(shape.fields) <= {"message"} and calls.isdisjoint(split_words(shape.example)) for shape in shapes)
+    return all(
+        set(shape.fields) <= {"message"} and calls.isdisjoint(split_words(shape.example))
+        for shape in shapes
+    )
 
 
 def _mentions_a_key(text: str, histories: Sequence[Trace]) -> bool:

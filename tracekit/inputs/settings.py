@@ -1,4 +1,7 @@
-"""How to read and check a run. The command line, ``tracekit.toml`` and Python's keywords all become `Settings`."""
+"""How to read and check a run.
+
+The command line, ``tracekit.toml`` and Python's keywords all become `Settings`.
+"""
 
 from __future__ import annotations
 
@@ -76,7 +79,9 @@ class Settings:
 
     @property
     def subjects(self) -> set[str]:
-        """What a draft should look for: the families of the named checks, or else what the model is about."""
+        """What a draft should look for: the families of the named checks, or else what the model is
+        about.
+        """
         if self.check:
             return {pattern.partition(".")[0] for pattern in self.check}
         if not self.model:
@@ -100,11 +105,17 @@ class Settings:
                 parse(expression)
 
     def declare(self, trace: Trace, complete: bool) -> Trace:
-        """The trace of a run, with what the user declares about it. complete: all its logs are declared complete."""
+        """The trace of a run, with what the user declares about it.
+
+        complete: all its logs are declared complete.
+        """
         trace = declare_repeats(trace, self.repeats) if self.repeats else trace
         trace = trace.declaring(complete, self.settle)
-        if trace.run.is_described and "channel.fifo" in self.check:  # Lines have no other way to declare it.
-            trace = in_every_reading(replace(self, assume={"channels": {"fifo": True}})._assume, trace)
+        # Lines have no other way to declare it.
+        if trace.run.is_described and "channel.fifo" in self.check:
+            trace = in_every_reading(
+                replace(self, assume={"channels": {"fifo": True}})._assume, trace
+            )
         return in_every_reading(self._assume, trace) if self.assume else trace
 
     def _assume(self, trace: Trace) -> Trace:
@@ -117,7 +128,8 @@ def with_lines(formats: Sequence[str], lines: Sequence[str]) -> tuple[str, ...]:
 
     Raises
     ------
-    TracekitError: TK320 if one of the formats describes lines too; TK2xx if it is a mapping that cannot be read.
+    TracekitError: TK320 if one of the formats describes lines too; TK2xx if it is a mapping that
+        cannot be read.
     """
     if not lines:
         return tuple(formats)
@@ -135,5 +147,7 @@ def with_lines(formats: Sequence[str], lines: Sequence[str]) -> tuple[str, ...]:
 
 def overlay(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
     """Merges two tables recursively. Values from `above` win."""
-    nested = (key for key in above if isinstance(above[key], dict) and isinstance(below.get(key), dict))
+    nested = (
+        key for key in above if isinstance(above[key], dict) and isinstance(below.get(key), dict)
+    )
     return {**below, **above, **{key: overlay(below[key], above[key]) for key in nested}}

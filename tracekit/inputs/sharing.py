@@ -1,4 +1,6 @@
-"""Sets up workers for reading or checking many small runs, within the memory that the command may use."""
+"""Sets up workers for reading or checking many small runs, within the memory that the command may
+use.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +18,19 @@ R = TypeVar("R")
 
 
 def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers[R]:
-    """Returns the workers for some tasks. Each may use an equal share of the memory, and so may this process."""
+    """Returns the workers for some tasks.
+
+    Each may use an equal share of the memory, and so may this process.
+    """
     workers = 0
     memory = 0
-    if in_parallel and total > 2 and available_workers() and not has_plugins():  # A plugin may keep state, or print.
+    # A plugin may keep state, or print.
+    if in_parallel and total > 2 and available_workers() and not has_plugins():
         memory = allowed()
         workers = min(available_workers(), memory // MINIMUM - 1)
-    # Pickling usually drops a guess's other readings. Without them, a doubtful pass would not be doubted.
+    # Pickling usually drops a guess's other readings. Without them, a doubtful pass would not be
+    # doubted.
     reducers = {**copyreg.dispatch_table, Guess: Guess.reduce_with_readings}
-    return Workers(task, total, workers, partial(set_limit, memory // (max(workers, 0) + 1)), reducers)
+    return Workers(
+        task, total, workers, partial(set_limit, memory // (max(workers, 0) + 1)), reducers
+    )

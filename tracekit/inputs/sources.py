@@ -1,4 +1,7 @@
-"""Reads a file whose lines have a wrapper. Each container or host in it is a log of its own, and they are one run."""
+"""Reads a file whose lines have a wrapper.
+
+Each container or host in it is a log of its own, and they are one run.
+"""
 
 from __future__ import annotations
 
@@ -54,12 +57,17 @@ Read = Callable[[Path], list[Trace]]
 
 
 def read_wrapped(path: Path, format: str | None) -> list[Trace]:
-    """Returns one trace for each format among the sources. If the wrapper was none, the file is read as it is."""
+    """Returns one trace for each format among the sources.
+
+    If the wrapper was none, the file is read as it is.
+    """
     if format and is_mapping(format):
         return _with_mapping(path, mapping_in(format))
     if traces := _by_content(Unwrapped(path), format):
         return traces
-    return list(map(without_repetitions, read_log(path, INFER if isinstance(format, Drafted) else format)))
+    return list(
+        map(without_repetitions, read_log(path, INFER if isinstance(format, Drafted) else format))
+    )
 
 
 def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
@@ -73,9 +81,16 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
         unknown = [source for source in unknown if source not in siblings]
         read = partial(read_known, format=format_named(name))
         forms = (False, True) if unwrapped.adds_times else (False,)
-        traces += _best([partial(_each, unwrapped, [*sources, *siblings], read, with_times) for with_times in forms])
+        traces += _best(
+            [
+                partial(_each, unwrapped, [*sources, *siblings], read, with_times)
+                for with_times in forms
+            ]
+        )
     if format == INFER and unknown:
-        drafted = format if isinstance(format, Drafted) else draft_by_kind(unknown_sources(unwrapped))
+        drafted = (
+            format if isinstance(format, Drafted) else draft_by_kind(unknown_sources(unwrapped))
+        )
         by_draft = defaultdict(list)
         for source in unknown:
             by_draft[drafted.drafts.get(unwrapped.path_of([source]))].append(source)
@@ -103,7 +118,10 @@ def _service(source: str) -> str:
 
 
 def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
-    """Reads the lines in the form that the mapping fits best. It may well be written for the wrapper."""
+    """Reads the lines in the form that the mapping fits best.
+
+    It may well be written for the wrapper.
+    """
     if mapping.unwrap is False or mapping.layout.keep_colours:
         return _as_it_is(path, mapping)
     if mapping.lines:
@@ -114,7 +132,10 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
     def without_wrapper(file: Path, with_times: bool) -> list[Trace]:
         return _mapped(unwrap(file), unwrap(file).sources, in_utf8, with_times)
 
-    forms: list[Read] = [partial(without_wrapper, with_times=times) for times in (mapping.drafted, not mapping.drafted)]
+    forms: list[Read] = [
+        partial(without_wrapper, with_times=times)
+        for times in (mapping.drafted, not mapping.drafted)
+    ]
     if not mapping.unwrap:
         needs_sources = _names_files(mapping) and len(unwrap(path).sources) > 1
         forms.insert(len(forms) if needs_sources else 0, partial(_as_it_is, mapping=mapping))
@@ -127,7 +148,10 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
 
 
 def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
-    """Each container or host is the process of its lines. A template may also have been copied with its wrapper."""
+    """Each container or host is the process of its lines.
+
+    A template may also have been copied with its wrapper.
+    """
     from tracekit.mappings.lines.reader import read_described
     from tracekit.mappings.rows import without_extensions
 
@@ -135,7 +159,9 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
     sources = unwrapped.sources
     writers = Values.of(unwrapped.source_codes.astype(np.int32), list(sources))
     if len(sources) == 1:
-        writers = Values.constant(mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers))
+        writers = Values.constant(
+            mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers)
+        )
     in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
     read = partial(read_described, mapping=in_utf8, writers=writers)
     traces = _together(unwrapped, sources, read, with_times=False)
@@ -144,7 +170,11 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
     if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
         return traces
     wrapped = _as_it_is(path, mapping)
-    return max(traces, wrapped, key=lambda some: sum(bool(use.count) for use in some[0].accounts[0].templates))
+    return max(
+        traces,
+        wrapped,
+        key=lambda some: sum(bool(use.count) for use in some[0].accounts[0].templates),
+    )
 
 
 def _as_it_is(path: Path, mapping: MappingFile) -> list[Trace]:
@@ -152,11 +182,17 @@ def _as_it_is(path: Path, mapping: MappingFile) -> list[Trace]:
 
 
 def _score(outcome: list[Trace] | TracekitError) -> tuple[int, int]:
-    return (0, 0) if isinstance(outcome, TracekitError) else (sum(map(len, outcome)), -skipped_rows(outcome))
+    return (
+        (0, 0)
+        if isinstance(outcome, TracekitError)
+        else (sum(map(len, outcome)), -skipped_rows(outcome))
+    )
 
 
 def _best(readings: Sequence[Callable[[], list[Trace]]]) -> list[Trace]:
-    """Returns the first of the readings with the most events and the fewest skipped rows, or raises its error."""
+    """Returns the first of the readings with the most events and the fewest skipped rows, or raises
+    its error.
+    """
     best = max(try_each(readings), key=_score)
     if isinstance(best, TracekitError):
         raise best
@@ -167,17 +203,26 @@ def _names_files(mapping: MappingFile) -> bool:
     return any(path in ("@file", "@path") for source in mapping.sources for path in source.paths)
 
 
-def _mapped(unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, with_times: bool) -> list[Trace]:
+def _mapped(
+    unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, with_times: bool
+) -> list[Trace]:
     read = partial(read_mapped, mapping=mapping)
     if _names_files(mapping):
-        return _each(unwrapped, sources, read, with_times, Clues(by_words=True, dismissed=mapping.harmless))
+        return _each(
+            unwrapped, sources, read, with_times, Clues(by_words=True, dismissed=mapping.harmless)
+        )
     return _together(unwrapped, sources, read, with_times)
 
 
-def _together(unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool) -> list[Trace]:
+def _together(
+    unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool
+) -> list[Trace]:
     log = unwrapped.log(sources, with_times=with_times)
     add_times = partial(_with_line_times, unwrapped=unwrapped, sources=sources)
-    traces = [without_repetitions(with_origin(in_every_reading(add_times, trace), log)) for trace in read(log)]
+    traces = [
+        without_repetitions(with_origin(in_every_reading(add_times, trace), log))
+        for trace in read(log)
+    ]
     return [_with_losses(trace, unwrapped, sources) for trace in traces]
 
 
@@ -189,11 +234,16 @@ def _with_line_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str])
 
 
 def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
-    """Returns the wrapper's time for each event of some sources' log. A line without one has that of the line above."""
+    """Returns the wrapper's time for each event of some sources' log.
+
+    A line without one has that of the line above.
+    """
     line = trace.get("line")
     if line is None:
         return pa.nulls(len(trace))
-    written = pc.fill_null_backward(pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources))))
+    written = pc.fill_null_backward(
+        pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources)))
+    )
     return written.take(np.clip(line.values - 1, 0, len(written) - 1))
 
 
@@ -202,23 +252,39 @@ def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> 
     lost = unwrapped.losses_of(sources)
     if not lost.count:
         return trace
-    return in_every_reading(lambda reading: replace(reading, set_aside=lost + reading.set_aside), trace)
+    return in_every_reading(
+        lambda reading: replace(reading, set_aside=lost + reading.set_aside), trace
+    )
 
 
 def _each(
-    unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool, clues: Clues | None = None
+    unwrapped: Unwrapped,
+    sources: Sequence[str],
+    read: Read,
+    with_times: bool,
+    clues: Clues | None = None,
 ) -> list[Trace]:
-    """Reads the log of each source, and joins them. clues: how to judge the lines of a source that cannot be read."""
+    """Reads the log of each source, and joins them.
+
+    clues: how to judge the lines of a source that cannot be read.
+    """
     if len(sources) == 1:
         return _together(unwrapped, sources, read, with_times)
     logs = {source: unwrapped.log([source], with_times=with_times) for source in sources}
-    outcomes = dict(zip(sources, try_each([partial(read, log) for log in logs.values()]), strict=True))
-    errors = {source: error for source, error in outcomes.items() if isinstance(error, TracekitError)}
+    outcomes = dict(
+        zip(sources, try_each([partial(read, log) for log in logs.values()]), strict=True)
+    )
+    errors = {
+        source: error for source, error in outcomes.items() if isinstance(error, TracekitError)
+    }
     for error in errors.values():
         if error.code not in MISFITS or len(errors) == len(sources):
             raise error
     parts = [
-        in_every_reading(partial(_with_added_times, unwrapped=unwrapped, source=source), without_repetitions(trace))
+        in_every_reading(
+            partial(_with_added_times, unwrapped=unwrapped, source=source),
+            without_repetitions(trace),
+        )
         for source, traces in outcomes.items()
         if isinstance(traces, list)
         for trace in traces
@@ -226,13 +292,19 @@ def _each(
     with suppress(TracekitError):
         run = _with_losses(_join(parts, unwrapped, logs), unwrapped, sources)
         idle = [source for source, error in errors.items() if error.kind is ErrorKind.ALL_IGNORED]
-        run = _with_unread(run, unwrapped, [s for s in errors if s not in idle], clues or Clues(by_words=True))
+        run = _with_unread(
+            run, unwrapped, [s for s in errors if s not in idle], clues or Clues(by_words=True)
+        )
         return [_with_unread(run, unwrapped, idle, Clues(dismissed=("...",)))]
-    return _together(unwrapped, sources, read, with_times)  # the lines name their processes, and some move about
+    # the lines name their processes, and some move about
+    return _together(unwrapped, sources, read, with_times)
 
 
 def _join(parts: list[Trace], unwrapped: Unwrapped, logs: Mapping[str, Path]) -> Trace:
-    """Joins the sources' traces. Lines without times are in the order of their events only if the sources alternate."""
+    """Joins the sources' traces.
+
+    Lines without times are in the order of their events only if the sources alternate.
+    """
     by_lines = all(has_line_order(part) and "time_ns" not in part for part in parts)
     alternate = np.count_nonzero(np.diff(unwrapped.source_codes)) >= len(unwrapped.sources)
     if len(parts) > 1:
@@ -249,12 +321,17 @@ def _in_line_order(trace: Trace) -> Trace:
     line = trace.get("line")
     if line is None:
         return trace
-    columns = {**trace.columns, "index": Column(inverse_permutation(order_by(line.values)).astype(np.int64))}
+    columns = {
+        **trace.columns,
+        "index": Column(inverse_permutation(order_by(line.values)).astype(np.int64)),
+    }
     return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order()))
 
 
 def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
-    """Gives events without times those of the wrapper, by which the sources' events can be compared."""
+    """Gives events without times those of the wrapper, by which the sources' events can be
+    compared.
+    """
     trace = _with_line_times(trace, unwrapped, [source])
     if time_range(trace) or not len(trace):
         return trace
@@ -268,7 +345,9 @@ def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
     if period == rollovers.YEAR:
         numbers = numbers + rollovers.unwrap_years(numbers, np.zeros(len(numbers), np.int32))
     columns = {**trace.columns, "time_ns": Column(numbers)}
-    note = Statement(Assumed.READER, "the time of each event is when its line was collected (assumed)")
+    note = Statement(
+        Assumed.READER, "the time of each event is when its line was collected (assumed)"
+    )
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 
 
@@ -277,6 +356,10 @@ def _with_unread(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str], clu
     for source in sources:
         log = unwrapped.log([source])
         account, _ = Ledger(log.name, UNREAD, log.read_bytes()).settle(clues, trace)
-        unread = with_origin(replace(trace, columns={}, inferred=(), accounts=(account,)), log).accounts
-        trace = in_every_reading(lambda one, unread=unread: replace(one, accounts=(*one.accounts, *unread)), trace)  # type: ignore[misc]
+        unread = with_origin(
+            replace(trace, columns={}, inferred=(), accounts=(account,)), log
+        ).accounts
+        trace = in_every_reading(
+            lambda one, unread=unread: replace(one, accounts=(*one.accounts, *unread)), trace
+        )  # type: ignore[misc]
     return trace

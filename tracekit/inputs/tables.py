@@ -1,4 +1,5 @@
-"""Tables as other programs store them: Parquet in many files, and Parquet or data frames with columns of their own.
+"""Tables as other programs store them: Parquet in many files, and Parquet or data frames with
+columns of their own.
 
 The files of a folder become one table. `own_columns` reads a table that is not a trace.
 """
@@ -27,7 +28,20 @@ from tracekit.trace.parquet import MAGIC, open_parquet, read_table
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.trace import Trace
 
-NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
+NEVER_RECORDINGS = {
+    ".html",
+    ".md",
+    ".png",
+    ".py",
+    ".pyc",
+    ".sarif",
+    ".sh",
+    ".svg",
+    ".toml",
+    ".xml",
+    ".yaml",
+    ".yml",
+}
 PART = re.compile(
     r"(?:part-\d+.*|part\.\d+|data_\d+|[\da-f]{32}-\d+)\.parquet"  # Spark, Dask, DuckDB, Arrow
     r"|(?:(?:\d+_)?[\da-f]{32}_\d{6}(?:_\d{6})?|\d+_\d{6}_\d{6})(?:-\d+)?\.parquet"  # Ray
@@ -49,7 +63,9 @@ def is_trace(path: Path) -> bool:
     """Whether a Parquet file says that it is a trace, or has the required columns."""
     with open_parquet(path) as file:
         schema = file.schema_arrow
-    return b"tracekit.version" in (schema.metadata or {}) or set(REQUIRED) <= set(schema_spelling(schema.names))
+    return b"tracekit.version" in (schema.metadata or {}) or set(REQUIRED) <= set(
+        schema_spelling(schema.names)
+    )
 
 
 def is_declared(path: Path) -> bool:
@@ -73,7 +89,12 @@ def parts_of(folder: Path) -> list[Path]:
         parts.append(part)
     keys = {key for part in parts for key in _partitions(part, folder)}
     # runs/seed=1/run.parquet is a run of its own
-    are_runs = len(parts) > 1 and keys.isdisjoint(FIELD) and not PART.fullmatch(parts[0].name) and is_declared(parts[0])
+    are_runs = (
+        len(parts) > 1
+        and keys.isdisjoint(FIELD)
+        and not PART.fullmatch(parts[0].name)
+        and is_declared(parts[0])
+    )
     return [] if are_runs else parts
 
 
@@ -87,7 +108,10 @@ def _parts(folder: Path, partitioned: bool) -> Iterator[Path | None]:
 
 
 def _is_beside_table(entry: Path) -> bool:
-    return entry.name.upper().startswith((".", "_", "README", "LICENSE")) or entry.suffix in NEVER_RECORDINGS
+    return (
+        entry.name.upper().startswith((".", "_", "README", "LICENSE"))
+        or entry.suffix in NEVER_RECORDINGS
+    )
 
 
 def _is_part(entry: Path, partitioned: bool) -> bool:
@@ -100,11 +124,21 @@ def _is_part(entry: Path, partitioned: bool) -> bool:
 def with_missing_parts(trace: Trace, path: Path) -> Trace:
     """Accounts for what a Spark job has not written yet, given its folder or one of its parts."""
     folder = path.parent if path.name.startswith("part-") else path
-    if not folder.is_dir() or not (folder / "_temporary").is_dir() or (folder / "_SUCCESS").exists():
+    if (
+        not folder.is_dir()
+        or not (folder / "_temporary").is_dir()
+        or (folder / "_SUCCESS").exists()
+    ):
         return trace
     what = "parts may be missing: the job that writes this table has not written _SUCCESS"
     account = Account(
-        folder.name, "an unfinished table", "folder", 1, 0, 0, (Shape(what, "_temporary", 1, (ANY_FIELD,)),)
+        folder.name,
+        "an unfinished table",
+        "folder",
+        1,
+        0,
+        0,
+        (Shape(what, "_temporary", 1, (ANY_FIELD,)),),
     )
     return in_every_reading(lambda one: replace(one, accounts=(*one.accounts, account)), trace)
 
@@ -125,7 +159,10 @@ def as_file(path: Path) -> Path:
 
 
 def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
-    """Puts the parts in a folder together. Rows that partitioning has separated are sorted, if a column tells how."""
+    """Puts the parts in a folder together.
+
+    Rows that partitioning has separated are sorted, if a column tells how.
+    """
     import pyarrow.parquet as pq
 
     tables = [read_table(part) for part in parts]
@@ -143,7 +180,9 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     order = np.arange(len(table))
     note = ""
     if len({part.parent for part in parts}) > 1 and (column := _ordering(table.schema)):
-        by_column = pa.table({"by": plain(table[column].combine_chunks()), "row": order}).sort_by("by")
+        by_column = pa.table({"by": plain(table[column].combine_chunks()), "row": order}).sort_by(
+            "by"
+        )
         order = np.asarray(by_column["row"])
         note = f"the rows of all partitions are sorted by `{column}`"
     buffer = pa.BufferOutputStream()
@@ -154,7 +193,9 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
 
 
 def partition_columns(parts: Sequence[Path], folder: Path) -> dict[str, pa.Array]:
-    """Returns the columns that folders such as ``date=2026-01-31`` stand for, with a value for each part."""
+    """Returns the columns that folders such as ``date=2026-01-31`` stand for, with a value for each
+    part.
+    """
     partitions = [_partitions(part, folder) for part in parts]
     keys = dict.fromkeys(key for some in partitions for key in some)
     return {key: _typed([some.get(key) for some in partitions]) for key in keys}
@@ -162,15 +203,29 @@ def partition_columns(parts: Sequence[Path], folder: Path) -> dict[str, pa.Array
 
 def _typed(values: list[str | None]) -> pa.Array:
     texts = pa.array(values, pa.string())
-    is_number = all(value is None or re.fullmatch(r"-?(0|[1-9][0-9]{0,17})", value) for value in values)
+    is_number = all(
+        value is None or re.fullmatch(r"-?(0|[1-9][0-9]{0,17})", value) for value in values
+    )
     return texts.cast(pa.int64()) if is_number else texts
 
 
 def _ordering(schema: pa.Schema) -> str | None:
-    """Returns the column by which to sort. A process's own order matters more than its clock, which may go back."""
-    sortable = {field.name.lower(): field.name for field in schema if not pa.types.is_nested(field.type)}
+    """Returns the column by which to sort.
+
+    A process's own order matters more than its clock, which may go back.
+    """
+    sortable = {
+        field.name.lower(): field.name for field in schema if not pa.types.is_nested(field.type)
+    }
     instants = [field.name.lower() for field in schema if pa.types.is_timestamp(field.type)]
-    return next((sortable[name] for name in ("index", *OWN_ORDER, *SHARED_ORDER, *instants) if name in sortable), None)
+    return next(
+        (
+            sortable[name]
+            for name in ("index", *OWN_ORDER, *SHARED_ORDER, *instants)
+            if name in sortable
+        ),
+        None,
+    )
 
 
 def without_false_order(trace: Trace, file: Path) -> Trace:
@@ -185,14 +240,22 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
     rows = np.arange(len(trace)) if trace.kept is None else trace.kept
     rows = line.values - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows
     folder = np.asarray(folders.indices)[origin.files[rows]]
-    is_split = len(unique(trace.process.astype(np.int64) * len(origin.names) + folder)) > len(unique(trace.process))
+    is_split = len(unique(trace.process.astype(np.int64) * len(origin.names) + folder)) > len(
+        unique(trace.process)
+    )
     if is_split and not origin.note:
         other = Alternative(
             "they happened in a different order",
             "the rows of one process are in several partitions",
             "add a `seq` or `time_ns` column to the table",
         )
-        guess = Guess(Assumed.READER, "the rows are in the order of the folders", "assumed", other.declare, [other])
+        guess = Guess(
+            Assumed.READER,
+            "the rows are in the order of the folders",
+            "assumed",
+            other.declare,
+            [other],
+        )
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return in_every_reading(without_line_order, trace)
 
@@ -201,7 +264,10 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
 
 
 def first_rows(table: pa.Table) -> pa.Table:
-    """Returns enough rows for a draft. They go on well past the first value of each column, and each new word."""
+    """Returns enough rows for a draft.
+
+    They go on well past the first value of each column, and each new word.
+    """
     if len(table) <= SAMPLE:
         return table
     import pyarrow.compute as pc
@@ -212,7 +278,10 @@ def first_rows(table: pa.Table) -> pa.Table:
         if pa.types.is_nested(cells.type):
             return table.slice(0, MAX_SAMPLE)
         words = plain(cells.combine_chunks())
-        if len(words[:SAMPLE].unique()) <= FEW_WORDS and len(distinct := words.unique().drop_null()) <= FEW_WORDS:
+        if (
+            len(words[:SAMPLE].unique()) <= FEW_WORDS
+            and len(distinct := words.unique().drop_null()) <= FEW_WORDS
+        ):
             for newest in distinct[-1:]:
                 last_news = max(last_news, pc.index(pc.equal(words, newest), True).as_py())
     return table.slice(0, last_news + SAMPLE)

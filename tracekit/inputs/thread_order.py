@@ -1,4 +1,7 @@
-"""Vector clocks outrank the order of lines. Threads tick under a lock, but often log after they have released it."""
+"""Vector clocks outrank the order of lines.
+
+Threads tick under a lock, but often log after they have released it.
+"""
 
 from __future__ import annotations
 
@@ -30,14 +33,16 @@ def _in_vector_order(trace: Trace) -> Trace:
         return trace
     misplaced = np.flatnonzero(rows != np.arange(len(rows)))
     sentence = (
-        f"{count(len(misplaced), 'line')} put in the order of their vector clocks, as if threads had swapped them "
-        f"(first: {trace.place(int(misplaced[0]))})"
+        f"{count(len(misplaced), 'line')} put in the order of their vector clocks, "
+        f"as if threads had swapped them (first: {trace.place(int(misplaced[0]))})"
     )
     return replace(moved, inferred=(*trace.inferred, Statement(Assumed.ORDER, sentence)))
 
 
 def _has_right_vectors(trace: Trace) -> bool:
-    """A doubt about which events tick counts as wrong, since sorting may have put a wrong vector next to its equal."""
+    """A doubt about which events tick counts as wrong, since sorting may have put a wrong vector
+    next to its equal.
+    """
     from tracekit.checks.clock.vector import VectorClocks, vector
 
     execution = Execution(trace)

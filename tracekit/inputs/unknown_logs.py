@@ -1,4 +1,6 @@
-"""Shows the way from logs that nothing can read to their lines: as ``--line`` options, or as a ``[lines]`` table."""
+"""Shows the way from logs that nothing can read to their lines: as ``--line`` options, or as a
+``[lines]`` table.
+"""
 
 from __future__ import annotations
 
@@ -69,7 +71,10 @@ class Survey:
         lines = count(len(self.lines), "line")
         if not self.is_whole:
             lines = f"the first {lines}"
-        return f"{count(len(self.shapes), 'shape')} in {lines} of {_list_some([str(log) for log in self.logs])}"
+        return (
+            f"{count(len(self.shapes), 'shape')} in {lines} of "
+            f"{_list_some([str(log) for log in self.logs])}"
+        )
 
     @property
     def is_prose(self) -> bool:
@@ -77,14 +82,19 @@ class Survey:
         return 2 * sum(map(is_sentence, self.lines)) > len(self.lines)
 
     def as_options(self) -> str:
-        """Returns one screen of advice. What matters is often rare, such as an election, so both ends are shown."""
+        """Returns one screen of advice.
+
+        What matters is often rare, such as an election, so both ends are shown.
+        """
         shapes = self.shapes
         if len(shapes) <= COMMONEST + RAREST + 1:
             options = list(map(self._option, shapes))
         else:
             hidden = len(shapes) - COMMONEST - RAREST
             # A rare line with hardly any values is more likely a banner than an event.
-            rare = sorted(shapes[COMMONEST:], key=lambda shape: min(shape.template.count(VALUE), 2))[-RAREST:]
+            rare = sorted(
+                shapes[COMMONEST:], key=lambda shape: min(shape.template.count(VALUE), 2)
+            )[-RAREST:]
             rare.sort(key=lambda shape: -len(shape.lines))
             options = [
                 *map(self._option, shapes[:COMMONEST]),
@@ -131,7 +141,10 @@ def as_entries(shapes: Sequence[LineShape], lines: Sequence[str]) -> list[str]:
     entries: dict[str, str] = {}
     for shape in shapes:
         example = clean(shorten(" ".join(lines[min(shape.lines)].split()), MAX_TEMPLATE))
-        entry = f'# {len(shape.lines):,} × {example}\n{inline(shape.template)} = ""{_describe_words(shape)}'
+        entry = (
+            f"# {len(shape.lines):,} × {example}\n{inline(shape.template)} = "
+            f'""{_describe_words(shape)}'
+        )
         entries.setdefault(shape.template, entry)
     return list(entries.values())
 
@@ -148,14 +161,22 @@ def _list_some(names: Sequence[str]) -> str:
     return clean(listed(names))
 
 
-def suggest_lines(errors: Mapping[str, TracekitError], files: Mapping[str, Path], undrafted: Collection[str]) -> None:
-    """Makes the first of some errors about unknown text files speak for all of them. The others lose their help.
+def suggest_lines(
+    errors: Mapping[str, TracekitError], files: Mapping[str, Path], undrafted: Collection[str]
+) -> None:
+    """Makes the first of some errors about unknown text files speak for all of them.
+
+    The others lose their help.
 
     undrafted: the files in folders, which are not drafted unasked.
     """
     for path in undrafted:
         errors[path].help = ASK_FOR_DRAFT
-    texts = {files[path]: error for path, error in errors.items() if error.code != "TK103" and path in files}
+    texts = {
+        files[path]: error
+        for path, error in errors.items()
+        if error.code != "TK103" and path in files
+    }
     survey = Survey(list(texts))
     if not survey.shapes:
         return

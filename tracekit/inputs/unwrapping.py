@@ -1,4 +1,5 @@
-"""Removes the wrappers from a file's lines, and splits it into the logs of the containers or hosts that they name.
+"""Removes the wrappers from a file's lines, and splits it into the logs of the containers or hosts
+that they name.
 
 A line without the wrapper, such as a frame of a stack trace, belongs to the source above it.
 """
@@ -19,10 +20,26 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.formats.losses import Loss, list_losses
-from tracekit.formats.text import as_utf8, head_of, joined_lines, read_binary, read_bytes, split_lines, strip_colours
+from tracekit.formats.text import (
+    as_utf8,
+    head_of,
+    joined_lines,
+    read_binary,
+    read_bytes,
+    split_lines,
+    strip_colours,
+)
 from tracekit.inputs import journal
 from tracekit.inputs.memory_files import MemoryPath, Origin
-from tracekit.inputs.wrapped_lines import Fields, Lines, concatenate, join_pieces, json_fields, matches, prefix_fields
+from tracekit.inputs.wrapped_lines import (
+    Fields,
+    Lines,
+    concatenate,
+    join_pieces,
+    json_fields,
+    matches,
+    prefix_fields,
+)
 from tracekit.inputs.wrappers import (
     DOCKER_JSON,
     JOURNAL_EXPORT,
@@ -52,12 +69,14 @@ class Unwrapped:
     Attributes
     ----------
     removed: the wrappers, from the outside in.
-    sources: the containers, hosts or programs that wrote the lines. A single one goes by the file's name instead.
+    sources: the containers, hosts or programs that wrote the lines. A single one goes by the file's
+        name instead.
     """
 
     def __init__(self, path: Path, encoding: str = "") -> None:
         self.path = path
-        self._losses: list[tuple[Loss, Int64 | None]] = []  # each with some lines of its sources, if they are known
+        # each with some lines of its sources, if they are known
+        self._losses: list[tuple[Loss, Int64 | None]] = []
         data = _read_text(path, encoding)
         self.removed = ["colours"] if b"\x1b[" in data else []
         if is_pasted(data):
@@ -70,15 +89,22 @@ class Unwrapped:
         unknown = pa.nulls(len(texts), pa.large_string())
         lines = Lines(numbers, texts, unknown, unknown, is_unended)
         for _ in range(MAX_LAYERS):
-            wrapper = wrapper_of([text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()])
+            wrapper = wrapper_of(
+                [text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()]
+            )
             if wrapper is None:
                 break
             self.removed.append(wrapper.name)
             lines = self._remove(wrapper, lines)
         self.lines = lines
-        named = pc.fill_null_backward(pc.fill_null_forward(lines.sources)).fill_null("").dictionary_encode()
+        named = (
+            pc.fill_null_backward(pc.fill_null_forward(lines.sources))
+            .fill_null("")
+            .dictionary_encode()
+        )
         self.sources: list[str] = _as_file_names(named.dictionary.to_pylist()) or [""]
-        if len(self.sources) == 1 and path.name != "stdin":  # the containers of several hosts may all be called db-1
+        # the containers of several hosts may all be called db-1
+        if len(self.sources) == 1 and path.name != "stdin":
             self.sources = [""]
         self.source_codes = numbers_of(named.indices)
         if len(self.sources) > MAX_SOURCES:
@@ -90,7 +116,9 @@ class Unwrapped:
             )
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
-        """Removes one wrapper, joins the lines that it has cut, and notes those that it has lost."""
+        """Removes one wrapper, joins the lines that it has cut, and notes those that it has
+        lost.
+        """
         if wrapper in (JOURNAL_EXPORT, JOURNAL_VERBOSE):
             rows, fields, damage = journal.read_fields(lines.numbers, lines.texts)
             self._losses += [(loss, None) for loss in damage]
@@ -113,7 +141,10 @@ class Unwrapped:
         return _split_messages(lines) if wrapper in (DOCKER_JSON, JOURNAL_JSON) else lines
 
     def losses_of(self, sources: Sequence[str]) -> SetAsides:
-        """Returns the lines that some sources may have lost. A source with no line left may be one of their kind."""
+        """Returns the lines that some sources may have lost.
+
+        A source with no line left may be one of their kind.
+        """
         if not self._losses:
             return SetAsides()
         has_text = isin(self.source_codes, self.source_codes[matches(self.lines.texts, ".")])
@@ -128,7 +159,9 @@ class Unwrapped:
 
     def rows_of(self, sources: Sequence[str]) -> Int64:
         """Returns the rows of some sources' lines."""
-        return np.flatnonzero(isin(self.source_codes, [self.sources.index(source) for source in sources]))
+        return np.flatnonzero(
+            isin(self.source_codes, [self.sources.index(source) for source in sources])
+        )
 
     def log(self, sources: Sequence[str], *, with_times: bool = False) -> MemoryPath:
         """Returns the lines of some sources as a file. The log of one source is named after it.
@@ -157,9 +190,13 @@ class Unwrapped:
     @cached_property
     def adds_times(self) -> bool:
         """Whether the wrapper has times, and most lines have none of their own."""
-        some = self.lines.texts.take(np.arange(0, len(self.source_codes), len(self.source_codes) // SAMPLE + 1))
+        some = self.lines.texts.take(
+            np.arange(0, len(self.source_codes), len(self.source_codes) // SAMPLE + 1)
+        )
         with_own = numbers_of(pc.match_substring_regex(some, OWN_TIME)).sum()
-        return bool(self.lines.times.null_count < len(self.source_codes) and 4 * with_own < len(some))
+        return bool(
+            self.lines.times.null_count < len(self.source_codes) and 4 * with_own < len(some)
+        )
 
 
 def _read_text(path: Path, encoding: str) -> bytes:
@@ -178,7 +215,9 @@ def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
         return {"text": texts, "partial": pa.array(continues, mask=~continues)}
     fields = prefix_fields(wrapper.start, texts)
     if "seconds" in fields:
-        fields["time"] = journal.format_microseconds(pc.replace_substring(fields["seconds"], ".", ""))
+        fields["time"] = journal.format_microseconds(
+            pc.replace_substring(fields["seconds"], ".", "")
+        )
     return fields
 
 
@@ -202,7 +241,10 @@ def _read_docker(texts: pa.Array) -> Fields:
 
 
 def _with_fields(lines: Lines, fields: Fields) -> Lines:
-    """Returns the lines with a wrapper's texts, times and sources. An outer wrapper knows the sources better."""
+    """Returns the lines with a wrapper's texts, times and sources.
+
+    An outer wrapper knows the sources better.
+    """
     sources = lines.sources
     if sources.null_count == len(sources):
         sources = _name_programs(fields) if "host" in fields else fields.get("source", sources)
@@ -211,12 +253,15 @@ def _with_fields(lines: Lines, fields: Fields) -> Lines:
 
 
 def _name_programs(fields: Fields) -> pa.Array:
-    """Names each line's writer by its host, with the program and the pid only where they are needed.
+    """Names each line's writer by its host, with the program and the pid only where they are
+    needed.
 
     A new pid is a restart of the same program, unless the lines of two pids alternate.
     """
     parts = [fields.get(name, fields["host"]).fill_null("") for name in ("host", "program", "pid")]
-    writers = pc.if_else(fields["program"].is_valid(), concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None)
+    writers = pc.if_else(
+        fields["program"].is_valid(), concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None
+    )
     encoded = writers.dictionary_encode()
     codes = numbers_of(encoded.indices.fill_null(len(encoded.dictionary)))
     rows = np.arange(len(writers))
@@ -231,7 +276,13 @@ def _name_programs(fields: Fields) -> pa.Array:
             concurrent.add((host, program))
         ends[host][program] = max(last[code], ends[host].get(program, -1))
     names = [
-        "-".join([host, *([program] if len(ends[host]) > 1 else []), *([pid] if (host, program) in concurrent else [])])
+        "-".join(
+            [
+                host,
+                *([program] if len(ends[host]) > 1 else []),
+                *([pid] if (host, program) in concurrent else []),
+            ]
+        )
         for host, program, pid in keys
     ]
     return pa.array(names, pa.large_string()).take(encoded.indices)
@@ -240,12 +291,18 @@ def _name_programs(fields: Fields) -> pa.Array:
 def _as_file_names(sources: Sequence[str]) -> list[str]:
     """Makes distinct names without the dots and slashes at which a file's name would be cut."""
     names = [re.sub(r"[^\w@-]+", "-", source).strip("-") for source in sources]
-    return names if len(set(names)) == len(names) else [f"{name}-{k}" for k, name in enumerate(names, 1)]
+    return (
+        names
+        if len(set(names)) == len(names)
+        else [f"{name}-{k}" for k, name in enumerate(names, 1)]
+    )
 
 
 def _split_messages(lines: Lines) -> Lines:
     """Turns strings from JSON into lines without colors."""
-    pieces = pc.split_pattern(pc.replace_substring_regex(lines.texts, r"\x1b\[[0-9;]*m|\r?\n$", ""), "\n")
+    pieces = pc.split_pattern(
+        pc.replace_substring_regex(lines.texts, r"\x1b\[[0-9;]*m|\r?\n$", ""), "\n"
+    )
     return replace(lines.take(numbers_of(pc.list_parent_indices(pieces))), texts=pieces.flatten())
 
 
@@ -253,4 +310,6 @@ def _with_times(lines: Lines) -> pa.Array:
     """Puts the time before each line, or into it if it is a JSON object."""
     in_front = concatenate(lines.times, " ", lines.texts)
     inside = concatenate('{"time":"', lines.times, '",', pc.utf8_slice_codeunits(lines.texts, 1))
-    return pc.coalesce(pc.if_else(pc.match_substring_regex(lines.texts, r'^\{ ?"'), inside, in_front), lines.texts)
+    return pc.coalesce(
+        pc.if_else(pc.match_substring_regex(lines.texts, r'^\{ ?"'), inside, in_front), lines.texts
+    )

@@ -44,15 +44,26 @@ class Table(Protocol):
 
 
 PathLike = str | os.PathLike[str]
-Source = Trace | PathLike | Table | Iterable[PathLike | Trace] | Iterable[Sequence[Any] | Mapping[str, Any]]
+Source = (
+    Trace
+    | PathLike
+    | Table
+    | Iterable[PathLike | Trace]
+    | Iterable[Sequence[Any] | Mapping[str, Any]]
+)
 
 
-def trace_of(source: Source, settings: Settings, gather: Callable[..., Inputs] = read_runs) -> Trace:
-    """The run in a source, with what the settings declare about it. Several paths or traces are the logs of one run.
+def trace_of(
+    source: Source, settings: Settings, gather: Callable[..., Inputs] = read_runs
+) -> Trace:
+    """The run in a source, with what the settings declare about it.
+
+    Several paths or traces are the logs of one run.
 
     Raises
     ------
-    TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation that cannot be read.
+    TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation
+        that cannot be read.
     """
     return read_run(_logs_of(source, settings), settings, _warn, gather=gather)
 
@@ -75,7 +86,9 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
 def not_a_run(value: object) -> TracekitError:
     """The error for a value that is not a `Source`."""
     want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
-    return TracekitError("TK320", "this is not a recorded run", found=type(value).__name__, want=want)
+    return TracekitError(
+        "TK320", "this is not a recorded run", found=type(value).__name__, want=want
+    )
 
 
 def _warn(note: str) -> None:
@@ -88,7 +101,9 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
     if hasattr(source, "iloc"):
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
-        metadata = {name: text for name, text in source.attrs.items() if str(name).startswith("tracekit.")}
+        metadata = {
+            name: text for name, text in source.attrs.items() if str(name).startswith("tracekit.")
+        }
     else:
         table = pa.table(source)
         validate_columns(table.column_names, "table")
@@ -100,9 +115,17 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
         and not columns.keys() >= {"process", "kind"}
     ):
         return _read_operations(columns)
-    events = dict(zip(schema_spelling(list(columns), [*FIELD, *domain_fields()]), columns.values(), strict=True))
+    events = dict(
+        zip(
+            schema_spelling(list(columns), [*FIELD, *domain_fields()]),
+            columns.values(),
+            strict=True,
+        )
+    )
     if set(formats) <= {NATIVE} and events.keys() >= {"process", "kind"}:
-        trace = from_table(pa.table({name: _as_field(name, v) for name, v in events.items()}, metadata=metadata))
+        trace = from_table(
+            pa.table({name: _as_field(name, v) for name, v in events.items()}, metadata=metadata)
+        )
         if metadata or not needs_draft([trace]):
             return trace
         with suppress(TracekitError):
@@ -115,19 +138,30 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
 def _read_operations(columns: Mapping[str, Values]) -> Trace:
     """Further columns, such as the replica that served a call, go to both of its events.
 
-    Those named like a column of the schema get the prefix ``call.``, since they do not describe one event.
+    Those named like a column of the schema get the prefix ``call.``, since they do not describe one
+    event.
     """
     trace = trace_of_operations(columns)
-    account = account_of_rows(trace, len(columns[REQUIRED[0]]), int(trace.is_kind(Kind.INVOKE).sum()), "operations")
-    further = {f"call.{n}" if n in FIELD else n: values for n, values in columns.items() if n not in Operation._fields}
+    account = account_of_rows(
+        trace, len(columns[REQUIRED[0]]), int(trace.is_kind(Kind.INVOKE).sum()), "operations"
+    )
+    further = {
+        f"call.{n}" if n in FIELD else n: values
+        for n, values in columns.items()
+        if n not in Operation._fields
+    }
     if further and (op := trace.get("op")) is not None:
-        kept = {name: as_column(_as_array(values)).take(op.values) for name, values in further.items()}
+        kept = {
+            name: as_column(_as_array(values)).take(op.values) for name, values in further.items()
+        }
         trace = replace(trace, columns={**trace.columns, **kept})
     return replace(trace, accounts=(account,))
 
 
 def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
-    """Reads a table as it would be read from a Parquet file: with a mapping, or else with a draft."""
+    """Reads a table as it would be read from a Parquet file: with a mapping, or else with a
+    draft.
+    """
     import pyarrow.parquet as pq
 
     table = pa.table({name: _as_array(values) for name, values in columns.items()})
@@ -137,8 +171,15 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
     logs, errors = Logs(read_traces, formats, join=None, named={"table"}).read_all({"table": file})
     if logs:
         trace = next(iter(logs))
-        notes = {how_to_save(["table"]): f"{how_to_save(['table.parquet'])}, after saving the table as that file"}
-        accounts = (replace(one, notes=tuple(notes.get(note, note) for note in one.notes)) for one in trace.accounts)
+        notes = {
+            how_to_save(
+                ["table"]
+            ): f"{how_to_save(['table.parquet'])}, after saving the table as that file"
+        }
+        accounts = (
+            replace(one, notes=tuple(notes.get(note, note) for note in one.notes))
+            for one in trace.accounts
+        )
         return replace(trace, accounts=tuple(accounts))
     if formats:
         raise errors["table"]
@@ -153,35 +194,57 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
 
 
 def _as_array(values: Values) -> pa.Array:
-    """Converts Python objects to Arrow. If they have no common type, those that are not strings become JSON."""
+    """Converts Python objects to Arrow.
+
+    If they have no common type, those that are not strings become JSON.
+    """
     if not isinstance(values, list):
         return values
     if not any(isinstance(value, Mapping) for value in values):
         with suppress(pa.ArrowException, TypeError, OverflowError):
             return pa.array(values)
-    return pa.array([v if isinstance(v, str | None) else json.dumps(v, default=str, skipkeys=True) for v in values])
+    return pa.array(
+        [
+            v if isinstance(v, str | None) else json.dumps(v, default=str, skipkeys=True)
+            for v in values
+        ]
+    )
 
 
 def _from_pandas(series: Any) -> Values:
     if series.dtype == object:
-        return [None if absent else value for value, absent in zip(series, series.isna(), strict=True)]
+        return [
+            None if absent else value for value, absent in zip(series, series.isna(), strict=True)
+        ]
     return pa.Table.from_pandas(series.to_frame("values"), preserve_index=False)[0].combine_chunks()
 
 
 def _as_field(name: str, values: Values) -> pa.Array:
-    """A column of events in the type that the schema gives it. pandas turns integers with gaps into floats."""
+    """A column of events in the type that the schema gives it. pandas turns integers with gaps into
+    floats.
+    """
     field = find_field(name)
     wanted = field.type if field else None
     try:
         if isinstance(values, list):
             if name == "value" and not all(isinstance(value, str | None) for value in values):
-                values = [None if value is None else exact_json.dumps(plain(value)) for value in values]
+                values = [
+                    None if value is None else exact_json.dumps(plain(value)) for value in values
+                ]
             elif name == "txn" and not all(isinstance(steps, str | None) for steps in values):
-                values = [None if steps is None else [*map(micro_operation, steps)] for steps in values]
+                values = [
+                    None if steps is None else [*map(micro_operation, steps)] for steps in values
+                ]
             values = pa.array(values)
         if wanted in (Type.INT, Type.TEXT_OR_INT) and pa.types.is_floating(values.type):
             return values.cast(pa.int64())
-        return values.cast(pa.string()) if wanted is Type.TEXT and pa.types.is_integer(values.type) else values
+        return (
+            values.cast(pa.string())
+            if wanted is Type.TEXT and pa.types.is_integer(values.type)
+            else values
+        )
     except (pa.ArrowException, TypeError, OverflowError) as error:
         want = str(wanted or "values of one type")
-        raise TracekitError("TK104", f"column {name} has the wrong type", found=str(error), want=want) from None
+        raise TracekitError(
+            "TK104", f"column {name} has the wrong type", found=str(error), want=want
+        ) from None

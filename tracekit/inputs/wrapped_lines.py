@@ -1,4 +1,6 @@
-"""The lines of a log while its wrappers come off, and the joining of long lines that a wrapper has cut into pieces."""
+"""The lines of a log while its wrappers come off, and the joining of long lines that a wrapper has
+cut into pieces.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +19,23 @@ from tracekit.formats.text import valid_utf8
 from tracekit.trace.columns import numbers_of
 
 Fields = dict[str, pa.Array]
-"""What a wrapper says about each line: its `text`, which is null if it is lost, and any of the following.
+"""What a wrapper says about each line: its `text`, which is null if it is lost, and any of the
+following.
 
 - `time`, and either `source` or else `host`, `program`, `pid` and `unit`.
-- `partial`, which is not null if the line goes on in the next piece of its `stream`. `ordinal` counts pieces from 1.
+- `partial`, which is not null if the line goes on in the next piece of its `stream`. `ordinal`
+  counts pieces from 1.
 """
 CUT_CHARACTER = re.compile("[\xc2-\xf4][\x80-\xbf]{0,2}\n[\x80-\xbf]{1,3}")
-"""Matches a character of UTF-8 whose two halves were read as Latin-1, with a line feed between them."""
+"""Matches a character of UTF-8 whose two halves were read as Latin-1, with a line feed between
+them."""
 
 
 @immutable
 class Lines:
-    """A log's lines without some wrappers, with what those said. Sources and times are null where they said nothing.
+    """A log's lines without some wrappers, with what those said.
+
+    Sources and times are null where they said nothing.
 
     is_unended: whether the line's end is missing, so that it may be torn.
     """
@@ -41,7 +48,9 @@ class Lines:
 
     def take(self, rows: Int64) -> Lines:
         """Returns some of the lines."""
-        texts, sources, times = (column.take(rows) for column in (self.texts, self.sources, self.times))
+        texts, sources, times = (
+            column.take(rows) for column in (self.texts, self.sources, self.times)
+        )
         return Lines(self.numbers[rows], texts, sources, times, self.is_unended[rows])
 
 
@@ -52,12 +61,17 @@ def matches(texts: pa.Array, expression: str) -> Bool:
 
 def concatenate(*parts: pa.Array | str) -> pa.Array:
     """Joins columns and constants, row by row."""
-    typed = (pa.scalar(part, pa.large_string()) if isinstance(part, str) else part for part in (*parts, ""))
+    typed = (
+        pa.scalar(part, pa.large_string()) if isinstance(part, str) else part
+        for part in (*parts, "")
+    )
     return pc.binary_join_element_wise(*typed)
 
 
 def prefix_fields(start: str, texts: pa.Array) -> Fields:
-    """Returns the groups of an expression for the start of a line, and the rest of the line as `text`."""
+    """Returns the groups of an expression for the start of a line, and the rest of the line as
+    `text`.
+    """
     fields = {"text": pc.replace_substring_regex(texts, start, "", max_replacements=1)}
     if names := list(re.compile(start).groupindex):
         captures = extract_groups(texts, start)
@@ -68,7 +82,10 @@ def prefix_fields(start: str, texts: pa.Array) -> Fields:
 
 
 def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
-    """Returns the members of JSON objects as strings. A slash in a path leads into a nested object."""
+    """Returns the members of JSON objects as strings.
+
+    A slash in a path leads into a nested object.
+    """
     from tracekit.formats.tables.json_paths import extract_strings
     from tracekit.formats.tables.table import Step
 
@@ -77,13 +94,17 @@ def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
 
 
 def join_pieces(lines: Lines, fields: Fields) -> Lines:
-    """Puts each long line in the place of its first piece. Other streams and sources may come between its pieces.
+    """Puts each long line in the place of its first piece.
+
+    Other streams and sources may come between its pieces.
 
     The text of a line is null if one of its pieces is lost.
     """
     if "partial" not in fields or fields["partial"].null_count == len(lines.texts):
         return lines
-    names = concatenate(lines.sources.fill_null(""), "\t", fields.get("stream", lines.sources).fill_null(""))
+    names = concatenate(
+        lines.sources.fill_null(""), "\t", fields.get("stream", lines.sources).fill_null("")
+    )
     streams = numbers_of(names.dictionary_encode().indices)
     order = np.argsort(streams, kind="stable")
     continues = numbers_of(fields["partial"].is_valid())[order]
@@ -112,5 +133,8 @@ def _join_texts(pieces: pa.LargeListArray) -> pa.Array:
     def mend(halves: re.Match[str]) -> str:
         return valid_utf8(halves[0].replace("\n", "").encode("latin-1")).decode()
 
-    mended = [CUT_CHARACTER.sub(mend, text).replace("\n", "") for text in with_cuts.filter(is_cut).to_pylist()]
+    mended = [
+        CUT_CHARACTER.sub(mend, text).replace("\n", "")
+        for text in with_cuts.filter(is_cut).to_pylist()
+    ]
     return pc.replace_with_mask(texts, is_cut, pa.array(mended, texts.type))

@@ -1,7 +1,8 @@
 """Recognizes what Docker, Kubernetes, syslog and the shell put around the lines of a log.
 
-A wrapper may say which container or host wrote each line, and when. Wrappers nest, as in ``docker compose logs -t``
-shown by ``cat -n``. Many logs begin their own lines in a similar way, so a match alone is often not enough.
+A wrapper may say which container or host wrote each line, and when. Wrappers nest, as in
+``docker compose logs -t`` shown by ``cat -n``. Many logs begin their own lines in a similar way, so
+a match alone is often not enough.
 """
 
 from __future__ import annotations
@@ -19,7 +20,9 @@ SAMPLE = 400
 
 ISO = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?"
 YEARLESS = r"[A-Z][a-z]{2} [ \d]?\d \d\d:\d\d:\d\d(?:\.\d+)?"
-OWN_TIME = r'^[^={]{0,40}\d\d:\d\d:\d\d|^\W{0,2}1\d{9}|^\s*\{.*"(?i:@?timestamp|time|ts|t|time_[mnu]s)" ?:'
+OWN_TIME = (
+    r'^[^={]{0,40}\d\d:\d\d:\d\d|^\W{0,2}1\d{9}|^\s*\{.*"(?i:@?timestamp|time|ts|t|time_[mnu]s)" ?:'
+)
 """Matches a line that has a time of its own."""
 NO_BREAK_SPACE = "\u00a0"
 PASTED = r'(?m)^(?=.*\xa0)[^{";\n]{0,80}\d\d:\d\d:\d\d[\d.,:+Z-]*[ \xa0\]]'
@@ -43,10 +46,12 @@ class Wrapper:
     Attributes
     ----------
     name: completes "removed from each line:".
-    start: matches the start of a wrapped line, in Python and in RE2. Its groups are the fields: `source`, or `host`
-        with `program` and `pid`; `time`; and `partial` for a line that goes on in the next of its `stream`.
+    start: matches the start of a wrapped line, in Python and in RE2. Its groups are the fields:
+        `source`, or `host` with `program` and `pid`; `time`; and `partial` for a line that goes on
+        in the next of its `stream`.
     is_likely: whether some matches are this wrapper, and not a part of the program's own lines.
-    certain: matches a line that shows this wrapper even if most lines lack it, as after the output of a build.
+    certain: matches a line that shows this wrapper even if most lines lack it, as after the output
+        of a build.
     """
 
     name: str
@@ -61,12 +66,16 @@ def _rest(match: re.Match[str]) -> str:
 
 def _mostly(expression: str, matches: Sequence[re.Match[str]]) -> bool:
     """Whether half of the lines go on with an expression."""
-    return 2 * sum(bool(re.search(expression, _rest(match)[:2000])) for match in matches) >= len(matches)
+    return 2 * sum(bool(re.search(expression, _rest(match)[:2000])) for match in matches) >= len(
+        matches
+    )
 
 
 def _are_line_numbers(matches: Sequence[re.Match[str]]) -> bool:
     numbers = [int(match[0]) for match in matches]
-    return any(match[0].startswith(" ") for match in matches) and all(a < b for a, b in pairwise(numbers))
+    return any(match[0].startswith(" ") for match in matches) and all(
+        a < b for a, b in pairwise(numbers)
+    )
 
 
 def _are_containers(matches: Sequence[re.Match[str]]) -> bool:
@@ -74,10 +83,14 @@ def _are_containers(matches: Sequence[re.Match[str]]) -> bool:
     names = {match["source"] for match in matches}
     if any(re.fullmatch(LEVEL, name) for name in names):
         return False
-    if all(re.search(r"[-_]\d+$", name) for name in names) and all("  |" in match[0] for match in matches):
+    if all(re.search(r"[-_]\d+$", name) for name in names) and all(
+        "  |" in match[0] for match in matches
+    ):
         return True
     bars = {_rest(match).count("|") for match in matches}
-    return (len(bars) > 1 or bars == {0}) and (_mostly(OWN_TIME, matches) or _are_padded_names(names, matches))
+    return (len(bars) > 1 or bars == {0}) and (
+        _mostly(OWN_TIME, matches) or _are_padded_names(names, matches)
+    )
 
 
 def _are_padded_names(names: set[str], matches: Sequence[re.Match[str]]) -> bool:
@@ -87,10 +100,17 @@ def _are_padded_names(names: set[str], matches: Sequence[re.Match[str]]) -> bool
 
 
 def _are_actions(names: set[str]) -> bool:
-    """Whether one of some names is a word for a call or for a kind of event, such as ``put`` or ``recv``."""
+    """Whether one of some names is a word for a call or for a kind of event, such as ``put`` or
+    ``recv``.
+    """
     from tracekit.formats.words import WORDS
 
-    words = {word for table in ("calls", "kinds") for line in WORDS[table].values() for word in line.split()}
+    words = {
+        word
+        for table in ("calls", "kinds")
+        for line in WORDS[table].values()
+        for word in line.split()
+    }
     return not words.isdisjoint(name.lower() for name in names)
 
 
@@ -98,9 +118,9 @@ def _is_syslog(matches: Sequence[re.Match[str]]) -> bool:
     """Without a pid, ``TIME n1 vote: granted`` has the same form."""
     if any(re.fullmatch(LEVEL, match["host"]) for match in matches):
         return False
-    if _mostly(rf"{OWN_TIME}|^\{{", matches) or 2 * sum(len(match["pid"] or "") > 1 for match in matches) >= len(
-        matches
-    ):
+    if _mostly(rf"{OWN_TIME}|^\{{", matches) or 2 * sum(
+        len(match["pid"] or "") > 1 for match in matches
+    ) >= len(matches):
         return True
     programs = {match["program"] for match in matches}
     has_pids = 2 * sum(bool(match["pid"]) for match in matches) >= len(matches)
@@ -109,11 +129,17 @@ def _is_syslog(matches: Sequence[re.Match[str]]) -> bool:
 
 
 def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
-    """Tells the times of ``--timestamps`` from a log's own, and from the start of a call whose end follows."""
+    """Tells the times of ``--timestamps`` from a log's own, and from the start of a call whose end
+    follows.
+    """
     layout = re.sub(r"\d", r"\\d", re.escape(matches[0]["time"]))
-    if _mostly(rf"^{layout} [^\s\[]", matches) and not _mostly(rf"^\S+\s+{LEVEL[4:].upper()}", matches):
+    if _mostly(rf"^{layout} [^\s\[]", matches) and not _mostly(
+        rf"^\S+\s+{LEVEL[4:].upper()}", matches
+    ):
         return False
-    return all(re.search(r"\.\d{9}", match["time"]) for match in matches) or _mostly(rf"{OWN_TIME}|^\{{", matches)
+    return all(re.search(r"\.\d{9}", match["time"]) for match in matches) or _mostly(
+        rf"{OWN_TIME}|^\{{", matches
+    )
 
 
 def _are_times_of_operations(matches: Sequence[re.Match[str]]) -> bool:
@@ -130,12 +156,16 @@ def _are_entries(matches: Sequence[re.Match[str]]) -> bool:
 DOCKER_JSON = Wrapper(
     "Docker's JSON",
     r'^\{(?:.*, ?)?"log": ?"',
-    lambda matches: all(re.search(r'"(?:stream|source)": ?"std(?:out|err)"', m.string) for m in matches[:5]),
+    lambda matches: all(
+        re.search(r'"(?:stream|source)": ?"std(?:out|err)"', m.string) for m in matches[:5]
+    ),
 )
 JOURNAL_JSON = Wrapper("journald's JSON", r'^\{.*"__REALTIME_TIMESTAMP" ?:')
 JOURNAL_PRETTY = Wrapper("journalctl's indentation", r'^\s+"__REALTIME_TIMESTAMP" ?:')
 JOURNAL_EXPORT = Wrapper("journald's fields", r"^__REALTIME_TIMESTAMP=\d+$")
-JOURNAL_VERBOSE = Wrapper("journald's fields", rf"^[A-Z][a-z]{{2}} (?P<time>{ISO}) {ZONE_NAME} \[s=.*\]")
+JOURNAL_VERBOSE = Wrapper(
+    "journald's fields", rf"^[A-Z][a-z]{{2}} (?P<time>{ISO}) {ZONE_NAME} \[s=.*\]"
+)
 WRAPPERS = (
     Wrapper("the line number", r"^ {0,5}\d{1,9}\t", _are_line_numbers),
     DOCKER_JSON,
@@ -165,7 +195,9 @@ WRAPPERS = (
         rf"^<\d+>1 (?P<time>{ISO}) (?P<host>\S+) (?P<program>\S+) (?P<pid>\S+) \S+ (?:-|(?:\[[^\]]*\])+)(?: |$)",
     ),
     Wrapper(
-        "the time added by --timestamps", r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ", _is_added_time
+        "the time added by --timestamps",
+        r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ",
+        _is_added_time,
     ),
     Wrapper(
         "the time",
@@ -173,10 +205,15 @@ WRAPPERS = (
         rf"|{YEARLESS}|\d+(?:\.\d+)?)s?\]?:?\s+",
         _are_times_of_operations,
     ),
-    Wrapper("grep's file name", r"^(?:\./)?(?P<source>[\w./-]+?)\.(?:log|txt|out|jsonl?)(?:\.\d+)?(?:\.gz)?:(?:\d+:)?"),
+    Wrapper(
+        "grep's file name",
+        r"^(?:\./)?(?P<source>[\w./-]+?)\.(?:log|txt|out|jsonl?)(?:\.\d+)?(?:\.gz)?:(?:\d+:)?",
+    ),
 )
 FENCE = Wrapper("the fences of a code block", r"^(?:```|~~~)[\w+-]*\s*$")
-HEADINGS = Wrapper("the file names added by head or tail", r"^==> (?:\./)?(?P<source>.+?)(?:\.\w+)? <==$")
+HEADINGS = Wrapper(
+    "the file names added by head or tail", r"^==> (?:\./)?(?P<source>.+?)(?:\.\w+)? <==$"
+)
 
 
 def wrapper_of(lines: Sequence[str]) -> Wrapper | None:
@@ -188,7 +225,9 @@ def wrapper_of(lines: Sequence[str]) -> Wrapper | None:
         return style
     for wrapper in WRAPPERS:
         matches = list(filter(None, map(re.compile(wrapper.start).match, lines)))
-        is_common = 2 * len(matches) >= len(lines) or (wrapper.certain and re.search(wrapper.certain, "\n".join(lines)))
+        is_common = 2 * len(matches) >= len(lines) or (
+            wrapper.certain and re.search(wrapper.certain, "\n".join(lines))
+        )
         if matches and is_common and wrapper.is_likely(matches):
             return wrapper
     return None
@@ -213,11 +252,17 @@ def is_export(data: bytes) -> bool:
 def is_pasted(data: bytes) -> bool:
     """Whether a text log has no-break spaces among its first lines."""
     head = data[:HEAD]
-    return NO_BREAK_SPACE.encode() in head and re.search(PASTED, head.decode("utf-8", "replace")) is not None
+    return (
+        NO_BREAK_SPACE.encode() in head
+        and re.search(PASTED, head.decode("utf-8", "replace")) is not None
+    )
 
 
 def is_wrapped(head: bytes) -> bool:
-    """Whether the lines of a file have a wrapper, colors or no-break spaces. This looks at a few lines only."""
+    """Whether the lines of a file have a wrapper, colors or no-break spaces.
+
+    This looks at a few lines only.
+    """
     if b"\0" in head[:HEAD]:
         return is_export(head)
     text = head[:HEAD].removeprefix(codecs.BOM_UTF8).decode("utf-8", "replace")

@@ -33,12 +33,14 @@ def skip_blanks(text: bytes, at: int) -> int:
 def parse_lines(
     text: bytes, brackets: bool, marks_out: NDArray[np.uint8], numbers_out: NDArray[np.int64]
 ) -> tuple[int, bool]:
-    """Parses lines such as ``r(1,2,3,4)``, or without `brackets` such as ``r 1 2``, ``---`` and ``===``. O(n).
+    """Parses lines such as ``r(1,2,3,4)``, or without `brackets` such as ``r 1 2``, ``---`` and
+    ``===``. O(n).
 
     text: it ends with a newline.
     marks_out: shape (lines,): the first character of each line that is not blank.
     numbers_out: shape (fields, lines).
-    Returns the number of lines before the first malformed one, and whether all numbers fit into 63 bits.
+    Returns the number of lines before the first malformed one, and whether all numbers fit into 63
+    bits.
     """
     at = 0
     fit = True

@@ -1,13 +1,15 @@
-"""k-atomicity for k = 1 or 2: whether some order consistent with real time gives every read one of the last k writes.
+"""k-atomicity for k = 1 or 2: whether some order consistent with real time gives every read one of
+the last k writes.
 
-This is the limited backtracking of Golab, Hurwitz and Li, On the k-atomicity-verification problem, ICDCS 2013. The
-order is built from its end, in epochs. An epoch starts with a write that did not end before any other began. Reads of
-other writes that began after it was done must follow it, so they must all read the write just before it. That repeats
-until no such reads remain. A completed epoch is never undone, because the rest has an order if the whole has one. So
-only the first write of an epoch is guessed, and undone if it fails.
+This is the limited backtracking of Golab, Hurwitz and Li, On the k-atomicity-verification problem,
+ICDCS 2013. The order is built from its end, in epochs. An epoch starts with a write that did not
+end before any other began. Reads of other writes that began after it was done must follow it, so
+they must all read the write just before it. That repeats until no such reads remain. A completed
+epoch is never undone, because the rest has an order if the whole has one. So only the first write
+of an epoch is guessed, and undone if it fails.
 
-The reads of a write go between it and the next write, unless they began after that one was done. A write is *done* when
-it or its first read has ended. Nothing that began later may precede it.
+The reads of a write go between it and the next write, unless they began after that one was done. A
+write is *done* when it or its first read has ended. Nothing that began later may precede it.
 
 Writes and reads are indices, sorted by key and then by `start`.
 of: the reads of each write w, from ``of_first[w]`` to ``of_first[w + 1]``.
@@ -48,7 +50,10 @@ def epoch(
     trail_read: Array,
     tails: Array,
 ) -> tuple[int, int]:
-    """Places the epoch that starts with a write. Returns its number of writes (0 on failure) and the steps taken."""
+    """Places the epoch that starts with a write.
+
+    Returns its number of writes (0 on failure) and the steps taken.
+    """
     write = begin
     last = tails[0]
     tail = tails[1]

@@ -1,4 +1,5 @@
-"""Cuts parts out of the strings of an Arrow array: the groups of a regular expression, or the value of a key.
+"""Cuts parts out of the strings of an Arrow array: the groups of a regular expression, or the value
+of a key.
 
 String i is ``text[offsets[i]:offsets[i + 1]]``. A span is a start and a stop in `text`.
 """
@@ -14,7 +15,8 @@ from tracekit.kernels.engine import kernel
 RUN = 0
 """set, least, most: consumes as many bytes of a set as it can, and gives them back one by one."""
 SPLIT = 1
-"""first, second: continues that many instructions ahead, and tries the second if the first fails."""
+"""first, second: continues that many instructions ahead, and tries the second if the first
+fails."""
 JUMP = 2
 """distance"""
 SAVE = 3
@@ -47,10 +49,12 @@ def match(
     choices: Int64,
     slots_out: Int64,
 ) -> tuple[int, int]:
-    """Runs a program from the position `at` of one string, by backtracking. Returns the outcome and the steps left.
+    """Runs a program from the position `at` of one string, by backtracking.
 
-    choices: a stack. A row is an instruction with the highest and lowest position at which to resume there, or the
-        complement of a slot with the value to restore.
+    Returns the outcome and the steps left.
+
+    choices: a stack. A row is an instruction with the highest and lowest position at which to
+        resume there, or the complement of a slot with the value to restore.
     """
     counter = 0
     depth = 0
@@ -67,7 +71,8 @@ def match(
             while at < limit and sets[argument, text[at]]:
                 at += 1
             steps -= at - first
-            succeeds = at >= lowest and (first == stop or text[first] & 0xC0 != 0x80)  # not inside a character
+            # not inside a character
+            succeeds = at >= lowest and (first == stop or text[first] & 0xC0 != 0x80)
             if succeeds and at > lowest:
                 choices[depth, 0] = counter + 1
                 choices[depth, 1] = at - 1
@@ -111,8 +116,12 @@ def match(
 
 
 @kernel
-def match_all(program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_out: Int8, slots_out: Int64) -> None:
-    """Runs a program on each string. One with a line feed or a character outside ASCII is UNDECIDED.
+def match_all(
+    program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_out: Int8, slots_out: Int64
+) -> None:
+    """Runs a program on each string.
+
+    One with a line feed or a character outside ASCII is UNDECIDED.
 
     slots_out: shape (strings, 2 * groups), zero on entry.
     """
@@ -126,12 +135,16 @@ def match_all(program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_o
         outcome_out[row] = UNDECIDED
         if not unusual:
             steps = STEPS_PER_BYTE * (stop - start + 8)
-            outcome_out[row] = match(program, sets, text, start, stop, start, steps, choices, slots_out[row])[0]
+            outcome_out[row] = match(
+                program, sets, text, start, stop, start, steps, choices, slots_out[row]
+            )[0]
 
 
 @kernel
 def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
-    """Finds the matches in a text of many lines that are not empty, from left to right. Returns their number.
+    """Finds the matches in a text of many lines that are not empty, from left to right.
+
+    Returns their number.
 
     It returns -1 if they do not fit, or if they take more than `SEARCH_STEPS_PER_BYTE`.
 
@@ -145,7 +158,9 @@ def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
     while at < len(text):
         if count == len(slots_out):
             return -1
-        outcome, steps = match(program, sets, text, 0, len(text), at, steps, choices, slots_out[count])
+        outcome, steps = match(
+            program, sets, text, 0, len(text), at, steps, choices, slots_out[count]
+        )
         if outcome == UNDECIDED:
             return -1
         if outcome == MATCH and slots_out[count, 1] > at:
@@ -167,11 +182,18 @@ def position_of(text: Bytes, at: int, stop: int, byte: int) -> int:
 
 @kernel
 def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
-    """The span of a value: what is inside quotes, a list or an object with its brackets, or one word."""
+    """The span of a value: what is inside quotes, a list or an object with its brackets, or one
+    word.
+    """
     first = text[at] if at < stop else SPACE
     quoted = first in (QUOTE, APOSTROPHE)
     if quoted or first in (OPEN_LIST, OPEN_OBJECT):
-        close = position_of(text, at + 1, stop, first if quoted else CLOSE_LIST if first == OPEN_LIST else CLOSE_OBJECT)
+        close = position_of(
+            text,
+            at + 1,
+            stop,
+            first if quoted else CLOSE_LIST if first == OPEN_LIST else CLOSE_OBJECT,
+        )
         if close < stop:
             return (at + 1, close) if quoted else (at, close + 1)
     end = at
@@ -182,12 +204,17 @@ def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
 
 @kernel
 def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
-    """The span of the value after ``=`` or ``:``, or of a number after a space. It starts at -1 if there is none."""
+    """The span of the value after ``=`` or ``:``, or of a number after a space.
+
+    It starts at -1 if there is none.
+    """
     if at < stop and text[at] == EQUALS:
         return value_at(text, at + 1, stop)
     colon = at + 1 if at < stop and text[at] == APOSTROPHE else at
     if colon < stop and text[colon] == COLON:
-        return value_at(text, colon + 2 if colon + 1 < stop and text[colon + 1] == SPACE else colon + 1, stop)
+        return value_at(
+            text, colon + 2 if colon + 1 < stop and text[colon + 1] == SPACE else colon + 1, stop
+        )
     if at + 1 >= stop or text[at] != SPACE or not DIGITS[text[at + 1]]:
         return -1, -1
     end = at + 1
@@ -198,12 +225,17 @@ def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
 
 @kernel
 def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> None:
-    """Finds the first value of a key in each string. spans_out: shape (strings, 2), zero on entry."""
+    """Finds the first value of a key in each string.
+
+    spans_out: shape (strings, 2), zero on entry.
+    """
     for row in range(len(spans_out)):
         start = offsets[row]
         stop = offsets[row + 1]
         for at in range(start, stop - len(key) + 1):
-            if text[at] != key[0] or (at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH))):
+            if text[at] != key[0] or (
+                at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH))
+            ):
                 continue
             same = 1
             while same < len(key) and text[at + same] == key[same]:

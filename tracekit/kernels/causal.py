@@ -1,13 +1,15 @@
 """Causal order of sessions as vector clocks of writes, and the edges that reads force in it.
 
-The nodes are the operations, numbered chain by chain. A clock has one number per chain, and all smaller nodes of that
-chain are in its past. So u is in the past of a clock exactly if u < clock[chain of u], and 0 is the empty past. A
-node's clock includes the node itself.
+The nodes are the operations, numbered chain by chain. A clock has one number per chain, and all
+smaller nodes of that chain are in its past. So u is in the past of a clock exactly if u <
+clock[chain of u], and 0 is the empty past. A node's clock includes the node itself.
 
-nodes: shape (n, 4): chain, key, source and slot. The source is the write that a read saw, -1 for the initial value, and
-    smaller if there is none. The slot is the node's row among the clocks, or -1.
-heads, edges: shapes (n,) and (e, 2): the incoming edges of each node as a linked list. ``edges[heads[u]]`` holds the
-    node where an edge starts and the index of the next edge, or -1. Every node where an edge starts has a clock.
+nodes: shape (n, 4): chain, key, source and slot. The source is the write that a read saw, -1 for
+    the initial value, and smaller if there is none. The slot is the node's row among the clocks, or
+    -1.
+heads, edges: shapes (n,) and (e, 2): the incoming edges of each node as a linked list.
+    ``edges[heads[u]]`` holds the node where an edge starts and the index of the next edge, or -1.
+    Every node where an edge starts has a clock.
 key_groups: shape (keys + 1,): where each key's groups begin.
 groups: shape (g + 1, 2): a chain that writes the key, and where those writes begin in `members`.
 members: the writes, sorted by key and node.
@@ -49,8 +51,8 @@ def clocks(
 ) -> int:
     """Computes the clocks of all nodes that have a slot, in topological order (Kahn). O(n k).
 
-    starts, ends: shape (k,): each chain's first node and the one after its last. These ranges are closed under the
-        past.
+    starts, ends: shape (k,): each chain's first node and the one after its last. These ranges are
+        closed under the past.
     clocks_out: shape (slots, k), or (slots, 0) to look only for a cycle.
     cursor_out: where each chain stopped. waits_out: the node that it waits for there, or -1.
     Returns the number of nodes ordered, which is less than all if there is a cycle.
@@ -118,7 +120,9 @@ def clocks(
 
 
 @kernel
-def advance(now: Array, u: int, nodes: Array, heads: Array, edges: Array, clocks: Array, joins: bool) -> None:
+def advance(
+    now: Array, u: int, nodes: Array, heads: Array, edges: Array, clocks: Array, joins: bool
+) -> None:
     """Advances a chain's running clock past node u."""
     k = len(now)
     slot = nodes[u, 3]
@@ -155,12 +159,13 @@ def conflicts(
 ) -> int:
     """Finds the conflict edges that the nodes first..last-1 of one chain force.
 
-    Every write of the key in the past of a read of w must precede w. For a read of the initial value, the edge leads to
-    -1. Only each chain's last such write is used, and edges that the clocks imply are omitted.
+    Every write of the key in the past of a read of w must precede w. For a read of the initial
+    value, the edge leads to -1. Only each chain's last such write is used, and edges that the
+    clocks imply are omitted.
 
     found_out: shape (most, 3): from, to and read, filled from index `count`.
-    Returns the new count. If that exceeds `most`, the rest was not written. Each read takes O(log n) per chain that
-    writes its key.
+    Returns the new count. If that exceeds `most`, the rest was not written. Each read takes
+    O(log n) per chain that writes its key.
     """
     now = np.zeros(clocks.shape[1], np.int32)
     most = len(found_out)
@@ -192,7 +197,9 @@ def conflicts(
 
 @kernel
 def link(new_edges: Array, heads: Array, edges: Array, start: int) -> None:
-    """Adds edges (from, to, ...) to the lists of incoming edges, using `edges` from index `start`."""
+    """Adds edges (from, to, ...) to the lists of incoming edges, using `edges` from index
+    `start`.
+    """
     for i in range(len(new_edges)):
         edges[start + i, 0] = new_edges[i, 0]
         edges[start + i, 1] = heads[new_edges[i, 1]]
@@ -211,10 +218,12 @@ def followers(
     last: int,
     count: int,
 ) -> int:
-    """Finds the edges from the reads first..last-1 of one chain that a single order for all clients forces.
+    """Finds the edges from the reads first..last-1 of one chain that a single order for all clients
+    forces.
 
-    A read of w precedes every write of the key that follows w, and a read of the initial value precedes them all. Only
-    each chain's first such write is used, and edges that the clocks imply are omitted. All nodes must have clocks.
+    A read of w precedes every write of the key that follows w, and a read of the initial value
+    precedes them all. Only each chain's first such write is used, and edges that the clocks imply
+    are omitted. All nodes must have clocks.
 
     found_out, count: see `conflicts`.
     """

@@ -1,13 +1,15 @@
 """Sweeps a causal order with vector clocks, each of which is kept only as long as it is needed.
 
-Nodes are numbered in topological order. The predecessors of v are ``tails[first_edge[v]:first_edge[v + 1]]``. A clock
-has a column for each chain of interest, and u is in its past exactly if ``u < clock[column[u]]``.
+Nodes are numbered in topological order. The predecessors of v are
+``tails[first_edge[v]:first_edge[v + 1]]``. A clock has a column for each chain of interest, and u
+is in its past exactly if ``u < clock[column[u]]``.
 
 column: shape (n,): the column of each node's chain, or -1.
 slot: shape (n,): each node's row in `clocks`; see `assign_slots`.
 clocks: shape (slots + 1, columns), all 0 on entry. The last row stays 0.
 begin: the first node that has a column. All earlier clocks are 0.
-reads: shape (r, 2): the key and the node that was read, or -1. Node v has the rows ``first_read[v]:first_read[v + 1]``.
+reads: shape (r, 2): the key and the node that was read, or -1. Node v has the rows
+    ``first_read[v]:first_read[v + 1]``.
 """
 
 from __future__ import annotations
@@ -21,13 +23,19 @@ Array = NDArray[np.int32]
 
 
 @kernel
-def assign_slots(first_edge: Array, tails: Array, first_read: Array, reads: Array, slot_out: Array) -> int:
-    """Gives each node a row that nobody else uses until its last successor and its last reader. O(n + e).
+def assign_slots(
+    first_edge: Array, tails: Array, first_read: Array, reads: Array, slot_out: Array
+) -> int:
+    """Gives each node a row that nobody else uses until its last successor and its last reader.
 
-    Where it can, a node takes over the row of a predecessor, which saves a copy. Returns the number of rows.
+    O(n + e).
+
+    Where it can, a node takes over the row of a predecessor, which saves a copy. Returns the number
+    of rows.
     """
     n = len(slot_out)
-    until = np.empty(n, np.int32)  # This is 2v if an edge to v is the last use, and 2v + 1 if v needs the clock intact.
+    # This is 2v if an edge to v is the last use, and 2v + 1 if v needs the clock intact.
+    until = np.empty(n, np.int32)
     for v in range(n):
         until[v] = 2 * v
         for e in range(first_edge[v], first_edge[v + 1]):
@@ -99,7 +107,10 @@ def precedes(
     pairs: Array,
     precedes_out: NDArray[np.bool_],
 ) -> None:
-    """Whether the first node of each pair precedes the second. The pairs are sorted by the second. O((n + e) k)."""
+    """Whether the first node of each pair precedes the second.
+
+    The pairs are sorted by the second. O((n + e) k).
+    """
     v = begin
     for i in range(len(pairs)):
         earlier = pairs[i, 0]
@@ -141,21 +152,26 @@ def conflicts(
     verbatim: int,
     pairs_out: Array,
 ) -> int:
-    """For each read, finds each chain's last write of its key that precedes the reader but not the node that was read.
+    """For each read, finds each chain's last write of its key that precedes the reader but not the
+    node that was read.
 
-    key_groups, groups, members: the writes of the chains that have a column; see `tracekit.kernels.causal`.
+    key_groups, groups, members: the writes of the chains that have a column; see
+        `tracekit.kernels.causal`.
     arrivals: shape (w, 2): the node and the group of each write, sorted by node.
     verbatim: after this many pairs, those that follow from others are left out.
     pairs_out: shape (most, 2): indexes into `members` and `reads`.
-    Returns the number of pairs, of which it writes as many as fit. O((n + e) k), plus O(log n) for each pair.
+    Returns the number of pairs, of which it writes as many as fit. O((n + e) k), plus O(log n) for
+    each pair.
     """
-    # Each group's column and the last of its writes so far lie side by side, because every read scans those of its key.
+    # Each group's column and the last of its writes so far lie side by side, because every read
+    # scans those of its key.
     newest = np.zeros((len(groups), 2), np.int32)
     passed = np.empty(len(groups), np.int32)
     for g in range(len(groups)):
         newest[g, 0] = groups[g, 0]
         passed[g] = groups[g, 1]
-    follower = np.full(len(members), -1, np.int32)  # A later write with which each write is already paired.
+    # A later write with which each write is already paired.
+    follower = np.full(len(members), -1, np.int32)
     unknown = np.empty(clocks.shape[1] + 1, np.int32)
     count = arrived = 0
     for v in range(begin, len(slot)):
@@ -180,10 +196,15 @@ def conflicts(
                 if at < groups[g, 1] or members[at] < known[c] or members[at] == source:
                     continue
                 if members[at] < source:
-                    # If this reader has seen the follower, it orders that before its source, and this write with it.
-                    # Followers are later nodes, so no two omissions rest on each other.
+                    # If this reader has seen the follower, it orders that before its source, and
+                    # this write with it. Followers are later nodes, so no two omissions rest on
+                    # each other.
                     other = follower[at]
-                    if count >= verbatim and other >= 0 and (other == source or other < now[column[other]]):
+                    if (
+                        count >= verbatim
+                        and other >= 0
+                        and (other == source or other < now[column[other]])
+                    ):
                         continue
                     if column[source] >= 0 and (other < 0 or source < other):
                         follower[at] = source
@@ -191,7 +212,8 @@ def conflicts(
                     pairs_out[count, 0] = at
                     pairs_out[count, 1] = r
                 count += 1
-                if source < 0 and count >= verbatim:  # One write is enough to refute a read of the initial value.
+                # One write is enough to refute a read of the initial value.
+                if source < 0 and count >= verbatim:
                     break
         if column[v] >= 0:
             now[column[v]] = v + 1

@@ -1,4 +1,5 @@
-"""Decides whether one chain's reads fit into one sequence of writes, by building that sequence from its end.
+"""Decides whether one chain's reads fit into one sequence of writes, by building that sequence from
+its end.
 
 `nodes`, `heads`, `edges` and `reader` are as in `tracekit.kernels.causal`.
 """
@@ -29,14 +30,17 @@ def peel(
     reader: int,
     forced_out: Array,
 ) -> int:
-    """Removes nodes that have no successor left, and those of the chain first..last-1 only if no other can. O(n + e).
+    """Removes nodes that have no successor left, and those of the chain first..last-1 only if no
+    other can. O(n + e).
 
-    So when one of the chain's reads goes, exactly its past is left. All writes of its key in that past precede the one
-    that it returned, so they are held back until that one has gone. Only a cycle can keep a node from going.
+    So when one of the chain's reads goes, exactly its past is left. All writes of its key in that
+    past precede the one that it returned, so they are held back until that one has gone. Only a
+    cycle can keep a node from going.
 
     successors: shape (n,): the number of edges that leave each node. It is used up.
-    forced_out: shape (n + 1, 3): a write that was held back, the write that it precedes or -1, and the read that says
-        so. Each row follows from the earlier ones, unless those already have a cycle.
+    forced_out: shape (n + 1, 3): a write that was held back, the write that it precedes or -1, and
+        the read that says so. Each row follows from the earlier ones, unless those already have a
+        cycle.
     Returns the number of rows, or -1 if all nodes were removed.
     """
     n = len(nodes)

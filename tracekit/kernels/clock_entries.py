@@ -1,4 +1,6 @@
-"""Turns the entries of vector clocks, each a component with its value, into one list for each clock."""
+"""Turns the entries of vector clocks, each a component with its value, into one list for each
+clock.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,8 @@ Array = Any
 def list_offsets(lengths: Int64, component: Array, offsets_out: Int64) -> None:
     """Finds where each clock's list begins, if it ends with its largest component.
 
-    lengths: shape (n,): the number of entries in each clock. offsets_out: shape (n + 1,), zero on entry.
+    lengths: shape (n,): the number of entries in each clock. offsets_out: shape (n + 1,), zero on
+        entry.
     """
     first = 0
     for row in range(len(lengths)):
@@ -26,8 +29,13 @@ def list_offsets(lengths: Int64, component: Array, offsets_out: Int64) -> None:
 
 
 @kernel
-def fill_lists(lengths: Int64, component: Array, value: Array, offsets: Int64, items_out: Array) -> None:
-    """Writes each entry into its clock's list. Of two entries for one component, the later one counts."""
+def fill_lists(
+    lengths: Int64, component: Array, value: Array, offsets: Int64, items_out: Array
+) -> None:
+    """Writes each entry into its clock's list.
+
+    Of two entries for one component, the later one counts.
+    """
     first = 0
     for row in range(len(lengths)):
         begin = offsets[row]

@@ -12,9 +12,11 @@ RECEIVE = 2
 CRASH = 7
 RESTART = 8
 STARTED = 1
-"""The largest own component before a process's first event. Some recorders count the start as an event."""
+"""The largest own component before a process's first event. Some recorders count the start as an
+event."""
 MAX_MISSED = 1 << 40
-"""A cap on the number of missing events between two others, small enough that sums cannot overflow."""
+"""A cap on the number of missing events between two others, small enough that sums cannot
+overflow."""
 
 FINE = 0
 WENT_BACK = 1
@@ -28,7 +30,8 @@ CODES = 16
 """The result for a row is its error plus CODES times the component that shows it."""
 
 PRESENT = 1
-"""The bits of a row's state start here. This one says that the row has a timestamp. Other rows are skipped."""
+"""The bits of a row's state start here. This one says that the row has a timestamp. Other rows are
+skipped."""
 MUST_TICK = 2
 """The event advances its process's clock under every convention that the recorder may follow."""
 MAY_TICK = 4
@@ -38,7 +41,8 @@ LEARNED = 8
 RESTARTED = 16
 """The process crashed or restarted since its previous timestamp."""
 MISSED = 32
-"""The remaining bits count the events without a timestamp since the previous one, which may have ticked or merged."""
+"""The remaining bits count the events without a timestamp since the previous one, which may have
+ticked or merged."""
 
 UNRESOLVED = 0
 ROOT = 1
@@ -57,10 +61,13 @@ def timed(
     missed_out: Int64,
     restarted_out: Bool,
 ) -> None:
-    """Finds what lies between each timestamp and its process's previous one. The outputs are those of `Timed`.
+    """Finds what lies between each timestamp and its process's previous one.
+
+    The outputs are those of `Timed`.
 
     rows: all rows in program order; empty to use file order.
-    missed_out, restarted_out: zero on entry. Only nonzero values are written, because untouched memory costs nothing.
+    missed_out, restarted_out: zero on entry. Only nonzero values are written, because untouched
+        memory costs nothing.
     """
     processes = 1
     for p in process:
@@ -106,10 +113,12 @@ def ticks(
     tick: int,
     counts_out: Int64,
 ) -> int:
-    """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by `class_of`.
+    """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by
+    `class_of`.
 
-    An advance does not count if it spans a gap or a restart, or belongs to a receive that had to pass its send or whose
-    send is unknown. Nor does one that is larger than others, since unrecorded events may have caused it.
+    An advance does not count if it spans a gap or a restart, or belongs to a receive that had to
+    pass its send or whose send is unknown. Nor does one that is larger than others, since
+    unrecorded events may have caused it.
 
     clock: shape (n,): the timestamp, or a vector's own component.
     tick: the largest step that one event can make.
@@ -139,7 +148,10 @@ def ticks(
 
 @kernel
 def class_of(kind: int) -> int:
-    """Sends and receives each have their own convention. Every other kind counts as internal (0)."""
+    """Sends and receives each have their own convention.
+
+    Every other kind counts as internal (0).
+    """
     return kind if kind in (SEND, RECEIVE) else 0
 
 
@@ -156,7 +168,10 @@ def lamport_errors(
     end: int,
     found_out: Int8,
 ) -> None:
-    """Finds the error of each Lamport timestamp. must: for each kind, whether such an event must advance the clock."""
+    """Finds the error of each Lamport timestamp.
+
+    must: for each kind, whether such an event must advance the clock.
+    """
     for row in range(start, end):
         if not present[row]:
             continue
@@ -172,7 +187,9 @@ def lamport_errors(
 
 @kernel
 def own_error(here: int, earlier: int, brought: int, bits: int, highest: int) -> int:
-    """The error in an event's own component, given the previous one, the send's, and the largest so far."""
+    """The error in an event's own component, given the previous one, the send's, and the largest so
+    far.
+    """
     missed = bits // MISSED
     if brought - highest > missed:
         return FROM_THE_FUTURE
@@ -206,15 +223,24 @@ def entry(row: int, component: int, offsets: Int64, clock: Int64) -> int:
 
 
 @kernel
-def own_components(process: Int32, offsets: Int64, clock: Int64, components: int, own_out: Int64) -> None:
-    """Extracts each event's own component. It is 0 if the vector is too short or the process has no component."""
+def own_components(
+    process: Int32, offsets: Int64, clock: Int64, components: int, own_out: Int64
+) -> None:
+    """Extracts each event's own component.
+
+    It is 0 if the vector is too short or the process has no component.
+    """
     for row in range(len(process)):
         own_out[row] = entry(row, process[row], offsets, clock) if process[row] < components else 0
 
 
 @kernel
-def only_own_differs(here: int, earlier: int, brought: int, wide: int, own: int, clock: Int64) -> bool:
-    """Whether a vector is the maximum of two others in all components but its own. Vectors are given by offset.
+def only_own_differs(
+    here: int, earlier: int, brought: int, wide: int, own: int, clock: Int64
+) -> bool:
+    """Whether a vector is the maximum of two others in all components but its own.
+
+    Vectors are given by offset.
 
     The loop has no branches, so that the compiler can vectorize it.
     """
@@ -238,10 +264,12 @@ def vector_errors(
 ) -> None:
     """Finds the error in each event's vector timestamp, and the component that has it.
 
-    A vector must be the maximum of the previous event's and the send's, plus one in its own component (Fidge 1988,
-    Mattern 1989). Only those two are compared, so an error is reported where it arises and not again downstream.
+    A vector must be the maximum of the previous event's and the send's, plus one in its own
+    component (Fidge 1988, Mattern 1989). Only those two are compared, so an error is reported where
+    it arises and not again downstream.
 
-    rows: all rows in program order; empty to use file order. state: the bits above, for each row, without MISSED.
+    rows: all rows in program order; empty to use file order. state: the bits above, for each row,
+        without MISSED.
     mine: shape (components,): the processes to judge. Each is independent of the others.
     """
     last = np.full(len(mine), -1, np.int64)
@@ -296,8 +324,9 @@ def vector_errors(
 def separate(parent: Int64, role_out: Int8) -> int:
     """Separates root causes from their consequences, and returns the number of roots.
 
-    parent: for each error, the error that may explain it, or -1. An error whose parent is itself a consequence is a
-        root, because the next error after a wrong value and its correction is a new one.
+    parent: for each error, the error that may explain it, or -1. An error whose parent is itself a
+        consequence is a root, because the next error after a wrong value and its correction is a
+        new one.
     """
     roots = 0
     for i in range(len(parent)):
@@ -310,7 +339,8 @@ def separate(parent: Int64, role_out: Int8) -> int:
         role = CONSEQUENCE
         if at >= 0 and role_out[at] == ROOT:
             role = ROOT
-        # Roles alternate down the chain, starting with the opposite of the error that it hangs from.
+        # Roles alternate down the chain, starting with the opposite of the error that it hangs
+        # from.
         if depth % 2 == 1:
             role = CONSEQUENCE if role == ROOT else ROOT
         else:

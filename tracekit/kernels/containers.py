@@ -18,9 +18,17 @@ NONE = 2**62
 
 @kernel
 def rank_times(
-    key: Array, start: Array, end: Array, by_start: Array, by_end: Array, ranks_out: Int32, never_out: Int32
+    key: Array,
+    start: Array,
+    end: Array,
+    by_start: Array,
+    by_end: Array,
+    ranks_out: Int32,
+    never_out: Int32,
 ) -> None:
-    """Numbers the distinct times of each key, one key after another. Each key gets one more number for "never".
+    """Numbers the distinct times of each key, one key after another.
+
+    Each key gets one more number for "never".
 
     by_start, by_end: the operations sorted by key, and then by that time.
     ranks_out: shape (2, n): the numbers of the starts and of the ends.
@@ -42,10 +50,15 @@ def rank_times(
                 ended += 1
             if time != NEVER:
                 rank += 1
-        while started < n and key[by_start[started]] == k:  # A clock that was set back puts a start after all ends.
+        # A clock that was set back puts a start after all ends.
+        while started < n and key[by_start[started]] == k:
             ranks_out[0, by_start[started]] = rank
             started += 1
-            if started == n or key[by_start[started]] != k or start[by_start[started]] > start[by_start[started - 1]]:
+            if (
+                started == n
+                or key[by_start[started]] != k
+                or start[by_start[started]] > start[by_start[started - 1]]
+            ):
                 rank += 1
         never_out[k] = rank
         rank += 1
@@ -53,7 +66,13 @@ def rank_times(
 
 @kernel
 def find_inserts(
-    by_key: Array, key: Array, inserting: Bool, given: Array, answered: Array, table: Int32, insert_out: Int32
+    by_key: Array,
+    key: Array,
+    inserting: Bool,
+    given: Array,
+    answered: Array,
+    table: Int32,
+    insert_out: Int32,
 ) -> None:
     """For each other operation, finds the one that inserted its result into the same key, or -1.
 
@@ -73,8 +92,11 @@ def find_inserts(
 
 
 @kernel
-def find_sightings(element: Int32, inserting: Bool, removing: Bool, start: Int32, end: Int32, out: Int32) -> None:
-    """For each element, finds the removal that ends first, and the sightings that end first and that start last.
+def find_sightings(
+    element: Int32, inserting: Bool, removing: Bool, start: Int32, end: Int32, out: Int32
+) -> None:
+    """For each element, finds the removal that ends first, and the sightings that end first and
+    that start last.
 
     element: for each operation, the element that it saw or inserted, or -1.
     out: shape (3, elements), -1 on entry.
@@ -95,7 +117,8 @@ def find_sightings(element: Int32, inserting: Bool, removing: Bool, start: Int32
 def next_free(enter: Int32, leave: Int32, next_out: Int32) -> None:
     """For each position, finds the next one at which no element is certainly present.
 
-    enter, leave: shape (elements, 2), see `Elements`. next_out: zero on entry, with one extra position.
+    enter, leave: shape (elements, 2), see `Elements`. next_out: zero on entry, with one extra
+        position.
     """
     for v in range(len(enter)):
         if leave[v, 0] > enter[v, 1] + 1:
@@ -111,16 +134,23 @@ def next_free(enter: Int32, leave: Int32, next_out: Int32) -> None:
 
 
 @kernel
-def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_out: Int32, stuck_out: Array) -> int:
-    """Orders elements so that they can enter and leave a queue, and returns how many were placed. O(n).
+def queue_order(
+    key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_out: Int32, stuck_out: Array
+) -> int:
+    """Orders elements so that they can enter and leave a queue, and returns how many were placed.
 
-    One element precedes another if it entered before the other began to enter, or if it was seen at the head before an
-    operation that saw the other there began. The positions of different keys do not overlap, and rise with the key.
+    O(n).
 
-    bounds: shape (4, n): the start and end of entering; the last start and the first end of an operation at the head.
+    One element precedes another if it entered before the other began to enter, or if it was seen at
+    the head before an operation that saw the other there began. The positions of different keys do
+    not overlap, and rise with the key.
+
+    bounds: shape (4, n): the start and end of entering; the last start and the first end of an
+        operation at the head.
     sorted_by: shape (4, n): the elements sorted by each row of `bounds`.
     state: zero on entry.
-    stuck_out: shape (keys, 3), -1 on entry: for a key without an order, two or three elements that block each other.
+    stuck_out: shape (keys, 3), -1 on entry: for a key without an order, two or three elements that
+        block each other.
     """
     n = len(key)
     entering = 0
@@ -166,7 +196,9 @@ def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_
         second = max(second, headed + 1)
         while second < n and state[sorted_by[3, second]] >= 4:
             second += 1
-        if state[heads] < 2 and (second == n or bounds[2, heads] <= bounds[3, sorted_by[3, second]]):
+        if state[heads] < 2 and (
+            second == n or bounds[2, heads] <= bounds[3, sorted_by[3, second]]
+        ):
             state[heads] |= 2
             if state[heads] == 3:
                 ready[height] = heads
@@ -228,7 +260,10 @@ def find(tree: Array, low: int, high: int, bound: int) -> int:
 
 @kernel
 def add(cover: Array, low: int, high: int, by: int) -> None:
-    """Adds to the leaves low..high-1 of a minimum tree with lazy additions. cover: shape (2, 2 * leaves)."""
+    """Adds to the leaves low..high-1 of a minimum tree with lazy additions.
+
+    cover: shape (2, 2 * leaves).
+    """
     leaves = cover.shape[1] // 2
     left = low + leaves
     right = high + leaves
@@ -262,7 +297,8 @@ def raise_minima(cover: Array, node: int) -> None:
 def first_zero(cover: Array, low: int, high: int, todo: Array) -> int:
     """The first leaf in low..high-1 that is zero, or -1. No leaf may be negative. O(log n).
 
-    todo: a stack for the nodes to visit, leftmost on top: node, sum of the additions above it, first leaf, width.
+    todo: a stack for the nodes to visit, leftmost on top: node, sum of the additions above it,
+        first leaf, width.
     """
     leaves = cover.shape[1] // 2
     todo[0, 0] = 1
@@ -293,25 +329,35 @@ def first_zero(cover: Array, low: int, high: int, todo: Array) -> int:
 
 @kernel
 def stack_order(
-    elements: Array, first: Array, trees: Array, cover: Array, parts: Array, place_out: Array, stuck_out: Array
+    elements: Array,
+    first: Array,
+    trees: Array,
+    cover: Array,
+    parts: Array,
+    place_out: Array,
+    stuck_out: Array,
 ) -> int:
     """Finds the cuts between which each element is at the bottom of a stack. O(n log n).
 
-    A cut is a point at which no element is certainly on the stack, so it may as well be empty there. Between two
-    consecutive cuts, one element must stay at the bottom. It does not matter which candidate is chosen, because the
-    others can be ordered with or without it. Removing it may create new cuts.
+    A cut is a point at which no element is certainly on the stack, so it may as well be empty
+    there. Between two consecutive cuts, one element must stay at the bottom. It does not matter
+    which candidate is chosen, because the others can be ordered with or without it. Removing it may
+    create new cuts.
 
-    elements: shape (4, n), sorted by the first row: the end of the push, start of the pop, start of the push and end of
-        the pop. An element is certainly on the stack strictly between the first two, which must ascend.
+    elements: shape (4, n), sorted by the first row: the end of the push, start of the pop, start of
+        the push and end of the pop. An element is certainly on the stack strictly between the first
+        two, which must ascend.
     first: for each point, the first element whose push ended there or later.
-    trees, cover: shapes (2, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with zeros.
+    trees, cover: shapes (2, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with
+        zeros.
     parts: scratch space of shape (points + 2, 2).
     place_out: shape (n, 3), -1 on entry: the cuts of the push and the pop, and a serial number.
     stuck_out: shape (points, 2): the parts that have no bottom element. Their number is returned.
     """
     n = elements.shape[1]
     points = len(first) - 1
-    # Two trees over the unplaced elements: the start of each push, and the negated end of the pop for the candidates.
+    # Two trees over the unplaced elements: the start of each push, and the negated end of the pop
+    # for the candidates.
     began = trees[0]
     ends = trees[1]
     todo = np.empty((130, 4), np.int64)
@@ -388,10 +434,12 @@ def stack_order(
 
 @kernel
 def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
-    """For elements that were never popped, finds when each must have left so that another operation could complete.
+    """For elements that were never popped, finds when each must have left so that another operation
+    could complete.
 
     pushes: shape (n, 2): the start and end of each push, sorted by the end.
-    demands: shape (d, 3), sorted by the end: the start and end of a pop, and the end of its element's push or else -1.
+    demands: shape (d, 3), sorted by the end: the start and end of a pop, and the end of its
+        element's push or else -1.
     """
     waiting = np.empty(len(pushes), np.int64)
     height = 0
@@ -415,10 +463,14 @@ def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
 
 
 @kernel
-def priority_moments(spans: Array, asked: Array, following: Array, preceding: Array, moment_out: Array) -> None:
-    """For each operation that sees an element at the head, the first and last position with nothing better present.
+def priority_moments(
+    spans: Array, asked: Array, following: Array, preceding: Array, moment_out: Array
+) -> None:
+    """For each operation that sees an element at the head, the first and last position with nothing
+    better present.
 
-    spans: shape (2, n): the elements from best to worst. Each is certainly present strictly between two positions.
+    spans: shape (2, n): the elements from best to worst. Each is certainly present strictly between
+        two positions.
     asked: shape (3, q): element, invocation and completion, sorted by element.
     following, preceding: union-find arrays that hold 0, 1, 2, ... on entry.
     moment_out: shape (2, q): the positions, or -1. O((n + q + positions) alpha).

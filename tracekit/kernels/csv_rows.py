@@ -1,4 +1,6 @@
-"""What Arrow's CSV parser cannot do: say on which lines the rows are, and remove the spaces around cells."""
+"""What Arrow's CSV parser cannot do: say on which lines the rows are, and remove the spaces around
+cells.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +13,15 @@ Array = Any
 
 @kernel
 def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array) -> tuple[int, int]:
-    """Returns the number of rows from `start` on, and the offset after the last line feed outside quotes, or 0.
+    """Returns the number of rows from `start` on, and the offset after the last line feed outside
+    quotes, or 0.
 
-    A row ends at a line feed or a carriage return, and is never empty. A quotation mark opens a cell only at its start.
+    A row ends at a line feed or a carriage return, and is never empty. A quotation mark opens a
+    cell only at its start.
 
     padded: whether spaces may come before that mark.
-    lines_out: int64, shape (m, 2): the first and the last line of as many rows as fit, counting from 0 at `start`.
+    lines_out: int64, shape (m, 2): the first and the last line of as many rows as fit, counting
+        from 0 at `start`.
     """
     count = 0
     line = 0
@@ -29,14 +34,17 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
     for i in range(max(start, 0), len(text)):
         c = text[i]
         if c == 34:
-            opens = i == begin or i == closed or text[i - 1] == delimiter  # Two marks in a cell stand for one.
+            # Two marks in a cell stand for one.
+            opens = i == begin or i == closed or text[i - 1] == delimiter  # noqa: SIM109
             if padded and not opens and not quoted:
                 opens = follows_padding(text, begin, i, delimiter)
             quoted, closed = opens and not quoted, (i + 1 if quoted else -1)
         elif c <= 13 and (c == 10 or c == 13):
             line += int(c == 10)
             if not quoted:
-                count = add_row(lines_out, count, first, line - int(c == 10)) if i > begin else count
+                count = (
+                    add_row(lines_out, count, first, line - int(c == 10)) if i > begin else count
+                )
                 begin = i + 1
                 first = line
                 cut = i + 1 if c == 10 else cut
@@ -62,7 +70,10 @@ def is_padding(c: int, delimiter: int) -> bool:
 
 @kernel
 def follows_padding(text: Array, begin: int, i: int, delimiter: int) -> bool:
-    """Whether a cell has only spaces before the offset `i`. begin: the start of its row."""
+    """Whether a cell has only spaces before the offset `i`.
+
+    begin: the start of its row.
+    """
     while i > begin and is_padding(text[i - 1], delimiter):
         i -= 1
     return i == begin or int(text[i - 1]) == delimiter
@@ -70,7 +81,10 @@ def follows_padding(text: Array, begin: int, i: int, delimiter: int) -> bool:
 
 @kernel
 def remove_padding(text: Array, delimiter: int, out: Array) -> int:
-    """Copies rows without the spaces around their cells. Those inside quotes stay. Returns the size of the copy."""
+    """Copies rows without the spaces around their cells.
+
+    Those inside quotes stay. Returns the size of the copy.
+    """
     size = 0
     content_end = 0  # The size without the spaces that may turn out to end the cell.
     closed = -1
@@ -80,7 +94,8 @@ def remove_padding(text: Array, delimiter: int, out: Array) -> int:
         c = text[i]
         if not quoted and is_padding(c, delimiter):
             if not at_start:
-                out[size] = 32 if c == 13 else int(c)  # Arrow would end the row at a carriage return.
+                # Arrow would end the row at a carriage return.
+                out[size] = 32 if c == 13 else int(c)
                 size += 1
             continue
         if c == 34 and quoted:

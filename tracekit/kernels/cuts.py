@@ -10,7 +10,9 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def first_above(values: Int32, begin: int, end: int, column: int, limit: int) -> int:
-    """The first row in [begin, end) whose value in a non-decreasing column exceeds the limit, or `end`."""
+    """The first row in [begin, end) whose value in a non-decreasing column exceeds the limit, or
+    `end`.
+    """
     while begin < end:
         middle = (begin + end) // 2
         if values[middle, column] > limit:
@@ -36,17 +38,25 @@ def last_stop(stops: Int64, begin: int, end: int, limit: int) -> int:
 
 @kernel
 def rollback(
-    vectors: Int32, starts: Int64, ends: Int64, place: Int64, stops: Int64, stop_starts: Int64, counts_out: Int64
+    vectors: Int32,
+    starts: Int64,
+    ends: Int64,
+    place: Int64,
+    stops: Int64,
+    stop_starts: Int64,
+    counts_out: Int64,
 ) -> int:
-    """Lowers a cut to the largest consistent one whose counts are stops. Returns the number of rollbacks.
+    """Lowers a cut to the largest consistent one whose counts are stops.
 
-    A process that knows more of another than the cut contains rolls back to before the receive that told it. Then every
-    process that knows of the undone events is checked again.
+    Returns the number of rollbacks.
+
+    A process that knows more of another than the cut contains rolls back to before the receive that
+    told it. Then every process that knows of the undone events is checked again.
 
     vectors, starts, ends: the receives' vectors, and each process's range of ordered receives.
     place: the position of each receive within its process.
-    stops, stop_starts: the ascending counts at which each process may stop, and where each process begins in them,
-        shape (processes + 1,). If `stops` is empty, any count is allowed.
+    stops, stop_starts: the ascending counts at which each process may stop, and where each process
+        begins in them, shape (processes + 1,). If `stops` is empty, any count is allowed.
     """
     processes = len(starts) - 1
     anywhere = len(stops) == 0
@@ -66,7 +76,11 @@ def rollback(
             r = first_above(vectors, starts[p], ends[p], q, counts_out[q])
             if r == ends[p] or place[r] >= counts_out[p]:
                 continue
-            counts_out[p] = place[r] if anywhere else last_stop(stops, stop_starts[p], stop_starts[p + 1], place[r])
+            counts_out[p] = (
+                place[r]
+                if anywhere
+                else last_stop(stops, stop_starts[p], stop_starts[p + 1], place[r])
+            )
             steps += 1
             if not queued[p]:
                 queued[p] = True
@@ -77,14 +91,18 @@ def rollback(
 
 @kernel
 def condense(weights: Int64, requires: Int8, required: Int8, starts: Int64, first_out: Int8) -> int:
-    """Merges adjacent events that some heaviest cut contains both or neither of. Returns the number of groups.
+    """Merges adjacent events that some heaviest cut contains both or neither of.
 
-    An event with non-negative weight that needs only its predecessor joins that predecessor. An event with non-positive
-    weight that only its successor needs joins that successor.
+    Returns the number of groups.
 
-    weights, requires, required: for the events in program order, the weight and whether a message leads in or out.
+    An event with non-negative weight that needs only its predecessor joins that predecessor. An
+    event with non-positive weight that only its successor needs joins that successor.
+
+    weights, requires, required: for the events in program order, the weight and whether a message
+        leads in or out.
     starts: where each process's events begin.
-    first_out: 0 on entry; set to 1 where a group begins. Events before a process's first group are always in the cut.
+    first_out: 0 on entry; set to 1 where a group begins. Events before a process's first group are
+        always in the cut.
     """
     groups = 0
     begin = np.empty(len(weights), np.int64)

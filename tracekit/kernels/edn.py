@@ -1,8 +1,8 @@
 """Scans EDN or JSON maps in bulk: finds each key and value, and writes values as canonical JSON.
 
-It works on bytes. Anything unusual (most tags, discards, characters, long floats, rare escapes) is marked and left to a
-full parser. If `json` is set, ``:`` is a separator and ``;`` starts no comment. Nothing backtracks, so scanning is
-O(bytes).
+It works on bytes. Anything unusual (most tags, discards, characters, long floats, rare escapes) is
+marked and left to a full parser. If `json` is set, ``:`` is a separator and ``;`` starts no
+comment. Nothing backtracks, so scanning is O(bytes).
 """
 
 from __future__ import annotations
@@ -26,11 +26,14 @@ NULL, INTEGER, TEXT, OTHER = range(4)
 OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
 """The entries of `state` in `scan`."""
 NEXT, GAP, GAP_SIZE = 2, 3, 4
-"""The last columns of `keys`: the key that last followed, and the text between the values of the two."""
+"""The last columns of `keys`: the key that last followed, and the text between the values of the
+two."""
 VECTOR, SET, KEY_NEXT, VALUE_NEXT = range(4)
 """What an open bracket is. The last two are maps."""
 
-ENDS_ATOM = bytes(7 if c <= 32 or c in b',"()[]{}' else 6 if c == 58 else 1 if c == 59 else 0 for c in range(256))
+ENDS_ATOM = bytes(
+    7 if c <= 32 or c in b',"()[]{}' else 6 if c == 58 else 1 if c == 59 else 0 for c in range(256)
+)
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""
@@ -82,7 +85,9 @@ def skip_object(text: Array, i: int, end: int) -> int:
     """The offset after ``#<...>``, as Clojure prints some objects, or the end of its line."""
     while i < end and text[i] != 10:
         after = text[i + 1] if i + 1 < end else 32
-        if text[i] == 62 and (after <= 32 or after == 44 or after == 41 or after == 93 or after == 125):
+        if text[i] == 62 and (
+            after <= 32 or after == 44 or after == 41 or after == 93 or after == 125
+        ):
             return i + 1
         i += 1
     return i
@@ -96,7 +101,9 @@ def is_plain(c: int) -> bool:
 
 @kernel
 def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
-    """The offset after the form at `i`; the complement of the offending offset if the form is incomplete."""
+    """The offset after the form at `i`; the complement of the offending offset if the form is
+    incomplete.
+    """
     depth = 0
     while True:
         i = skip_blank(text, i, end, json)
@@ -123,10 +130,12 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
                 return i
         elif c == 35 and not json and i + 1 < end and text[i + 1] == 60:
             i = skip_object(text, i, end)
-        elif c == 35 and not json and i + 1 < end and (text[i + 1] == 35 or text[i + 1] == 39):  # ##Inf, #'var
+        elif c == 35 and not json and i + 1 < end and (text[i + 1] == 35 or text[i + 1] == 39):
+            # ##Inf, #'var
             i = skip_atom(text, i, end, json)
         elif c == 35 and not json:
-            # A tag or a discard belongs to the form that follows it. In #{ only the brace matters here.
+            # A tag or a discard belongs to the form that follows it. In #{ only the brace matters
+            # here.
             brace = i + 1 < end and text[i + 1] == 123
             if brace:
                 i = i + 1
@@ -145,7 +154,10 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
 
 @kernel
 def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
-    """Whether the bytes at two offsets are equal. words: int64: the eight bytes from each offset of the text."""
+    """Whether the bytes at two offsets are equal.
+
+    words: int64: the eight bytes from each offset of the text.
+    """
     if length < 8:
         while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
             a = a + 1
@@ -161,28 +173,52 @@ def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
 
 @kernel
 def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
-    """The number of a key among the `known` ones, or else `known`. Row k of `keys` starts with the span of key k."""
+    """The number of a key among the `known` ones, or else `known`.
+
+    Row k of `keys` starts with the span of key k.
+    """
     for k in range(known):
-        if keys[k, 1] - keys[k, 0] == end - start and same_bytes(text, words, keys[k, 0], start, end - start):
+        if keys[k, 1] - keys[k, 0] == end - start and same_bytes(
+            text, words, keys[k, 0], start, end - start
+        ):
             return k
     return known
 
 
 @kernel
-def after_expected_key(text: Array, words: Array, i: int, end: int, keys: Array, previous: int) -> int:
-    """The offset after the text that last led from a value of the key `previous` to the next value, or -1.
+def after_expected_key(
+    text: Array, words: Array, i: int, end: int, keys: Array, previous: int
+) -> int:
+    """The offset after the text that last led from a value of the key `previous` to the next value,
+    or -1.
 
-    Most maps have their keys in the same order. Equal bytes split in the same way, so they need only be compared.
+    Most maps have their keys in the same order. Equal bytes split in the same way, so they need
+    only be compared.
     """
     size = keys[previous, GAP_SIZE]
-    return i + size if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size) else -1
+    return (
+        i + size
+        if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size)
+        else -1
+    )
 
 
 @kernel
 def scan_map(
-    text: Array, words: Array, i: int, limit: int, json: int, stack: Array, keys: Array, out: Array, state: Array
+    text: Array,
+    words: Array,
+    i: int,
+    limit: int,
+    json: int,
+    stack: Array,
+    keys: Array,
+    out: Array,
+    state: Array,
 ) -> int:
-    """Records the values of the map at `i`. Returns the offset after it or of an error. See `scan`."""
+    """Records the values of the map at `i`.
+
+    Returns the offset after it or of an error. See `scan`.
+    """
     known = int(state[KNOWN])
     row = int(state[MAPS])
     number = MAX_KEYS
@@ -216,7 +252,11 @@ def scan_map(
             status = ODD if value < limit else UNCLOSED
             break
         c = text[value]
-        i = skip_atom(text, value, limit, json) if is_plain(c) else skip_form(text, value, limit, json, stack)
+        i = (
+            skip_atom(text, value, limit, json)
+            if is_plain(c)
+            else skip_form(text, value, limit, json, stack)
+        )
         if i < 0:
             i = ~i
             status = UNCLOSED
@@ -224,7 +264,9 @@ def scan_map(
         if status == UNUSUAL or (c == 35 and value + 1 < limit and text[value + 1] == 95):
             status = UNUSUAL
             continue
-        number = key_number(text, words, start, stop, keys, known) if stop else int(keys[previous, NEXT])
+        number = (
+            key_number(text, words, start, stop, keys, known) if stop else int(keys[previous, NEXT])
+        )
         if number == MAX_KEYS:
             status = TOO_MANY
             break
@@ -233,7 +275,8 @@ def scan_map(
             keys[number, 1] = stop
             known = known + 1
             out[number, :row] = -1
-        if 0 < stop < value:  # Without a blank after it, the key could be the start of a longer one.
+        # Without a blank after it, the key could be the start of a longer one.
+        if 0 < stop < value:
             keys[previous, NEXT] = number
             keys[previous, GAP] = gap
             keys[previous, GAP_SIZE] = value - gap
@@ -262,7 +305,9 @@ def scan(
     spans_out: Array,
     state: Array,
 ) -> int:
-    """Finds the top-level maps and their values, ignoring brackets around them. Returns the keys used, as bits.
+    """Finds the top-level maps and their values, ignoring brackets around them.
+
+    Returns the keys used, as bits.
 
     It stops when the outputs are full, and resumes when called again.
 
@@ -274,9 +319,10 @@ def scan(
     stack: int64, shape (MAX_DEPTH,): scratch space.
     keys: int64, shape (MAX_KEYS + 1, 5), zero at first. The last row is for the start of a map.
     maps_out: int64, shape (5, m): start, end, outcome, and first and last line, from 0.
-    spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in each map, or -1.
-    state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call, scratch, open top-level
-        brackets, scratch, and the line.
+    spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in
+        each map, or -1.
+    state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call,
+        scratch, open top-level brackets, scratch, and the line.
     """
     i = int(state[OFFSET])
     line = int(state[LINE])
@@ -306,7 +352,17 @@ def scan(
             state[USED] = 0
             state[STATUS] = NO_MAP
             if c == 123:
-                i = scan_map(text, words, i, ends[line] if one_line else end, json, stack, keys, spans_out, state)
+                i = scan_map(
+                    text,
+                    words,
+                    i,
+                    ends[line] if one_line else end,
+                    json,
+                    stack,
+                    keys,
+                    spans_out,
+                    state,
+                )
             i = ends[line_at(ends, line, i)] if state[STATUS] > UNUSUAL else i
             maps_out[1, row] = i
             maps_out[2, row] = state[STATUS]
@@ -332,10 +388,16 @@ def line_at(ends: Array, line: int, i: int) -> int:
 
 @kernel
 def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
-    """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64 bits, and its value."""
+    """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64
+    bits, and its value.
+    """
     first = start + int(text[start] == 45)
     number = 0
-    if first >= end or end - first > (18 if text[first] == 57 else 19) or (text[first] == 48 and end - start > 1):
+    if (
+        first >= end
+        or end - first > (18 if text[first] == 57 else 19)
+        or (text[first] == 48 and end - start > 1)
+    ):
         return False, 0
     for i in range(first, end):
         digit = int(text[i & UNSIGNED]) - 48
@@ -352,10 +414,15 @@ def integer(text: Array, start: int, end: int) -> bool:
 
 
 @kernel
-def write_fraction(text: Array, start: int, end: int, may_be_whole: bool, out: Array, o: int) -> int:
-    """Writes a number with a decimal point, without its final zeros. Returns the new offset, or else -1.
+def write_fraction(
+    text: Array, start: int, end: int, may_be_whole: bool, out: Array, o: int
+) -> int:
+    """Writes a number with a decimal point, without its final zeros.
 
-    That is how Python writes a float that has at most 15 digits and is at least 0.0001. A whole one loses its point.
+    Returns the new offset, or else -1.
+
+    That is how Python writes a float that has at most 15 digits and is at least 0.0001. A whole one
+    loses its point.
     """
     first = start + 1 if text[start] == 45 else start
     point = first
@@ -381,9 +448,13 @@ def write_fraction(text: Array, start: int, end: int, may_be_whole: bool, out: A
 
 @kernel
 def symbol(text: Array, start: int, end: int) -> bool:
-    """Whether an atom is certainly a symbol: a letter, and then letters, digits or ordinary punctuation."""
+    """Whether an atom is certainly a symbol: a letter, and then letters, digits or ordinary
+    punctuation.
+    """
     i = start
-    while i < end and (97 <= text[i] | 32 <= 122 or (i > start and (33 <= text[i] <= 63 or text[i] == 95))):
+    while i < end and (
+        97 <= text[i] | 32 <= 122 or (i > start and (33 <= text[i] <= 63 or text[i] == 95))
+    ):
         i += 1
     return i == end
 
@@ -425,8 +496,12 @@ def write_character(character: int, out: Array, o: int) -> int:
 
 
 @kernel
-def write_escaped(text: Array, start: int, end: int, json: int, is_key: bool, out: Array, o: int) -> int:
-    """Writes a string that has escapes, keeping only those that JSON needs. Returns the new offset, or else -1.
+def write_escaped(
+    text: Array, start: int, end: int, json: int, is_key: bool, out: Array, o: int
+) -> int:
+    """Writes a string that has escapes, keeping only those that JSON needs.
+
+    Returns the new offset, or else -1.
 
     A key must keep none, because keys are sorted by their bytes.
     """
@@ -447,7 +522,8 @@ def write_escaped(text: Array, start: int, end: int, json: int, is_key: bool, ou
         else:
             character = code_unit(text, i, end)
             i += 6
-            if character >> 10 == 0x36 and code_unit(text, i, end) >> 10 == 0x37:  # a pair of surrogates
+            # a pair of surrogates
+            if character >> 10 == 0x36 and code_unit(text, i, end) >> 10 == 0x37:
                 character = 0x10000 + ((character & 0x3FF) << 10 | code_unit(text, i, end) & 0x3FF)
                 i += 6
             if character < 32 or character == 34 or character == 92 or character >> 11 == 0x1B:
@@ -458,7 +534,9 @@ def write_escaped(text: Array, start: int, end: int, json: int, is_key: bool, ou
 
 @kernel
 def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> int:
-    """Copies a string, and returns the new offset; -1 if it has an escape or a control character."""
+    """Copies a string, and returns the new offset; -1 if it has an escape or a control
+    character.
+    """
     for i in range(start, end):
         c = text[i & UNSIGNED]
         if c < 32 or c == 92:
@@ -470,7 +548,9 @@ def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> in
 
 @kernel
 def after_string_tag(text: Array, i: int, end: int) -> int:
-    """The offset of the string after ``#uuid`` or ``#inst``, which stands for itself; `i` if there is no such tag."""
+    """The offset of the string after ``#uuid`` or ``#inst``, which stands for itself; `i` if there
+    is no such tag.
+    """
     if i + 6 >= end or text[i + 5] != 32 or text[i + 6] != 34:
         return i
     tag = 0
@@ -501,14 +581,25 @@ def word(text: Array, start: int, end: int, json: int) -> int:
         return 1
     if n == 4 and a == 116 and b == 114 and text[start + 2] == 117 and c == 101:
         return 2
-    if n == 5 and a == 102 and b == 97 and text[start + 2] == 108 and text[start + 3] == 115 and c == 101:
+    if (
+        n == 5
+        and a == 102
+        and b == 97
+        and text[start + 2] == 108
+        and text[start + 3] == 115
+        and c == 101
+    ):
         return 3
     return 0
 
 
 @kernel
 def gather(text: Array, spans: Array, out: Array, ends_out: Array) -> None:
-    """Copies ranges of bytes one after another. spans: int64, shape (n, 2). ends_out: int64: where each one ends."""
+    """Copies ranges of bytes one after another.
+
+    spans: int64, shape (n, 2).
+    ends_out: int64: where each one ends.
+    """
     o = 0
     for row in range(len(spans)):
         o = write(text, spans[row, 0], spans[row, 1], out, o)
@@ -526,7 +617,10 @@ def write_quoted(text: Array, start: int, end: int, out: Array, o: int) -> int:
 
 @kernel
 def write_keyword(text: Array, start: int, end: int, out: Array, o: int) -> int:
-    """Writes a keyword as a string. Returns the new offset, or -1 unless the bytes are one plain keyword."""
+    """Writes a keyword as a string.
+
+    Returns the new offset, or -1 unless the bytes are one plain keyword.
+    """
     if end - start < 2 or text[start] != 58 or text[start + 1] == 58:
         return -1
     out[o] = out[o + end - start] = 34
@@ -540,7 +634,10 @@ def write_keyword(text: Array, start: int, end: int, out: Array, o: int) -> int:
 
 @kernel
 def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int) -> int:
-    """Writes an integer, word, keyword or string without escapes as JSON. Returns the new offset, or else -1."""
+    """Writes an integer, word, keyword or string without escapes as JSON.
+
+    Returns the new offset, or else -1.
+    """
     c = text[start]
     if c == 58 and not json:
         return write_keyword(text, start, end, out, o)
@@ -558,7 +655,10 @@ def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int)
 
 @kernel
 def compare(out: Array, a: int, a_end: int, b: int, b_end: int, by_key: int) -> int:
-    """Compares two members by their bytes, or by the strings that they start with. Returns a negative for less."""
+    """Compares two members by their bytes, or by the strings that they start with.
+
+    Returns a negative for less.
+    """
     k = by_key
     while True:
         x = -1 if a + k == a_end or (by_key and out[a + k] == 34) else int(out[a + k])
@@ -570,7 +670,9 @@ def compare(out: Array, a: int, a_end: int, b: int, b_end: int, by_key: int) -> 
 
 @kernel
 def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key: int) -> bool:
-    """Sorts the members that start at ``marks[first:last, 0]`` and end at `o`. Returns False if two keys are equal.
+    """Sorts the members that start at ``marks[first:last, 0]`` and end at `o`.
+
+    Returns False if two keys are equal.
 
     It is a Shell sort, which uses the space after `o`.
     """
@@ -580,7 +682,9 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
     for k in range(first, last):
         marks[k, 1] = marks[k + 1, 0] - 1 if k + 1 < last else o
         if is_sorted and k > first:
-            is_sorted = compare(out, marks[k - 1, 0], marks[k - 1, 1], marks[k, 0], marks[k, 1], by_key) < 0
+            is_sorted = (
+                compare(out, marks[k - 1, 0], marks[k - 1, 1], marks[k, 0], marks[k, 1], by_key) < 0
+            )
     if is_sorted:
         return True
     while gap > 1:
@@ -608,12 +712,23 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
 
 @kernel
 def write_value(
-    text: Array, start: int, end: int, json: int, exact: int, out: Array, o: int, stack: Array, marks: Array
+    text: Array,
+    start: int,
+    end: int,
+    json: int,
+    exact: int,
+    out: Array,
+    o: int,
+    stack: Array,
+    marks: Array,
 ) -> int:
-    """Writes one value as canonical JSON at offset `o`. Returns the new offset, or -1 if it is unusual.
+    """Writes one value as canonical JSON at offset `o`.
 
-    Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be well-formed.
-    `inside` is the innermost open bracket, `first` its first row of `marks`, and `stack` holds those of the others.
+    Returns the new offset, or -1 if it is unusual.
+
+    Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be
+    well-formed. `inside` is the innermost open bracket, `first` its first row of `marks`, and
+    `stack` holds those of the others.
     """
     i = start
     depth = 0
@@ -631,7 +746,9 @@ def write_value(
         if c == 93 or c == 41 or c == 125:
             if depth == 0 or inside == VALUE_NEXT or (c == 125) == (inside == VECTOR):
                 return -1
-            if marked - first > 1 and not sort_members(out, o, marks, first, marked, int(inside == KEY_NEXT)):
+            if marked - first > 1 and not sort_members(
+                out, o, marks, first, marked, int(inside == KEY_NEXT)
+            ):
                 return -1
             out[o] = 125 if inside == KEY_NEXT else 93
             o = o + 1
@@ -685,7 +802,9 @@ def write_value(
             return -1
         written = write_atom(text, i, stop, json, out, o)
         rich |= written < 0
-        if not json and (symbol(text, i, stop) if written < 0 else is_key and integer(text, i, stop)):
+        if not json and (
+            symbol(text, i, stop) if written < 0 else is_key and integer(text, i, stop)
+        ):
             written = write_quoted(text, i, stop, out, o)
         elif written < 0 and c == 34:
             written = write_escaped(text, i, stop, json, is_key, out, o)
@@ -719,12 +838,14 @@ def canonical(
 
     Parameters
     ----------
-    spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative start means NULL.
+    spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative
+        start means NULL.
     as_numbers: whether integers are INTEGER and not TEXT.
     exact: whether fractions keep their spelling.
     kind_out: int8, shape (n,): NULL, INTEGER, TEXT or OTHER.
     number_out: int64, shape (n,): the value of each INTEGER, and else 0.
-    bytes_out: uint8, with three bytes for each byte of input, as many again for the longest value, and 8 more.
+    bytes_out: uint8, with three bytes for each byte of input, as many again for the longest value,
+        and 8 more.
     ends_out: int64, shape (n,): where the k-th TEXT ends in `bytes_out`.
     marks: int64, shape (m, 2): scratch space, with a row for each byte of the longest value.
     """
@@ -755,7 +876,9 @@ def canonical(
 
 
 @kernel
-def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, most: int, stack: Array) -> int:
+def elements(
+    text: Array, start: int, end: int, json: int, out: Array, at: int, most: int, stack: Array
+) -> int:
     """Writes the spans of a vector's elements to `out` from row `at`.
 
     Returns their number, or -1 if the value is not a vector or has more than `most` elements.
@@ -770,7 +893,11 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
             return count
         if count == most or (text[i] == 35 and text[i + 1] == 95):
             return -1
-        stop = skip_atom(text, i, end - 1, json) if is_plain(text[i]) else skip_form(text, i, end - 1, json, stack)
+        stop = (
+            skip_atom(text, i, end - 1, json)
+            if is_plain(text[i])
+            else skip_form(text, i, end - 1, json, stack)
+        )
         if stop < 0:
             return -1
         out[at + count, 0] = i
@@ -780,22 +907,30 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
 
 
 @kernel
-def members(text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array) -> None:
-    """Splits each value that is a vector of at most three elements. Other and missing values get the count -1.
+def members(
+    text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array
+) -> None:
+    """Splits each value that is a vector of at most three elements.
 
-    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (3 * n, 2): the elements' spans, or -1.
+    Other and missing values get the count -1.
+
+    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (3 * n, 2): the elements'
+        spans, or -1.
     """
     for row in range(len(spans)):
         start = spans[row, 0]
         end = spans[row, 1]
-        count_out[row] = elements(text, start, end, json, parts_out, 3 * row, 3, stack) if start >= 0 else -1
+        count_out[row] = (
+            elements(text, start, end, json, parts_out, 3 * row, 3, stack) if start >= 0 else -1
+        )
         for k in range(max(count_out[row], 0), 3):
             parts_out[3 * row + k, 0] = parts_out[3 * row + k, 1] = -1
 
 
 @kernel
 def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Array) -> None:
-    """Finds the end of the first form in each span, or the span's own end if the form is incomplete.
+    """Finds the end of the first form in each span, or the span's own end if the form is
+    incomplete.
 
     spans: int64, shape (n, 2), with -1 for missing values. end_out: shape (n,).
     """
@@ -807,13 +942,18 @@ def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Arr
 
 
 @kernel
-def micro_operations(text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array) -> int:
-    """Splits lists of ``[f key value]`` or ``[f key]``. Returns their total, or its complement if the output is full.
+def micro_operations(
+    text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array
+) -> int:
+    """Splits lists of ``[f key value]`` or ``[f key]``.
+
+    Returns their total, or its complement if the output is full.
 
     Parameters
     ----------
     spans: int64, shape (n, 2).
-    count_out: int64, shape (n,): the number of micro-operations in each value; -1 if it is not such a list.
+    count_out: int64, shape (n,): the number of micro-operations in each value; -1 if it is not such
+        a list.
     parts_out: int64, shape (3 * m, 2): the spans of each f, key and value; -1 for a missing value.
     """
     total = 0
@@ -847,7 +987,8 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
 
 @kernel
 def keys_agree(process: Array, invoke: Array, present: Array, key: Array, open_row: Array) -> bool:
-    """Whether each completion has the key of the invocation before it in its process, among the rows with a value.
+    """Whether each completion has the key of the invocation before it in its process, among the
+    rows with a value.
 
     open_row: int64, -1 on entry, with an entry for each process and one for the code -1.
     """

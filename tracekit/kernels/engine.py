@@ -1,8 +1,9 @@
 """Decides whether kernels run interpreted or compiled.
 
-Small jobs run interpreted, because compiling would take longer than the job. A large job gets machine code, and so does
-a kernel whose smaller jobs have added up, in this run or in earlier ones. The choice never changes a result. If
-compiling or loading fails, kernels run interpreted and a note says why.
+Small jobs run interpreted, because compiling would take longer than the job. A large job gets
+machine code, and so does a kernel whose smaller jobs have added up, in this run or in earlier ones.
+The choice never changes a result. If compiling or loading fails, kernels run interpreted and a note
+says why.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from tracekit.base.threads import require_memory
 from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
-"""The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to load one."""
+"""The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to
+load one."""
 LOAD_SPEEDUP = 1000
 """Loading a compiled kernel is this many times faster, if LLVM is not needed or has started."""
 COMPILE_AFTER_MS = 250
@@ -29,16 +31,19 @@ COMPILE_AFTER_MS = 250
 LLVM_BYTES = 64 << 20
 """What loading LLVM, or compiling a kernel, may allocate. LLVM ends the process if it cannot."""
 LLVM_LIBRARY_BYTES = 256 << 20
-"""More than the size of LLVM's library. If this much is free, a lack of memory did not keep it from loading."""
+"""More than the size of LLVM's library. If this much is free, a lack of memory did not keep it from
+loading."""
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
-"""The compiled kernels, by plain function and argument types. One that cannot be compiled stands for itself."""
+"""The compiled kernels, by plain function and argument types. One that cannot be compiled stands
+for itself."""
 _cache_misses: set[tuple[FunctionType, object]] = set()
 """Small jobs do not look these up again."""
 _interpreted_ms: dict[FunctionType, float] = {}
-"""How long each kernel has been interpreted for jobs that are worth loading it for, including earlier runs."""
+"""How long each kernel has been interpreted for jobs that are worth loading it for, including
+earlier runs."""
 _loading = threading.Lock()
 
 
@@ -59,7 +64,10 @@ def kernels(name: str, work: int) -> Kernels:
 
 
 class Kernels:
-    """The kernels of one file, for one task. A compiled call costs at least 20 µs, so use it only for whole loops."""
+    """The kernels of one file, for one task.
+
+    A compiled call costs at least 20 µs, so use it only for whole loops.
+    """
 
     def __init__(self, file: ModuleType, work: int) -> None:
         self._file = file
@@ -96,7 +104,8 @@ class Kernels:
             compiled = _load(*key, may_compile)
         except Exception as error:
             compiled = None
-            if may_compile:  # Otherwise the interpreter is fast enough, and there is nothing to report.
+            # Otherwise the interpreter is fast enough, and there is nothing to report.
+            if may_compile:
                 _report_failure(error)
                 compiled = function
         if compiled is None:
@@ -170,11 +179,17 @@ def _has_llvm() -> bool:
 
 
 def _report_failure(error: Exception) -> None:
-    """Says that kernels run interpreted, and why. Raises MemoryError if the cause may be a lack of memory."""
+    """Says that kernels run interpreted, and why.
+
+    Raises MemoryError if the cause may be a lack of memory.
+    """
     from tracekit.kernels.compiled.cache import say_once
 
     if isinstance(error, MemoryError):
         raise error
     require_memory(LLVM_LIBRARY_BYTES)
     reason = str(error).strip().partition("\n")[0] or type(error).__name__
-    say_once(f"tracekit cannot use machine code here ({reason}). It uses Python instead, which is much slower.")
+    say_once(
+        f"tracekit cannot use machine code here ({reason}). "
+        "It uses Python instead, which is much slower."
+    )

@@ -1,7 +1,8 @@
 """Decodes the records in a segment of etcd's write-ahead log.
 
-A frame has an eight-byte length (little endian, with the padding in the top byte) and a protobuf message whose fields
-are 1 type, 2 checksum and 3 payload. The checksum is the CRC-32C of all payloads so far, including earlier segments.
+A frame has an eight-byte length (little endian, with the padding in the top byte) and a protobuf
+message whose fields are 1 type, 2 checksum and 3 payload. The checksum is the CRC-32C of all
+payloads so far, including earlier segments.
 """
 
 from __future__ import annotations
@@ -17,8 +18,9 @@ Array = Any
 METADATA, ENTRY, STATE, CHECKSUM, SNAPSHOT = 1, 2, 3, 4, 5
 """The record types."""
 TYPE, TERM, INDEX, VALUE = 0, 1, 2, 3
-"""The columns of a decoded record. For a state, INDEX is the commit index and VALUE the vote. For an entry, VALUE is
-the digest of its command. For metadata, INDEX is the cluster's id and VALUE the member's.
+"""The columns of a decoded record. For a state, INDEX is the commit index and VALUE the vote. For
+an entry, VALUE is the digest of its command. For metadata, INDEX is the cluster's id and VALUE the
+member's.
 """
 SMALLEST_FRAME = 12
 SIGN = -(2**63)
@@ -26,7 +28,10 @@ SIGN = -(2**63)
 
 @kernel
 def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
-    """Reads a varint as a signed 64-bit number. Also returns the offset after it, past `end` if it is malformed."""
+    """Reads a varint as a signed 64-bit number.
+
+    Also returns the offset after it, past `end` if it is malformed.
+    """
     value = 0
     for i in range(min(10, end - at)):
         byte = data[at + i]
@@ -38,7 +43,9 @@ def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
 
 @kernel
 def message(data: bytes, at: int, end: int) -> tuple[bool, int, int, int, int, int]:
-    """Parses a protobuf message into its validity, its numeric fields 1 to 3, and the span of its bytes field."""
+    """Parses a protobuf message into its validity, its numeric fields 1 to 3, and the span of its
+    bytes field.
+    """
     first = 0
     second = 0
     third = 0
@@ -73,7 +80,9 @@ def crc(data: bytes, start: int, stop: int, before: int, table: Array) -> int:
 
 @kernel
 def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
-    """Decodes records up to the first empty or damaged frame. Returns their count, that offset and the checksum.
+    """Decodes records up to the first empty or damaged frame.
+
+    Returns their count, that offset and the checksum.
 
     table: int64, shape (256,). out: int64, shape (len(data) // SMALLEST_FRAME, 4).
     """
@@ -127,7 +136,10 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
 
 @kernel
 def repeated(records: Array, out: Array) -> None:
-    """Marks the entries that the log already has. When etcd replaces an entry, it may write earlier ones again."""
+    """Marks the entries that the log already has.
+
+    When etcd replaces an entry, it may write earlier ones again.
+    """
     log = np.empty(len(records), np.int64)
     size = 0
     for i in range(len(records)):
@@ -138,7 +150,11 @@ def repeated(records: Array, out: Array) -> None:
             place = 0
             size = 0
         old = log[place]
-        if place < size and records[old, TERM] == records[i, TERM] and records[old, VALUE] == records[i, VALUE]:
+        if (
+            place < size
+            and records[old, TERM] == records[i, TERM]
+            and records[old, VALUE] == records[i, VALUE]
+        ):
             out[i] = True
         else:
             log[place] = i

@@ -1,4 +1,6 @@
-"""Locates the fields of many JSON objects or protobuf messages, so that each field can be read as a column."""
+"""Locates the fields of many JSON objects or protobuf messages, so that each field can be read as a
+column.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,8 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 OWNER, KEY, START, STOP = range(4)
-"""The rows of a field table: the enclosing object, the field's number or name hash, and the span of its value."""
+"""The rows of a field table: the enclosing object, the field's number or name hash, and the span of
+its value."""
 VALUE, NAME, COLON, COMMA = range(4)
 """What JSON's grammar expects next."""
 SIGN = -(2**63)
@@ -43,9 +46,12 @@ def token_end(text: bytes, at: int) -> int:
 
 @kernel
 def json_fields(text: bytes, out: Array, stack: Array) -> int:
-    """Records every value in a JSON array, at any depth. Returns their number, or -1 if the structure is broken.
+    """Records every value in a JSON array, at any depth.
 
-    An array element gets the array's owner and key, like a repeated field in protobuf. The outermost owner is -1.
+    Returns their number, or -1 if the structure is broken.
+
+    An array element gets the array's owner and key, like a repeated field in protobuf. The
+    outermost owner is -1.
 
     out: int64, shape (4, len(text)). stack: int64, shape (len(text),).
     """
@@ -72,7 +78,12 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
                 return -1
             depth -= 1
             closed = stack[depth]
-            out[STOP, closed], owner, key, wanted = after, out[OWNER, closed], out[KEY, closed], COMMA
+            out[STOP, closed], owner, key, wanted = (
+                after,
+                out[OWNER, closed],
+                out[KEY, closed],
+                COMMA,
+            )
             in_object = depth > 0 and stack[depth - 1] == owner
         elif c > 32:
             if wanted != VALUE or c == 44:
@@ -107,16 +118,20 @@ def varint(data: bytes, at: int) -> tuple[int, int]:
 
 @kernel
 def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int:
-    """Records the fields of valid messages without groups, and returns their number. A number is stored in START.
+    """Records the fields of valid messages without groups, and returns their number.
 
-    starts, stops: int64, shape (n,): the spans of the messages. out: int64, shape (4, len(data) // 2).
+    A number is stored in START.
+
+    starts, stops: int64, shape (n,): the spans of the messages. out: int64, shape (4, len(data) //
+        2).
     """
     count = 0
     for owner in range(len(starts)):
         at = int(starts[owner])
         while at < stops[owner]:
             tag, at = varint(data, at)
-            if tag & 1:  # This is a little-endian number of four or eight bytes, with the sign in the last.
+            # This is a little-endian number of four or eight bytes, with the sign in the last.
+            if tag & 1:
                 size = 4 if tag & 4 else 8
                 value = (data[at + size - 1] ^ 128) - 128
                 for i in range(size - 2, -1, -1):

@@ -1,10 +1,12 @@
 """Maximum flow from many sources to many sinks, in resumable pieces.
 
-See Dinic, "Algorithm for Solution of a Problem of Maximum Flow in Networks with Power Estimation", Soviet Math. Doklady
-11, 1970. The arcs of node v are ``starts[v]:starts[v + 1]``. For each arc, `heads` is its target, `twin` its reverse
-and `room` its residual capacity. `supply` and `demand` are what each node can still send and take.
+See Dinic, "Algorithm for Solution of a Problem of Maximum Flow in Networks with Power Estimation",
+Soviet Math. Doklady 11, 1970. The arcs of node v are ``starts[v]:starts[v + 1]``. For each arc,
+`heads` is its target, `twin` its reverse and `room` its residual capacity. `supply` and `demand`
+are what each node can still send and take.
 
-SciPy's maximum flow cannot be interrupted when the budget runs out, and takes only 31-bit capacities.
+SciPy's maximum flow cannot be interrupted when the budget runs out, and takes only 31-bit
+capacities.
 """
 
 from __future__ import annotations
@@ -18,8 +20,12 @@ UNREACHED = -1
 
 
 @kernel
-def distances(starts: Int64, heads: Int64, room: Int64, supply: Int64, demand: Int64, level_out: Int64) -> bool:
-    """Computes each node's distance from a node with supply. Returns whether a node with demand is reachable.
+def distances(
+    starts: Int64, heads: Int64, room: Int64, supply: Int64, demand: Int64, level_out: Int64
+) -> bool:
+    """Computes each node's distance from a node with supply.
+
+    Returns whether a node with demand is reachable.
 
     level_out: the number of arcs with room on a shortest path, or `UNREACHED`.
     """
@@ -58,7 +64,9 @@ def blocking_flow(
     cursor_out: Int64,
     steps: int,
 ) -> bool:
-    """Sends a blocking flow along the level graph. Returns False if it ran out of steps and must be called again.
+    """Sends a blocking flow along the level graph.
+
+    Returns False if it ran out of steps and must be called again.
 
     Flow is booked when the search backs out of an arc, so a long path costs its length only once.
 

@@ -1,7 +1,8 @@
-"""Directed graphs: topological order, strongly connected components, reachability and shortest paths.
+"""Directed graphs: topological order, strongly connected components, reachability and shortest
+paths.
 
-A graph is given as `first` and `head`. The edges that leave node v are ``first[v]:first[v + 1]``, and `head` has their
-targets.
+A graph is given as `first` and `head`. The edges that leave node v are ``first[v]:first[v + 1]``,
+and `head` has their targets.
 """
 
 from __future__ import annotations
@@ -20,7 +21,9 @@ BITS = 62
 
 @kernel
 def by_tail(tail: Narrow, label: Narrow, first_out: Narrow, labels_out: Narrow) -> None:
-    """Sorts the labels of edges by the node that they leave, keeping their order. first_out is 0 on entry. O(n + e)."""
+    """Sorts the labels of edges by the node that they leave, keeping their order. first_out is 0 on
+    entry. O(n + e).
+    """
     for node in tail:
         first_out[node] += 1
     for node in range(1, len(first_out)):
@@ -32,9 +35,11 @@ def by_tail(tail: Narrow, label: Narrow, first_out: Narrow, labels_out: Narrow) 
 
 @kernel
 def topological_order(first: Narrow, tail: Narrow, hint: Array, order_out: Array) -> int:
-    """Lists the nodes from the end of the hint, holding each back until its successors are placed (Kahn 1962).
+    """Lists the nodes from the end of the hint, holding each back until its successors are placed
+    (Kahn 1962).
 
-    first, tail: the reversed graph. Returns the number placed, which is less than all if there is a cycle. O(n + e).
+    first, tail: the reversed graph. Returns the number placed, which is less than all if there is a
+        cycle. O(n + e).
     """
     n = len(hint)
     waits = np.ones(n, np.int32)  # Each node also waits for its turn in the hint.
@@ -66,7 +71,8 @@ def mark_implied(
     chains: int,
     needed_out: NDArray[np.bool_],
 ) -> None:
-    """Clears the edges between two chains for which another one starts no earlier and ends no later. O(n + e).
+    """Clears the edges between two chains for which another one starts no earlier and ends no
+    later. O(n + e).
 
     That one stays, and so do all edges within a chain, so the same paths exist.
 
@@ -92,7 +98,9 @@ def mark_implied(
 
 @kernel
 def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
-    """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without recursion). O(n + e)."""
+    """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without
+    recursion). O(n + e).
+    """
     n = len(component_out)
     number = np.full(n, -1, np.int64)
     low = np.zeros(n, np.int64)
@@ -129,12 +137,20 @@ def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
 
 @kernel
 def reachability(
-    first: Narrow, head: Narrow, order: Array, source: Array, target: Array, limit: int, reached_out: NDArray[np.bool_]
+    first: Narrow,
+    head: Narrow,
+    order: Array,
+    source: Array,
+    target: Array,
+    limit: int,
+    reached_out: NDArray[np.bool_],
 ) -> int:
-    """Whether a path leads from each source to its target. Returns the steps taken, and stops after about `limit`.
+    """Whether a path leads from each source to its target.
 
-    A sweep carries one bit for each of several neighboring sources, and only as far as their last target. So close
-    pairs are cheap, and all pairs take O(n e / BITS).
+    Returns the steps taken, and stops after about `limit`.
+
+    A sweep carries one bit for each of several neighboring sources, and only as far as their last
+    target. So close pairs are cheap, and all pairs take O(n e / BITS).
 
     order: a topological order. source, target: positions in it, sorted by source.
     """
@@ -145,7 +161,11 @@ def reachability(
         end = begin
         used = 0
         last = source[begin]
-        while end < len(source) and source[end] <= last and (used < BITS or source[end] == source[end - 1]):
+        while (
+            end < len(source)
+            and source[end] <= last
+            and (used < BITS or source[end] == source[end - 1])
+        ):
             used += int(end == begin or source[end] != source[end - 1])
             bit[end] = 1 << (used - 1)
             last = max(last, target[end])
@@ -169,19 +189,28 @@ def reachability(
 
 @kernel
 def shortest_paths(
-    first: Narrow, head: Narrow, counts: NDArray[np.bool_], pairs: Array, limit: int, edges_out: Array, ends_out: Array
+    first: Narrow,
+    head: Narrow,
+    counts: NDArray[np.bool_],
+    pairs: Array,
+    limit: int,
+    edges_out: Array,
+    ends_out: Array,
 ) -> tuple[int, int]:
-    """For each (source, target) pair, a path with the fewest edges that count; empty if there is none.
+    """For each (source, target) pair, a path with the fewest edges that count; empty if there is
+    none.
 
-    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backward. Returns the number of pairs done
-    and the steps taken. It stops after about `limit` steps, or if another path might not fit. O(n + e) per pair.
+    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backward. Returns the
+    number of pairs done and the steps taken. It stops after about `limit` steps, or if another path
+    might not fit. O(n + e) per pair.
     """
     n = len(first) - 1
     size = len(head) + 2
     seen = np.full(n, -1, np.int64)
     by = np.empty(n, np.int64)
     parent = np.empty(n, np.int64)
-    queue = np.empty((2 * size, 3), np.int32)  # This is a deque. Edges that do not count go to the front.
+    # This is a deque. Edges that do not count go to the front.
+    queue = np.empty((2 * size, 3), np.int32)
     steps = used = 0
     for pair in range(len(pairs)):
         if steps > limit or used + n > len(edges_out):

@@ -1,15 +1,18 @@
-"""A depth-first search for an interleaving of sessions in which every read returns the latest write.
+"""A depth-first search for an interleaving of sessions in which every read returns the latest
+write.
 
-Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.causal`. `steps` has shape (n, 4): kind, key, value and
-source. The state is each chain's position (`cursor`) and each key's last write (`current`, -1 for the initial value).
-These rules keep the search small:
+Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.causal`. `steps` has shape (n, 4):
+kind, key, value and source. The state is each chain's position (`cursor`) and each key's last write
+(`current`, -1 for the initial value). These rules keep the search small:
 
 * A read that fits is taken at once, since it changes nothing.
 * A write never overwrites a value that a read with a known source has yet to see.
-* A write is *safe* if it overwrites no such value, all its reads can follow at once, and its key has no ambiguous
-  read. Any valid continuation can be reordered to start with it and its reads, so nothing else needs to be tried.
-* A dead-end state is remembered exactly, as the cursors and the values of keys with ambiguous reads. For any other
-  key, either no read needs its last write any more, or the cursors determine it.
+* A write is *safe* if it overwrites no such value, all its reads can follow at once, and its key
+  has no ambiguous read. Any valid continuation can be reordered to start with it and its reads, so
+  nothing else needs to be tried.
+* A dead-end state is remembered exactly, as the cursors and the values of keys with ambiguous
+  reads. For any other key, either no read needs its last write any more, or the cursors determine
+  it.
 
 `branches` holds the length of the order at each branch and the rank of the last choice tried there.
 """
@@ -25,8 +28,9 @@ Array = NDArray[np.int32]
 Wide = NDArray[np.int64]
 
 WRITE, OPEN, READ, EITHER, BLANK, FREE = range(6)
-"""The kinds of steps: a write; a write that may never have happened; a read of one known write; a read of any write
-of its value; the same or of the initial value; and a read that constrains nothing.
+"""The kinds of steps: a write; a write that may never have happened; a read of one known write; a
+read of any write of its value; the same or of the initial value; and a read that constrains
+nothing.
 """
 
 KIND, KEY, VALUE, SOURCE = range(4)
@@ -35,12 +39,14 @@ KIND, KEY, VALUE, SOURCE = range(4)
 COUNT, DEPTH, STEPS, STATES, LONGEST, PHASE = range(6)
 PROGRESS = 6
 
-# The phases: take every step that needs no choice; go back to the last branch and make the next choice there.
+# The phases: take every step that needs no choice; go back to the last branch and make the next
+# choice there.
 ADVANCE = 0
 CHOOSE = 1
 
 LEFT, FOUND, EXCLUDED, FULL = range(4)
-"""How a run ended: out of steps; with a complete order; with every order ruled out; out of space for states."""
+"""How a run ended: out of steps; with a complete order; with every order ruled out; out of space
+for states."""
 
 TRIED = 16
 """How many writes, in order of rank, are tested for being safe."""
@@ -73,7 +79,10 @@ def is_blocked(u: int, nodes: Array, heads: Array, edges: Array, cursor: Array) 
 
 @kernel
 def pending_index(u: int, steps: Array) -> int:
-    """The index in `pending` that counts a read, or -1. Initial values are counted after all the writes."""
+    """The index in `pending` that counts a read, or -1.
+
+    Initial values are counted after all the writes.
+    """
     if steps[u, KIND] != READ:
         return -1
     return int(steps[u, SOURCE]) if steps[u, SOURCE] >= 0 else len(steps) + int(steps[u, KEY])
@@ -100,7 +109,11 @@ def take_reads(
         before = count
         while cursor[c] < starts[c + 1]:
             u = cursor[c]
-            if steps[u, KIND] <= OPEN or not fits(u, steps, current) or is_blocked(u, nodes, heads, edges, cursor):
+            if (
+                steps[u, KIND] <= OPEN
+                or not fits(u, steps, current)
+                or is_blocked(u, nodes, heads, edges, cursor)
+            ):
                 break
             place = pending_index(u, steps)
             if place >= 0:
@@ -126,7 +139,9 @@ def next_write(
     rank: Array,
     above: int,
 ) -> int:
-    """The enabled write with the least rank over `above` that overwrites nothing still awaited, or -1."""
+    """The enabled write with the least rank over `above` that overwrites nothing still awaited, or
+    -1.
+    """
     best = -1
     n = len(steps)
     for c in range(len(cursor)):
@@ -136,7 +151,9 @@ def next_write(
         if best >= 0 and rank[u] > rank[best]:
             continue
         now = current[steps[u, KEY]]
-        if pending[now if now >= 0 else n + steps[u, KEY]] > 0 or is_blocked(u, nodes, heads, edges, cursor):
+        if pending[now if now >= 0 else n + steps[u, KEY]] > 0 or is_blocked(
+            u, nodes, heads, edges, cursor
+        ):
             continue
         best = u
     return best
@@ -144,9 +161,19 @@ def next_write(
 
 @kernel
 def put(
-    u: int, nodes: Array, steps: Array, cursor: Array, current: Array, hidden: Array, order: Array, count: int
+    u: int,
+    nodes: Array,
+    steps: Array,
+    cursor: Array,
+    current: Array,
+    hidden: Array,
+    order: Array,
+    count: int,
 ) -> None:
-    """Appends a write to the order at position `count`. hidden: for each position, the write that it replaced."""
+    """Appends a write to the order at position `count`.
+
+    hidden: for each position, the write that it replaced.
+    """
     key = steps[u, KEY]
     hidden[count] = current[key]
     current[key] = u
@@ -184,12 +211,15 @@ def hash_state(state: Array) -> int:
     """A 40-bit hash of a state."""
     code = 0
     for i in range(len(state)):
-        code = ((code ^ (int(state[i]) + 2)) * 1000003) & 0xFFFFFFFFFF  # The mask keeps the product from overflowing.
+        # The mask keeps the product from overflowing.
+        code = ((code ^ (int(state[i]) + 2)) * 1000003) & 0xFFFFFFFFFF
     return code ^ (code >> 17)
 
 
 @kernel
-def describe(cursor: Array, current: Array, steps: Array, open_keys: Array, state_out: Array) -> int:
+def describe(
+    cursor: Array, current: Array, steps: Array, open_keys: Array, state_out: Array
+) -> int:
     """Writes the state in the form that is remembered, and returns its hash."""
     k = len(cursor)
     for i in range(k):
@@ -219,7 +249,9 @@ def find(state: Array, code: int, states: Array, table: Array) -> int:
 
 @kernel
 def enter(states: Array, count: int, table_out: Array) -> None:
-    """Inserts the first states into an empty table, whose size is a power of two larger than their number."""
+    """Inserts the first states into an empty table, whose size is a power of two larger than their
+    number.
+    """
     mask = len(table_out) - 1
     for row in range(count):
         slot = hash_state(states[row]) & mask
@@ -277,13 +309,17 @@ def run(
         count = progress[COUNT]
         depth = progress[DEPTH]
         if progress[PHASE] == ADVANCE:
-            count = take_reads(starts, nodes, steps, heads, edges, cursor, current, pending, order, count)
+            count = take_reads(
+                starts, nodes, steps, heads, edges, cursor, current, pending, order, count
+            )
             progress[COUNT] = count
             safe = False
             above = -1
             looked = 0
             while not safe and looked < TRIED:
-                u = next_write(starts, nodes, steps, heads, edges, cursor, current, pending, rank, above)
+                u = next_write(
+                    starts, nodes, steps, heads, edges, cursor, current, pending, rank, above
+                )
                 if u < 0:
                     break
                 above = rank[u]
@@ -293,7 +329,9 @@ def run(
                 put(u, nodes, steps, cursor, current, hidden, order, count)
                 after = count + 1
                 if pending[u] > 0:
-                    after = take_reads(starts, nodes, steps, heads, edges, cursor, current, pending, order, after)
+                    after = take_reads(
+                        starts, nodes, steps, heads, edges, cursor, current, pending, order, after
+                    )
                 if pending[u] == 0:
                     progress[COUNT] = after
                     safe = True
@@ -320,7 +358,18 @@ def run(
             mark = branches[depth - 1, 0]
             undo(mark, nodes, steps, cursor, current, pending, hidden, order, count)
             progress[COUNT] = mark
-            u = next_write(starts, nodes, steps, heads, edges, cursor, current, pending, rank, branches[depth - 1, 1])
+            u = next_write(
+                starts,
+                nodes,
+                steps,
+                heads,
+                edges,
+                cursor,
+                current,
+                pending,
+                rank,
+                branches[depth - 1, 1],
+            )
             if u >= 0:
                 branches[depth - 1, 1] = rank[u]
                 put(u, nodes, steps, cursor, current, hidden, order, mark)

@@ -1,4 +1,7 @@
-"""Parses vector clocks written as JSON objects, such as ``{"n1": 3, "n2": 1}``, in bulk. Quotes may be escaped."""
+"""Parses vector clocks written as JSON objects, such as ``{"n1": 3, "n2": 1}``, in bulk.
+
+Quotes may be escaped.
+"""
 
 from __future__ import annotations
 
@@ -20,20 +23,29 @@ def blank(text: Array, i: int, end: int) -> int:
 
 
 @kernel
-def name_number(text: Array, start: int, end: int, hashed: int, table: Array, names_out: Array, known: int) -> int:
-    """The number of a name. A new name is added as number `known`, or gives -1 if there is no space.
+def name_number(
+    text: Array, start: int, end: int, hashed: int, table: Array, names_out: Array, known: int
+) -> int:
+    """The number of a name.
 
-    table: int64: an open-addressing hash table of numbers + 1, with 0 for a free slot. Its size is a power of two and
-        more than twice that of `names_out`.
+    A new name is added as number `known`, or gives -1 if there is no space.
+
+    table: int64: an open-addressing hash table of numbers + 1, with 0 for a free slot. Its size is
+        a power of two and more than twice that of `names_out`.
     """
     size = len(table)
-    place = (hashed * 0x61C88647 >> 28) & (size - 1)  # Similar names would otherwise crowd into neighboring slots.
+    # Similar names would otherwise crowd into neighboring slots.
+    place = (hashed * 0x61C88647 >> 28) & (size - 1)
     while table[place] > 0:
         k = table[place] - 1
         other = names_out[k, 0]
         length = names_out[k, 1] - other
         i = 0
-        while length == end - start and i < length and text[(other + i) & UNSIGNED] == text[(start + i) & UNSIGNED]:
+        while (
+            length == end - start
+            and i < length
+            and text[(other + i) & UNSIGNED] == text[(start + i) & UNSIGNED]
+        ):
             i += 1
         if length == end - start and i == length:
             return int(k)
@@ -57,7 +69,9 @@ def json_clocks(
     end_out: Array,
     bad_out: Array,
 ) -> int:
-    """Parses the entries of all clocks into flat arrays. Returns the number of names, or -1 if they do not fit.
+    """Parses the entries of all clocks into flat arrays.
+
+    Returns the number of names, or -1 if they do not fit.
 
     Parameters
     ----------
@@ -66,7 +80,8 @@ def json_clocks(
     table, names_out: see `name_number`. The table is zero on entry.
     name_out, value_out: int32 and int64, with space for as many entries as the text has colons.
     end_out: int64, shape (n,): the number of entries up to and including each clock.
-    bad_out: bool, shape (n,): true if a clock is not an object of numbers or is written unusually. It gets no entries.
+    bad_out: bool, shape (n,): true if a clock is not an object of numbers or is written unusually.
+        It gets no entries.
     """
     known = 0
     count = 0
@@ -97,7 +112,8 @@ def json_clocks(
             i = blank(text, i + 1, end)
             digits = i
             value = 0
-            limit = min(end, i + (18 if i < end and text[i] == 57 else 19))  # so that it fits in 64 bits
+            # so that it fits in 64 bits
+            limit = min(end, i + (18 if i < end and text[i] == 57 else 19))
             while i < limit and 48 <= text[i & UNSIGNED] <= 57:
                 value = value * 10 + (int(text[i & UNSIGNED]) - 48)
                 i += 1

@@ -9,8 +9,9 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 DEPTH, OBJECTS, KEY, ARRAY, PLACE, LINE = range(6)
-"""The entries of `state` between blocks: open brackets; how many of them are braces; whether the last string was the
-key; the depth of the array of records (0 if none is open); the offset at which to resume; and its line, from 1.
+"""The entries of `state` between blocks: open brackets; how many of them are braces; whether the
+last string was the key; the depth of the array of records (0 if none is open); the offset at which
+to resume; and its line, from 1.
 """
 # Markers in place of a record count: a document ends here; a line ends in the middle of a document.
 DOCUMENT = 0
@@ -19,7 +20,9 @@ TORN = -1
 
 @kernel
 def string_end(text: Array, i: int, by_line: int) -> int:
-    """The offset of a string's closing quote, or of the end of the line or the text if that comes first."""
+    """The offset of a string's closing quote, or of the end of the line or the text if that comes
+    first.
+    """
     escaped = -1
     for at in range(i, len(text)):
         if (text[at] == 34 or (text[at] == 10 and by_line)) and at != escaped:
@@ -51,13 +54,21 @@ def add_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> i
 
 @kernel
 def record_runs(
-    text: Array, key: Array, by_line: int, longest: int, state: Array, runs_out: Array, line_out: Array
+    text: Array,
+    key: Array,
+    by_line: int,
+    longest: int,
+    state: Array,
+    runs_out: Array,
+    line_out: Array,
 ) -> int:
-    """Finds the runs of records in the text, resuming from `state`. Returns the number of entries in `runs_out`.
+    """Finds the runs of records in the text, resuming from `state`.
 
-    Records are the objects in arrays named `key` or, without a key, the objects enclosed only by arrays. A run is a
-    stretch of adjacent records. An incomplete record or string is left for the next call, whose text must start at
-    PLACE.
+    Returns the number of entries in `runs_out`.
+
+    Records are the objects in arrays named `key` or, without a key, the objects enclosed only by
+    arrays. A run is a stretch of adjacent records. An incomplete record or string is left for the
+    next call, whose text must start at PLACE.
 
     Parameters
     ----------
@@ -65,7 +76,8 @@ def record_runs(
     by_line: 1 if every line is a separate document.
     longest: the size in bytes at which a run is closed.
     state: int64, shape (6,); see above.
-    runs_out: int64, shape (m, 3): start, end and number of records. It must have space for all runs.
+    runs_out: int64, shape (m, 3): start, end and number of records. It must have space for all
+        runs.
     line_out: int64: the line of each record. It must have space for all records.
     """
     depth = int(state[DEPTH])
@@ -107,7 +119,11 @@ def record_runs(
                 depth = objects = was_key = array = held = 0
                 start = -1
         elif c == 123 or c == 91:
-            if start < 0 and c == 123 and (depth == array if array else len(key) == 0 and depth > 0 and objects == 0):
+            if (
+                start < 0
+                and c == 123
+                and (depth == array if array else len(key) == 0 and depth > 0 and objects == 0)
+            ):
                 start = i - 1
                 first_line = line
                 around = depth

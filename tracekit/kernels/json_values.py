@@ -1,7 +1,10 @@
-"""Validates JSON in bulk, and splits objects into their members and lists into their elements. O(bytes).
+"""Validates JSON in bulk, and splits objects into their members and lists into their elements.
 
-It accepts nothing that a strict parser rejects. It refuses some valid but rare JSON, which is left to that parser:
-deep nesting, ``-0``, numbers that are huge or just below -2^63, and objects that are split and repeat a key.
+O(bytes).
+
+It accepts nothing that a strict parser rejects. It refuses some valid but rare JSON, which is left
+to that parser: deep nesting, ``-0``, numbers that are huge or just below -2^63, and objects that
+are split and repeat a key.
 """
 
 from __future__ import annotations
@@ -136,7 +139,10 @@ def after_colon(text: Array, i: int, end: int) -> int:
 
 @kernel
 def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
-    """The offset after the list or object at `i`, or -1. stack: int64, shape (MAX_DEPTH,): scratch space."""
+    """The offset after the list or object at `i`, or -1.
+
+    stack: int64, shape (MAX_DEPTH,): scratch space.
+    """
     depth = 0
     while i >= 0 and depth < MAX_DEPTH:
         c = byte(text, i, end)
@@ -168,7 +174,9 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
 
 @kernel
 def value_at(text: Array, i: int, end: int, stack: Array) -> tuple[int, int, int]:
-    """Returns the offset after the value at `i`, its type, and its number if it is an INTEGER or a BOOL."""
+    """Returns the offset after the value at `i`, its type, and its number if it is an INTEGER or a
+    BOOL.
+    """
     c = byte(text, i, end)
     if c != 91 and c != 123:
         return scalar_at(text, i, end)
@@ -187,13 +195,17 @@ def members(
     kind_out: Array,
     cells_out: Array,
 ) -> int:
-    """Splits objects into one row of cells for each key. Returns the number of keys, or -1 if they do not fit.
+    """Splits objects into one row of cells for each key.
+
+    Returns the number of keys, or -1 if they do not fit.
 
     Parameters
     ----------
     text, words: valid UTF-8; see `edn.same_bytes`.
-    spans: int64, shape (n, 2): the start and end of each object, which may have whitespace around it.
-    keys: int64, shape (k + 1, 5), zero on entry, as in `edn.scan`. The span of a key includes its quotes.
+    spans: int64, shape (n, 2): the start and end of each object, which may have whitespace around
+        it.
+    keys: int64, shape (k + 1, 5), zero on entry, as in `edn.scan`. The span of a key includes its
+        quotes.
     good_out: bool, shape (n,): whether the object was accepted. If not, its cells are meaningless.
     kind_out: int8, shape (k, n), ABSENT on entry.
     cells_out: int64, shape (k, n, 3): the start, end and number of each value that is not ABSENT.
@@ -245,15 +257,24 @@ def members(
 
 @kernel
 def elements(
-    text: Array, spans: Array, stack: Array, listed: int, count_out: Array, kind_out: Array, cells_out: Array
+    text: Array,
+    spans: Array,
+    stack: Array,
+    listed: int,
+    count_out: Array,
+    kind_out: Array,
+    cells_out: Array,
 ) -> int:
-    """Splits valid lists into their elements, or else validates one value in each span. Returns the number of cells.
+    """Splits valid lists into their elements, or else validates one value in each span.
+
+    Returns the number of cells.
 
     Parameters
     ----------
     listed: whether the spans are lists.
     count_out: int64, shape (n,): the number of cells for each span.
-    kind_out, cells_out: shapes (m,) and (m, 3), as in `members`. They must have space for all cells.
+    kind_out, cells_out: shapes (m,) and (m, 3), as in `members`. They must have space for all
+        cells.
     """
     total = 0
     for row in range(len(spans)):

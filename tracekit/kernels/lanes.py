@@ -1,4 +1,6 @@
-"""Lays out intervals: overlapping ones on as few lanes as possible, and nested ones inside each other."""
+"""Lays out intervals: overlapping ones on as few lanes as possible, and nested ones inside each
+other.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +17,11 @@ def lanes(ends: Array, owner: Array, lane_out: Array, free: Array, below: Array)
 
     Parameters
     ----------
-    ends: int64, shape (2 m,), in time order: 2 k for the start of interval k, and 2 k + 1 for its end.
+    ends: int64, shape (2 m,), in time order: 2 k for the start of interval k, and 2 k + 1 for its
+        end.
     owner, lane_out: int64, shape (m,).
-    free, below: int64, -1 on entry: the top of each owner's stack of free lanes, and the lane below each lane.
+    free, below: int64, -1 on entry: the top of each owner's stack of free lanes, and the lane below
+        each lane.
     """
     count = 0
     for i in range(len(ends)):
@@ -45,7 +49,8 @@ def brackets(owner: Array, opens: Array, close_out: Array, stack: Array) -> None
     ----------
     owner: int64, shape (m,), sorted, with each owner's brackets in order.
     opens: bool, shape (m,).
-    close_out: int64, shape (m,). It is left unchanged for closing brackets and for those that are never closed.
+    close_out: int64, shape (m,). It is left unchanged for closing brackets and for those that are
+        never closed.
     stack: int64, shape (m,).
     """
     depth = 0
@@ -62,9 +67,11 @@ def brackets(owner: Array, opens: Array, close_out: Array, stack: Array) -> None
 
 @kernel
 def enclosing(owner: Array, end: Array, parent_out: Array) -> None:
-    """For each interval, finds the last earlier one of the same owner that does not end before it, or -1. O(m).
+    """For each interval, finds the last earlier one of the same owner that does not end before it,
+    or -1. O(m).
 
-    owner, end, parent_out: int64, shape (m,), sorted by owner and then by start, with longer intervals first.
+    owner, end, parent_out: int64, shape (m,), sorted by owner and then by start, with longer
+        intervals first.
     """
     for i in range(len(owner)):
         parent = i - 1 if i and owner[i] == owner[i - 1] else -1

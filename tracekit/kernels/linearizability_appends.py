@@ -1,7 +1,8 @@
 """Splits the strings that reads returned into a put and the appends after it.
 
-`calls` has one row per operation, sorted by key, then kind, then time: reads by their end, and the others by their
-start. `text` holds the strings. A *chain* is a put, the appends that reads showed after it, and those reads.
+`calls` has one row per operation, sorted by key, then kind, then time: reads by their end, and the
+others by their start. `text` holds the strings. A *chain* is a put, the appends that reads showed
+after it, and those reads.
 """
 
 from __future__ import annotations
@@ -16,17 +17,20 @@ Text = NDArray[np.uint8]
 
 PUT, APPEND, CRASHED_APPEND, READ, KINDS = 0, 1, 2, 3, 4
 
-# The fields of `calls`. OFFSET and SIZE locate the string in `text`. NIL is 1 for a put or a read of nil.
+# The fields of `calls`. OFFSET and SIZE locate the string in `text`. NIL is 1 for a put or a read
+# of nil.
 START, END, OFFSET, SIZE, NIL = 0, 1, 2, 3, 4
 
-# The fields of `chains`. ROOT is the put of the operation's chain, or -1, and LENGTH the length of the string after it.
-# PARENT is the update before an append. For a put, TIP is the last update of its chain, SPELLED the offset of the
-# string after that update, and SINCE the latest start among the updates. For an append, REACH is the latest end so far.
+# The fields of `chains`. ROOT is the put of the operation's chain, or -1, and LENGTH the length of
+# the string after it. PARENT is the update before an append. For a put, TIP is the last update of
+# its chain, SPELLED the offset of the string after that update, and SINCE the latest start among
+# the updates. For an append, REACH is the latest end so far.
 ROOT, LENGTH, PARENT, TIP, SPELLED, SINCE, REACH = 0, 1, 2, 3, 4, 5, 6
 FIELDS = 7
 
 STEPS_PER_CALL = 500
-"""The candidates that may be compared for each operation of a key, on average. This keeps the time linear."""
+"""The candidates that may be compared for each operation of a key, on average. This keeps the time
+linear."""
 
 
 @kernel
@@ -42,7 +46,9 @@ def same(text: Text, one: int, other: int, size: int) -> bool:
 
 @kernel
 def continues(calls: Array, chains: Array, text: Text, append: int, read: int, length: int) -> bool:
-    """Whether an append is in no chain yet, and its piece follows the first `length` bytes of a read."""
+    """Whether an append is in no chain yet, and its piece follows the first `length` bytes of a
+    read.
+    """
     size = calls[SIZE, append]
     if chains[ROOT, append] >= 0 or size == 0 or length + size > calls[SIZE, read]:
         return False
@@ -51,11 +57,20 @@ def continues(calls: Array, chains: Array, text: Text, append: int, read: int, l
 
 @kernel
 def next_append(
-    calls: Array, chains: Array, text: Text, limits: Array, read: int, length: int, since: int, steps: Array
+    calls: Array,
+    chains: Array,
+    text: Text,
+    limits: Array,
+    read: int,
+    length: int,
+    since: int,
+    steps: Array,
 ) -> int:
-    """The append that most likely follows the first `length` bytes of a read, and did not end before `since`; or -1.
+    """The append that most likely follows the first `length` bytes of a read, and did not end
+    before `since`; or -1.
 
-    It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends first.
+    It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends
+    first.
     """
     low = limits[APPEND]
     high = limits[CRASHED_APPEND]
@@ -86,8 +101,13 @@ def next_append(
 
 
 @kernel
-def joins(calls: Array, chains: Array, text: Text, limits: Array, put: int, read: int, steps: Array) -> bool:
-    """Whether a read returned a string of a put's chain. The chain is extended as far as the read shows."""
+def joins(
+    calls: Array, chains: Array, text: Text, limits: Array, put: int, read: int, steps: Array
+) -> bool:
+    """Whether a read returned a string of a put's chain.
+
+    The chain is extended as far as the read shows.
+    """
     size = calls[SIZE, read]
     tip = chains[TIP, put]
     since = chains[SINCE, put]
@@ -138,22 +158,31 @@ def split_reads(calls: Array, text: Text, bounds: Array, chains: Array) -> None:
             chains[REACH, append] = calls[END, append]
             if append > bounds[first + APPEND]:
                 chains[REACH, append] = max(calls[END, append], chains[REACH, append - 1])
-        # The puts below limits[PUT] and the crashed appends below limits[READ] began before the read ended.
+        # The puts below limits[PUT] and the crashed appends below limits[READ] began before the
+        # read ended.
         limits[PUT] = bounds[first + PUT]
         limits[APPEND] = bounds[first + APPEND]
         limits[CRASHED_APPEND] = bounds[first + CRASHED_APPEND]
         limits[READ] = bounds[first + CRASHED_APPEND]
         steps[0] = STEPS_PER_CALL * (bounds[first + KINDS] - bounds[first])
         for read in range(bounds[first + READ], bounds[first + KINDS]):
-            while limits[PUT] < bounds[first + APPEND] and calls[START, limits[PUT]] <= calls[END, read]:
+            while (
+                limits[PUT] < bounds[first + APPEND]
+                and calls[START, limits[PUT]] <= calls[END, read]
+            ):
                 limits[PUT] += 1
-            while limits[READ] < bounds[first + READ] and calls[START, limits[READ]] <= calls[END, read]:
+            while (
+                limits[READ] < bounds[first + READ]
+                and calls[START, limits[READ]] <= calls[END, read]
+            ):
                 limits[READ] += 1
             put = limits[PUT] - 1
             overwritten = calls[START, bounds[first]]
             while put >= bounds[first] and steps[0] > 0:
                 steps[0] -= 1
-                if calls[END, put] >= overwritten and joins(calls, chains, text, limits, put, read, steps):
+                if calls[END, put] >= overwritten and joins(
+                    calls, chains, text, limits, put, read, steps
+                ):
                     chains[ROOT, read] = put
                     chains[LENGTH, read] = calls[SIZE, read]
                     break
@@ -166,7 +195,9 @@ def split_reads(calls: Array, text: Text, bounds: Array, chains: Array) -> None:
 
 @kernel
 def first_conflicts(order: Array, key: Array, start: Array, end: Array, time_out: Array) -> None:
-    """Lowers each key's time to the end of every operation that the order puts after one that began later than that."""
+    """Lowers each key's time to the end of every operation that the order puts after one that began
+    later than that.
+    """
     latest = 0
     for position in range(len(order)):
         row = order[position]

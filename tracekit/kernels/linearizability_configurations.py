@@ -1,4 +1,7 @@
-"""Sets of configurations, stored as rows with two hash tables. Dominated configurations are dropped."""
+"""Sets of configurations, stored as rows with two hash tables.
+
+Dominated configurations are dropped.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +14,18 @@ from .linearizability_transitions import mix
 
 Array = NDArray[np.int64]
 
-# The columns of a configuration, followed by its `free` masks and then its `need` masks. BUCKET and HEAD are two hash
-# tables stored alongside the rows: one of whole rows, and one of the last row for each value. PLACE and AMONG are the
-# row's slots in them. LINK is the previous row with the same value, plus 1.
+# The columns of a configuration, followed by its `free` masks and then its `need` masks. BUCKET and
+# HEAD are two hash tables stored alongside the rows: one of whole rows, and one of the last row for
+# each value. PLACE and AMONG are the row's slots in them. LINK is the previous row with the same
+# value, plus 1.
 VALUE_OF, NODE, PLACE, BUCKET, AMONG, HEAD, LINK, MASKS = 0, 1, 2, 3, 4, 5, 6, 7
 
 MAX_SCANNED = 256
 """How many earlier configurations with the same value a new one is compared with."""
 
 UNANSWERED_COST = 3
-"""In a score, an operation that never completes counts this many times, because it could have served at any time."""
+"""In a score, an operation that never completes counts this many times, because it could have
+served at any time."""
 
 
 @kernel
@@ -34,7 +39,9 @@ def copy_row(source: Array, side: int, row: int, target: Array, new_side: int, n
 
 @kernel
 def dominates(configs: Array, side: int, row: int, other: int, words: int) -> bool:
-    """Whether a configuration needs no more and has no less free than another with the same value."""
+    """Whether a configuration needs no more and has no less free than another with the same
+    value.
+    """
     for w in range(MASKS, MASKS + words):
         less_free = configs[side, other, w] & ~configs[side, row, w]
         more_need = configs[side, row, w + words] & ~configs[side, other, w + words]
@@ -57,7 +64,10 @@ def find_value(configs: Array, side: int, value: int) -> int:
     """The slot of a value in the table HEAD, or the empty slot where it belongs."""
     size = configs.shape[1]
     among = mix(value, 0) & (size - 1)
-    while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
+    while (
+        configs[side, among, HEAD] > 0
+        and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value
+    ):
         among = (among + 1) & (size - 1)
     return int(among)
 
@@ -81,7 +91,10 @@ def merge(configs: Array, side: int, row: int, words: int) -> None:
 
 @kernel
 def insert(configs: Array, side: int, count: int, words: int) -> bool:
-    """Adds the row `count` to its set's hash tables. Returns False if the set has an equal or dominating row."""
+    """Adds the row `count` to its set's hash tables.
+
+    Returns False if the set has an equal or dominating row.
+    """
     size = configs.shape[1]
     last = MASKS + 2 * words
     place = hash_row(configs, side, count) & (size - 1)
@@ -123,7 +136,10 @@ def forget(configs: Array, side: int, count: int) -> None:
 
 @kernel
 def rehash(configs: Array, side: int, count: int, words: int) -> int:
-    """Rebuilds a set's hash tables from its first rows, dropping duplicates. Returns how many remain."""
+    """Rebuilds a set's hash tables from its first rows, dropping duplicates.
+
+    Returns how many remain.
+    """
     kept = 0
     for row in range(count):
         if configs[side, row, VALUE_OF] < 0:
@@ -137,7 +153,10 @@ def rehash(configs: Array, side: int, count: int, words: int) -> int:
 
 @kernel
 def prune(configs: Array, side: int, count: int, words: int) -> int:
-    """Drops the rows that a later one dominates, since `insert` checks only earlier ones. Returns how many remain."""
+    """Drops the rows that a later one dominates, since `insert` checks only earlier ones.
+
+    Returns how many remain.
+    """
     for row in range(count):
         other = configs[side, configs[side, row, AMONG], HEAD] - 1
         scanned = 0
@@ -180,7 +199,10 @@ def count_bits(word: int) -> int:
 
 @kernel
 def score(configs: Array, side: int, count: int, unanswered: Array, scores_out: Array) -> None:
-    """Scores what each configuration has used up or still needs, unlike others. A lower score leaves more options."""
+    """Scores what each configuration has used up or still needs, unlike others.
+
+    A lower score leaves more options.
+    """
     words = len(unanswered)
     for w in range(words):
         free_in_some = 0
@@ -191,7 +213,9 @@ def score(configs: Array, side: int, count: int, unanswered: Array, scores_out: 
         for row in range(count):
             used = free_in_some & ~configs[side, row, MASKS + w]
             needed = configs[side, row, MASKS + words + w] & ~needed_in_all
-            scores_out[row] += count_bits(used & ~unanswered[w]) + count_bits(needed & ~unanswered[w])
+            scores_out[row] += count_bits(used & ~unanswered[w]) + count_bits(
+                needed & ~unanswered[w]
+            )
             scores_out[row] += UNANSWERED_COST * count_bits(used & unanswered[w])
 
 

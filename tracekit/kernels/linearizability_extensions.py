@@ -1,4 +1,7 @@
-"""Extends one configuration of `linearizability_search` by one open operation. That file explains the rules."""
+"""Extends one configuration of `linearizability_search` by one open operation.
+
+That file explains the rules.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,19 @@ from .linearizability_layout import (
     WORDS,
     WORK_MASKS,
 )
-from .linearizability_transitions import AFTER, EFFECT, PLAIN, SAME, SLOT, STAYS, UNTABLED, VALUE, fits, lookup, step
+from .linearizability_transitions import (
+    AFTER,
+    EFFECT,
+    PLAIN,
+    SAME,
+    SLOT,
+    STAYS,
+    UNTABLED,
+    VALUE,
+    fits,
+    lookup,
+    step,
+)
 
 Array = NDArray[np.int64]
 Branch = tuple[int, int, int, bool]
@@ -45,7 +60,10 @@ def mask_at(progress: Array, mask: int) -> int:
 
 @kernel
 def open_operation(progress: Array, work: Array, position: int) -> int:
-    """The open operation at a position. The pending ones come first, and then those of the reserve."""
+    """The open operation at a position.
+
+    The pending ones come first, and then those of the reserve.
+    """
     if position < progress[PENDING]:
         return int(work[position])
     return int(work[progress[SLOTS] - 1 - position + progress[PENDING]])
@@ -62,17 +80,27 @@ def is_free(progress: Array, actions: Array, configs: Array, row: int, op: int) 
 def is_needed(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
     """Whether an open operation must still take effect, or be satisfied, in a configuration."""
     slot = actions[op, SLOT]
-    return bool(configs[progress[SIDE], row, MASKS + progress[WORDS] + slot // BITS] & (1 << (slot % BITS)))
+    return bool(
+        configs[progress[SIDE], row, MASKS + progress[WORDS] + slot // BITS] & (1 << (slot % BITS))
+    )
 
 
 @kernel
-def has_transitions(progress: Array, actions: Array, work: Array, state: int, transitions: Array) -> bool:
-    """Whether the table has every open observer's transition from a state. If not, sets STATE and ARGUMENT."""
+def has_transitions(
+    progress: Array, actions: Array, work: Array, state: int, transitions: Array
+) -> bool:
+    """Whether the table has every open observer's transition from a state.
+
+    If not, sets STATE and ARGUMENT.
+    """
     if not progress[LOOKED]:
         return True
     for position in range(progress[PENDING]):
         op = work[position]
-        if actions[op, EFFECT] == STAYS and lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED:
+        if (
+            actions[op, EFFECT] == STAYS
+            and lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED
+        ):
             progress[STATE] = state
             progress[ARGUMENT] = actions[op, VALUE]
             return False
@@ -114,7 +142,10 @@ def answer(
     state: int,
     hidden: int,
 ) -> None:
-    """Satisfies the open observers that fit a value. If the value was hidden, only those that were open then."""
+    """Satisfies the open observers that fit a value.
+
+    If the value was hidden, only those that were open then.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     observers = mask_at(progress, OBSERVERS)
@@ -135,7 +166,9 @@ def answer(
 
 @kernel
 def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
-    """Appends a copy of a configuration in which one operation is no longer free, and returns its row."""
+    """Appends a copy of a configuration in which one operation is no longer free, and returns its
+    row.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     new = progress[COUNT]
@@ -149,9 +182,18 @@ def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: 
 
 @kernel
 def child(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, op: int, state: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    row: int,
+    op: int,
+    state: int,
 ) -> int:
-    """Appends the configuration that results when an open operation takes effect, and returns its row."""
+    """Appends the configuration that results when an open operation takes effect, and returns its
+    row.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     new = copy_without(progress, actions, configs, row, op)
@@ -168,7 +210,9 @@ def child(
 
 @kernel
 def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
-    """Logs a step if there is space: the operation, or -1 - operation if it was hidden, and the value."""
+    """Logs a step if there is space: the operation, or -1 - operation if it was hidden, and the
+    value.
+    """
     logged = progress[LOGGED]
     if logged < len(log):
         log[logged, 0] = parent
@@ -189,7 +233,9 @@ def uncover(
     completing: int,
     positions: tuple[int, int],
 ) -> None:
-    """Satisfies a completing observer with each write, within the positions, that was hidden while both were open."""
+    """Satisfies a completing observer with each write, within the positions, that was hidden while
+    both were open.
+    """
     if not is_free(progress, actions, configs, row, completing):
         return
     side = progress[SIDE]
@@ -197,9 +243,13 @@ def uncover(
     progress[STAMP] += 1
     for position in range(positions[0], positions[1]):
         op = open_operation(progress, work, position)
-        if not actions[op, PLAIN] or not fits(actions, completing, actions[op, EFFECT], transitions):
+        if not actions[op, PLAIN] or not fits(
+            actions, completing, actions[op, EFFECT], transitions
+        ):
             continue
-        hidden = is_free(progress, actions, configs, row, op) and not is_needed(progress, actions, configs, row, op)
+        hidden = is_free(progress, actions, configs, row, op) and not is_needed(
+            progress, actions, configs, row, op
+        )
         if not hidden or work[stamps + actions[op, SAME]] == progress[STAMP]:
             continue
         work[stamps + actions[op, SAME]] = progress[STAMP]
@@ -212,7 +262,13 @@ def uncover(
 
 @kernel
 def enables(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, state: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    row: int,
+    state: int,
 ) -> bool:
     """Whether this value enables some free operation that inspects the value."""
     progress[STEPS] -= progress[RESERVE] // 8
@@ -227,7 +283,9 @@ def enables(
 
 @kernel
 def waits(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
-    """Whether an operation must wait for an earlier one of its own process that has not taken effect."""
+    """Whether an operation must wait for an earlier one of its own process that has not taken
+    effect.
+    """
     before = actions[op, AFTER]
     if before < 0 or actions[before, SLOT] < 0:
         return False
@@ -245,7 +303,10 @@ def branch(
     row: int,
     chosen: Branch,
 ) -> None:
-    """Adds one configuration. chosen: the operation, the new value, the completing operation, and if it is done."""
+    """Adds one configuration.
+
+    chosen: the operation, the new value, the completing operation, and if it is done.
+    """
     op, state, completing, done = chosen
     side = progress[SIDE]
     progress[STEPS] -= 4 + progress[WORDS]
@@ -275,8 +336,8 @@ def extend(
 ) -> int:
     """Extends one configuration by each possible next operation within the positions.
 
-    Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays. It is then called
-    again, and skips what it has already done.
+    Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays.
+    It is then called again, and skips what it has already done.
     """
     stamps = mask_at(progress, WORK_MASKS)
     observer = actions[completing, EFFECT] == STAYS
@@ -286,10 +347,17 @@ def extend(
         op = open_operation(progress, work, position)
         if actions[op, EFFECT] == STAYS or work[stamps + actions[op, SAME]] == progress[STAMP]:
             continue
-        if not is_free(progress, actions, configs, row, op) or waits(progress, actions, configs, row, op):
+        if not is_free(progress, actions, configs, row, op) or waits(
+            progress, actions, configs, row, op
+        ):
             continue
-        # After a merge, an operation that is free but not needed may have taken effect, so it stands for no other.
-        if position >= progress[PENDING] or actions[op, PLAIN] or is_needed(progress, actions, configs, row, op):
+        # After a merge, an operation that is free but not needed may have taken effect, so it
+        # stands for no other.
+        if (
+            position >= progress[PENDING]
+            or actions[op, PLAIN]
+            or is_needed(progress, actions, configs, row, op)
+        ):
             work[stamps + actions[op, SAME]] = progress[STAMP]
         nth = 0
         more = 1
@@ -306,11 +374,23 @@ def extend(
             nth += 1
             if not has_transitions(progress, actions, work, state, transitions):
                 return MISSING
-            if progress[COUNT] + 2 >= configs.shape[1] // 2 or progress[NEXT] + 2 >= configs.shape[1] // 2:
+            if (
+                progress[COUNT] + 2 >= configs.shape[1] // 2
+                or progress[NEXT] + 2 >= configs.shape[1] // 2
+            ):
                 return FULL
             done = op == completing or (observer and fits(actions, completing, state, transitions))
             idle = not done and actions[op, PLAIN]
             if idle and not enables(progress, actions, work, configs, transitions, row, state):
                 continue
-            branch(progress, actions, work, configs, transitions, log, row, (op, state, completing, done))
+            branch(
+                progress,
+                actions,
+                work,
+                configs,
+                transitions,
+                log,
+                row,
+                (op, state, completing, done),
+            )
     return HOLDS

@@ -1,13 +1,17 @@
-"""The arrays that the search for a linearization keeps between calls, and the reasons for which it stops."""
+"""The arrays that the search for a linearization keeps between calls, and the reasons for which it
+stops.
+"""
 
-# The entries of `progress`, which lets the sweep stop after any step and resume. First, where it is:
+# The entries of `progress`, which lets the sweep stop after any step and resume. First, where it
+# is:
 KEY = 0
 EVENT = 1
 STAGE = 2
 STEPS = 3
 """The steps that are left for this call."""
 
-# The two sets of configurations. SIDE has COUNT rows, and the other side gets the NEXT ones that survive a completion.
+# The two sets of configurations. SIDE has COUNT rows, and the other side gets the NEXT ones that
+# survive a completion.
 SIDE = 4
 COUNT = 5
 NEXT = 6
@@ -22,9 +26,10 @@ ROUND_END = 10
 SPARE_ROUNDS_LEFT = 11
 PEAK = 12
 
-# The open operations. `work` lists the PENDING ones, which will complete, from its start and by deadline. It lists
-# those of the RESERVE, which never complete, backward from position SLOTS. The VACANT slots follow, then the masks of
-# WORDS words that are named below, and then a STAMP for each class of equal operations.
+# The open operations. `work` lists the PENDING ones, which will complete, from its start and by
+# deadline. It lists those of the RESERVE, which never complete, backward from position SLOTS. The
+# VACANT slots follow, then the masks of WORDS words that are named below, and then a STAMP for each
+# class of equal operations.
 PENDING = 13
 RESERVE = 14
 VACANT = 15
@@ -60,7 +65,8 @@ PLAIN_WRITES, OBSERVERS, UNANSWERED = 0, 1, 2
 WORK_MASKS = 3
 BITS = 62
 
-# The columns of `keys`, which has one row per key. FINAL is the log entry of one final configuration.
+# The columns of `keys`, which has one row per key. FINAL is the log entry of one final
+# configuration.
 FIRST_EVENT, END_EVENT, INITIAL, VERDICT, FAILED_AT, FINAL = 0, 1, 2, 3, 4, 5
 KEY_COLUMNS = 6
 

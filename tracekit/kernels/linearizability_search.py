@@ -1,38 +1,45 @@
-"""Just-in-time linearization (Lowe 2017, after Wing & Gong 1993), as a breadth-first sweep over a history's events.
+"""Just-in-time linearization (Lowe 2017, after Wing & Gong 1993), as a breadth-first sweep over a
+history's events.
 
-A configuration describes what may be true just after an event: the object's value, and the status of the operations
-that are still open. Each open operation has a slot, which is one bit in each of two masks:
+A configuration describes what may be true just after an event: the object's value, and the status
+of the operations that are still open. Each open operation has a slot, which is one bit in each of
+two masks:
 
     need  it must still take effect, or be satisfied, before it completes
     free  it may still take effect
 
-An operation takes effect only when a completion forces it. At the completion of operation i, configurations are
-extended by sequences of open operations that end with i or, for an observer, with a value that satisfies it. These
-rules keep the sets small:
+An operation takes effect only when a completion forces it. At the completion of operation i,
+configurations are extended by sequences of open operations that end with i or, for an observer,
+with a value that satisfies it. These rules keep the sets small:
 
 * Observers (reads) change nothing, so they are satisfied as soon as the value fits.
-* A plain write *hides* others. Any open plain writes may have happened immediately before it, each followed by the
-  observers that its value satisfies. Which ones did is left open. The masks only record that an operation was open
-  at such a point: `need` is cleared for a plain write, and `free` is set for an observer, where it has no other
-  meaning. The question is settled when one of them completes unused. A write that completes hidden satisfies every
-  observer that was open at that point, for free. An observer that completes unsatisfied may use a hidden write,
-  which is then no longer free. The last such point serves them all, because each marked operation was open at it.
-* So a plain write in the middle of a sequence is useful only if it enables an operation that inspects the value.
-  Otherwise the next operation is also a plain write, and hides it.
-* Among equivalent open operations, the one that completes first goes first (by an exchange argument).
-* Observers that only the transition table can judge are handled the same way. Their transitions are looked up
-  before a configuration is written, so nothing is half done when the kernel returns to Python for a missing one.
-* A configuration dominates another with the same value if it needs no more and has no less free. The other is
-  dropped. This is only an optimization, so only a window of the set is scanned.
+* A plain write *hides* others. Any open plain writes may have happened immediately before it, each
+  followed by the observers that its value satisfies. Which ones did is left open. The masks only
+  record that an operation was open at such a point: `need` is cleared for a plain write, and `free`
+  is set for an observer, where it has no other meaning. The question is settled when one of them
+  completes unused. A write that completes hidden satisfies every observer that was open at that
+  point, for free. An observer that completes unsatisfied may use a hidden write, which is then no
+  longer free. The last such point serves them all, because each marked operation was open at it.
+* So a plain write in the middle of a sequence is useful only if it enables an operation that
+  inspects the value. Otherwise the next operation is also a plain write, and hides it.
+* Among equivalent open operations, the one that completes first goes first (by an exchange
+  argument).
+* Observers that only the transition table can judge are handled the same way. Their transitions are
+  looked up before a configuration is written, so nothing is half done when the kernel returns to
+  Python for a missing one.
+* A configuration dominates another with the same value if it needs no more and has no less free.
+  The other is dropped. This is only an optimization, so only a window of the set is scanned.
 
-Operations that never complete are the *reserve*. Each could double the number of configurations, so they are tried in
-rounds, after everything else: first no such operation, then one, then two.
+Operations that never complete are the *reserve*. Each could double the number of configurations, so
+they are tried in rounds, after everything else: first no such operation, then one, then two.
 
-The sweep is exact unless it is told otherwise. As a *beam*, it keeps only the most promising configurations, and stops
-the rounds soon after the first survivor. When *merging*, it replaces all configurations of a value by one that
-dominates them all, so it may accept too much but never too little.
+The sweep is exact unless it is told otherwise. As a *beam*, it keeps only the most promising
+configurations, and stops the rounds soon after the first survivor. When *merging*, it replaces all
+configurations of a value by one that dominates them all, so it may accept too much but never too
+little.
 
-The memory is two sets of configurations over the open operations. It does not grow with the length of the history.
+The memory is two sets of configurations over the open operations. It does not grow with the length
+of the history.
 """
 
 from __future__ import annotations
@@ -42,8 +49,26 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
-from .linearizability_configurations import MASKS, NODE, VALUE_OF, choose, forget, is_latest, prune, rehash
-from .linearizability_extensions import answer, copy_without, extend, is_free, is_needed, mask_at, survive, uncover
+from .linearizability_configurations import (
+    MASKS,
+    NODE,
+    VALUE_OF,
+    choose,
+    forget,
+    is_latest,
+    prune,
+    rehash,
+)
+from .linearizability_extensions import (
+    answer,
+    copy_without,
+    extend,
+    is_free,
+    is_needed,
+    mask_at,
+    survive,
+    uncover,
+)
 from .linearizability_layout import (
     ARGUMENT,
     BETWEEN_EVENTS,
@@ -89,7 +114,18 @@ from .linearizability_layout import (
     WORDS,
     WORK_MASKS,
 )
-from .linearizability_transitions import DEADLINE, EFFECT, PLAIN, REQUIRED, SLOT, STAYS, UNTABLED, VALUE, fits, lookup
+from .linearizability_transitions import (
+    DEADLINE,
+    EFFECT,
+    PLAIN,
+    REQUIRED,
+    SLOT,
+    STAYS,
+    UNTABLED,
+    VALUE,
+    fits,
+    lookup,
+)
 
 Array = NDArray[np.int64]
 
@@ -99,7 +135,8 @@ PRUNE_FROM = 32
 CANDIDATES = 4
 """A beam is chosen from up to this many times its width in survivors."""
 
-# A beam extends up to this many times its width in configurations at one completion; more while none survives.
+# A beam extends up to this many times its width in configurations at one completion; more while
+# none survives.
 QUEUED = 4
 QUEUED_IF_STUCK = 64
 
@@ -176,8 +213,13 @@ def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
 
 
 @kernel
-def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
-    """Opens an operation and adds it to every configuration. It may return MISSING, like `extend`."""
+def on_invoke(
+    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int
+) -> int:
+    """Opens an operation and adds it to every configuration.
+
+    It may return MISSING, like `extend`.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
@@ -198,7 +240,8 @@ def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, tran
             configs[side, row, MASKS + words + word] |= bit
         else:
             configs[side, row, MASKS + word] |= bit
-            # A plain write that never completes is not needed. Its bit only says that nothing could hide it yet.
+            # A plain write that never completes is not needed. Its bit only says that nothing could
+            # hide it yet.
             if not observer and (actions[op, REQUIRED] or actions[op, PLAIN]):
                 configs[side, row, MASKS + words + word] |= bit
     return HOLDS
@@ -206,7 +249,9 @@ def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, tran
 
 @kernel
 def release(progress: Array, actions: Array, configs: Array, op: int, word: int, bit: int) -> bool:
-    """Removes an operation if no configuration needs it or can still use it, and returns whether it did."""
+    """Removes an operation if no configuration needs it or can still use it, and returns whether it
+    did.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
@@ -230,9 +275,19 @@ def is_settled(progress: Array, actions: Array, configs: Array, row: int, op: in
 
 @kernel
 def resolve(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, row: int, op: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    row: int,
+    op: int,
 ) -> int:
-    """Computes the successors of one configuration by pending operations. It may return MISSING or FULL."""
+    """Computes the successors of one configuration by pending operations.
+
+    It may return MISSING or FULL.
+    """
     if is_settled(progress, actions, configs, row, op):
         survive(progress, actions, configs, row, op)
         return HOLDS
@@ -243,7 +298,8 @@ def resolve(
     if actions[op, EFFECT] == STAYS:
         uncover(progress, actions, work, configs, transitions, log, row, op, pending)
     elif row < progress[GIVEN] and not is_needed(progress, actions, configs, row, op):
-        # This applies only to configurations from before this event. In the others, this write would not come last.
+        # This applies only to configurations from before this event. In the others, this write
+        # would not come last.
         new = copy_without(progress, actions, configs, row, op)
         if actions[op, PLAIN]:
             answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
@@ -253,7 +309,14 @@ def resolve(
 
 @kernel
 def resolve_from_reserve(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, row: int, op: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    row: int,
+    op: int,
 ) -> int:
     """Computes the successors of one configuration by operations that never complete."""
     if is_settled(progress, actions, configs, row, op):
@@ -269,7 +332,9 @@ def resolve_from_reserve(
 
 @kernel
 def start_completion(progress: Array, configs: Array) -> None:
-    """Indexes the set again, since invocations have changed its rows, and puts it into the queues."""
+    """Indexes the set again, since invocations have changed its rows, and puts it into the
+    queues.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     forget(configs, side, progress[COUNT])
@@ -296,12 +361,18 @@ def has_enough(progress: Array) -> bool:
     """Whether the beam has examined all that its width allows for one completion."""
     if progress[NEXT] == 0:
         return bool(progress[QUEUE] >= longest_queue(progress))
-    return bool(progress[NEXT] >= CANDIDATES * progress[WIDTH] or progress[QUEUE] >= QUEUED * progress[WIDTH])
+    return bool(
+        progress[NEXT] >= CANDIDATES * progress[WIDTH]
+        or progress[QUEUE] >= QUEUED * progress[WIDTH]
+    )
 
 
 @kernel
 def start_round(progress: Array) -> bool:
-    """Lets every configuration use one more operation of the reserve. Returns False if the beam does without."""
+    """Lets every configuration use one more operation of the reserve.
+
+    Returns False if the beam does without.
+    """
     if progress[NEXT] > 0:
         if progress[SPARE_ROUNDS_LEFT] == 0:
             return False
@@ -312,22 +383,35 @@ def start_round(progress: Array) -> bool:
 
 @kernel
 def find_survivors(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, op: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    op: int,
 ) -> int:
-    """Extends configurations until the completing operation has taken effect, using the reserve as little as possible.
+    """Extends configurations until the completing operation has taken effect, using the reserve as
+    little as possible.
 
     Returns HOLDS when it is done, or else the reason to pause.
     """
     room = configs.shape[1] // 2 - progress[SLOTS] - 4
-    while progress[QUEUE] < progress[COUNT] or (progress[RESERVE] > 0 and progress[RESERVE_QUEUE] < progress[COUNT]):
+    while progress[QUEUE] < progress[COUNT] or (
+        progress[RESERVE] > 0 and progress[RESERVE_QUEUE] < progress[COUNT]
+    ):
         if progress[COUNT] > room or progress[NEXT] > room:
             return FULL
         if progress[STEPS] <= 0:
             return PAUSED
         progress[STEPS] -= 1
-        if progress[RESERVE_QUEUE] < progress[ROUND_END] and progress[COUNT] < longest_queue(progress):
+        if progress[RESERVE_QUEUE] < progress[ROUND_END] and progress[COUNT] < longest_queue(
+            progress
+        ):
             row = progress[RESERVE_QUEUE]
-            status = resolve_from_reserve(progress, actions, work, configs, transitions, log, row, op)
+            status = resolve_from_reserve(
+                progress, actions, work, configs, transitions, log, row, op
+            )
             if status != HOLDS:
                 return status
             progress[RESERVE_QUEUE] += 1
@@ -335,7 +419,9 @@ def find_survivors(
             progress[DROPPED] = 1
             break
         elif progress[QUEUE] < progress[COUNT]:
-            status = resolve(progress, actions, work, configs, transitions, log, progress[QUEUE], op)
+            status = resolve(
+                progress, actions, work, configs, transitions, log, progress[QUEUE], op
+            )
             if status != HOLDS:
                 return status
             progress[QUEUE] += 1
@@ -347,9 +433,17 @@ def find_survivors(
 
 @kernel
 def on_complete(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, op: int
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    op: int,
 ) -> int:
-    """Processes a completion, so that the operation has taken effect in every configuration of the next set."""
+    """Processes a completion, so that the operation has taken effect in every configuration of the
+    next set.
+    """
     side = progress[SIDE]
     words = progress[WORDS]
     if progress[STAGE] == BETWEEN_EVENTS:
@@ -392,7 +486,8 @@ def advance(
     """Continues the sweep for progress[STEPS] steps, and returns why it stopped.
 
     HOLDS: every key is done.
-    STUCK: no configuration of a key survived. Its last set is still there. Call again for the remaining keys.
+    STUCK: no configuration of a key survived. Its last set is still there. Call again for the
+        remaining keys.
     PAUSED: the steps are used up.
     FULL: the sets need larger arrays.
     MISSING: the transition for (STATE, ARGUMENT) is needed.

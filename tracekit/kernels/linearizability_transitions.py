@@ -1,4 +1,6 @@
-"""Applies operations to a value, using their own columns or a transition table that Python fills in."""
+"""Applies operations to a value, using their own columns or a transition table that Python fills
+in.
+"""
 
 from __future__ import annotations
 
@@ -9,17 +11,19 @@ from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
 
-# The columns of `actions`, which has one row per operation. SAME numbers the classes of equal actions. REQUIRED is 1 if
-# the operation certainly took effect. PLAIN is 1 if it can happen at any value and writes a fixed one. DEADLINE is the
-# event at which it completes. SLOT is set by the sweep. AFTER is an operation that must take effect first, or -1.
+# The columns of `actions`, which has one row per operation. SAME numbers the classes of equal
+# actions. REQUIRED is 1 if the operation certainly took effect. PLAIN is 1 if it can happen at any
+# value and writes a fixed one. DEADLINE is the event at which it completes. SLOT is set by the
+# sweep. AFTER is an operation that must take effect first, or -1.
 EQUALS, OR_EQUALS, DIFFERS, EFFECT, VALUE, SAME = 0, 1, 2, 3, 4, 5
 REQUIRED, PLAIN, DEADLINE, SLOT, AFTER = 6, 7, 8, 9, 10
 ACTION = 11
 
-# `transitions` is a hash table of rows (state, argument, index of the successor, result). The result is 2 * successor,
-# plus 1 if there are more, or REFUSED.
+# `transitions` is a hash table of rows (state, argument, index of the successor, result). The
+# result is 2 * successor, plus 1 if there are more, or REFUSED.
 
-# Special effects and results. KEEPS is like STAYS, but the operation waits for its turn like an update.
+# Special effects and results. KEEPS is like STAYS, but the operation waits for its turn like an
+# update.
 STAYS = -1
 COMPUTED = -2
 KEEPS = -3
@@ -43,7 +47,11 @@ def lookup(transitions: Array, state: int, argument: int, nth: int) -> int:
     size = len(transitions)
     place = mix(mix(state, argument), nth) & (size - 1)
     while transitions[place, 0] >= 0:
-        if transitions[place, 0] == state and transitions[place, 1] == argument and transitions[place, 2] == nth:
+        if (
+            transitions[place, 0] == state
+            and transitions[place, 1] == argument
+            and transitions[place, 2] == nth
+        ):
             return int(transitions[place, 3])
         place = (place + 1) & (size - 1)
     return UNTABLED
@@ -67,12 +75,21 @@ def rehash(transitions: Array, larger_out: Array) -> None:
     """Copies all transitions into an empty table."""
     for i in range(len(transitions)):
         if transitions[i, 0] >= 0:
-            remember(larger_out, transitions[i, 0], transitions[i, 1], transitions[i, 2], transitions[i, 3])
+            remember(
+                larger_out,
+                transitions[i, 0],
+                transitions[i, 1],
+                transitions[i, 2],
+                transitions[i, 3],
+            )
 
 
 @kernel
 def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
-    """Whether an operation can happen at this value. An observer that needs the table must already be in it."""
+    """Whether an operation can happen at this value.
+
+    An observer that needs the table must already be in it.
+    """
     equals = actions[op, EQUALS]
     if equals >= 0 and state != equals and state != actions[op, OR_EQUALS]:
         return False
@@ -83,7 +100,9 @@ def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
 
 @kernel
 def step(actions: Array, op: int, state: int, nth: int, transitions: Array) -> int:
-    """Twice the value after the operation, plus 1 if there are more successors; or REFUSED or UNTABLED."""
+    """Twice the value after the operation, plus 1 if there are more successors; or REFUSED or
+    UNTABLED.
+    """
     if not fits(actions, op, state, transitions):
         return REFUSED
     effect = actions[op, EFFECT]

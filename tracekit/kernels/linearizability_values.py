@@ -19,15 +19,24 @@ BY_HIGH = 1
 
 @kernel
 def values_order(
-    zone: Array, sorting: Array, first_edge: Array, edges: Array, waits: Array, free_out: Array, order_out: Array
+    zone: Array,
+    sorting: Array,
+    first_edge: Array,
+    edges: Array,
+    waits: Array,
+    free_out: Array,
+    order_out: Array,
 ) -> int:
-    """Sorts the clusters topologically (Kahn 1962). Returns how many were placed, which is all unless there is a cycle.
+    """Sorts the clusters topologically (Kahn 1962).
 
-    Cluster c precedes another cluster d if low[c] < high[d], which means that an operation of c certainly ended before
-    one of d began. It also precedes the clusters edges[first_edge[c]:first_edge[c + 1]] in program order.
+    Returns how many were placed, which is all unless there is a cycle.
 
-    The n^2 pairs of the first kind are never enumerated. A cluster has no such predecessor once its high is at most the
-    lowest low of the *other* remaining clusters, and that bound only rises.
+    Cluster c precedes another cluster d if low[c] < high[d], which means that an operation of c
+    certainly ended before one of d began. It also precedes the clusters
+    edges[first_edge[c]:first_edge[c + 1]] in program order.
+
+    The n^2 pairs of the first kind are never enumerated. A cluster has no such predecessor once its
+    high is at most the lowest low of the *other* remaining clusters, and that bound only rises.
 
     waits: the number of edges into each cluster. It is overwritten.
     """
@@ -52,7 +61,9 @@ def values_order(
                 if waits[c] == 0:
                     order_out[tail] = c
                     tail += 1
-        if free_out[m] == 0 and (second >= n or zone[m, HIGH] <= zone[sorting[second, BY_LOW], LOW]):
+        if free_out[m] == 0 and (
+            second >= n or zone[m, HIGH] <= zone[sorting[second, BY_LOW], LOW]
+        ):
             free_out[m] = 1
             if waits[m] == 0:
                 order_out[tail] = m

@@ -11,10 +11,13 @@ Array = Any
 
 
 @kernel
-def write_lists(items: Array, begins: Int64, lengths: Int64, text_out: Bytes, ends_out: Int64) -> None:
+def write_lists(
+    items: Array, begins: Int64, lengths: Int64, text_out: Bytes, ends_out: Int64
+) -> None:
     """Writes each list's integers, which must not be negative, with commas between them.
 
-    begins, lengths: shape (n,): where each list is in `items`. ends_out: shape (n,): where its text ends.
+    begins, lengths: shape (n,): where each list is in `items`. ends_out: shape (n,): where its text
+        ends.
     """
     end = 0
     for row in range(len(begins)):

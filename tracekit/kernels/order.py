@@ -20,7 +20,10 @@ AMBIGUOUS = 2
 
 @kernel
 def file_order(process: Int32, count: Int64, place_out: Int64) -> None:
-    """Numbers the rows of each process in file order. count: shape (processes,), zero on entry."""
+    """Numbers the rows of each process in file order.
+
+    count: shape (processes,), zero on entry.
+    """
     for row in range(len(process)):
         p = process[row]
         place_out[row] = count[p]
@@ -41,9 +44,16 @@ def advances(process: Int32, begin: Int64, end: Int64, processes: int) -> bool:
 
 @kernel
 def pair_in_turn(
-    process: Int32, is_client: Bool, is_invoke: Bool, processes: int, invoke_out: Int64, completion_out: Int64
+    process: Int32,
+    is_client: Bool,
+    is_invoke: Bool,
+    processes: int,
+    invoke_out: Int64,
+    completion_out: Int64,
 ) -> bool:
-    """Pairs each invocation with the next client row of its process. False if the two kinds do not alternate.
+    """Pairs each invocation with the next client row of its process.
+
+    False if the two kinds do not alternate.
 
     invoke_out, completion_out: one entry for each invocation. completion_out is -1 on entry.
     """
@@ -67,10 +77,11 @@ def pair_in_turn(
 
 @kernel
 def program_order(process: Int32, seq: Int64, starts_out: Int64) -> int:
-    """Finds where each process begins if rows are grouped by process, and reports how file order relates to seq.
+    """Finds where each process begins if rows are grouped by process, and reports how file order
+    relates to seq.
 
-    Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1, 2, ..., and IN_ORDER
-    otherwise. starts_out: shape (processes + 1,), zero on entry.
+    Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1,
+    2, ..., and IN_ORDER otherwise. starts_out: shape (processes + 1,), zero on entry.
     """
     latest = np.zeros(len(starts_out), np.int64)
     status = COUNTED
@@ -95,8 +106,11 @@ def rows_in_order(process: Int32, starts: Int64, index: Int64, rows_out: Int64) 
 
 
 @kernel
-def last_of(rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events_out: Int64, last_out: Int32) -> None:
-    """Lists the chosen events in program order, and finds the last one at or before each event in its process.
+def last_of(
+    rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events_out: Int64, last_out: Int32
+) -> None:
+    """Lists the chosen events in program order, and finds the last one at or before each event in
+    its process.
 
     rows: all rows in program order; empty to use file order.
     starts_out: shape (processes + 1,), zero on entry: where each process begins.
@@ -119,7 +133,10 @@ def last_of(rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events
 
 @kernel
 def extent(values: Int64, valid: Bool) -> tuple[int, int]:
-    """The smallest and largest valid value; low > high if there is none. An empty `valid` means that all are."""
+    """The smallest and largest valid value; low > high if there is none.
+
+    An empty `valid` means that all are.
+    """
     low = LARGEST
     high = -LARGEST
     for row in range(len(values)):
@@ -131,7 +148,10 @@ def extent(values: Int64, valid: Bool) -> tuple[int, int]:
 
 @kernel
 def dense(values: Int64, valid: Bool, low: int, dense_out: Int64) -> None:
-    """Subtracts the lowest value from each, and gives -1 for invalid ones. If `valid` is empty, all are valid."""
+    """Subtracts the lowest value from each, and gives -1 for invalid ones.
+
+    If `valid` is empty, all are valid.
+    """
     for row in range(len(values)):
         dense_out[row] = values[row] - low if len(valid) == 0 or valid[row] else -1
 
@@ -147,8 +167,12 @@ def times_taken(receives: Int64, identity: Int64, times_out: Int8) -> int:
 
 
 @kernel
-def matching(kind: Int8, process: Int32, index: Int64, message: Int64, send_out: Int64, state_out: Int8) -> None:
-    """Finds the earliest send of each message id. `state_out` marks ids that were resent or have several senders.
+def matching(
+    kind: Int8, process: Int32, index: Int64, message: Int64, send_out: Int64, state_out: Int8
+) -> None:
+    """Finds the earliest send of each message id.
+
+    `state_out` marks ids that were resent or have several senders.
 
     message: the dense id of each row, or -1. send_out: the row of each id's send; -1 on entry.
     """
@@ -170,7 +194,10 @@ def matching(kind: Int8, process: Int32, index: Int64, message: Int64, send_out:
 
 @kernel
 def delivered(kind: Int8, identity: Int64, send: Int64, state: Int8, send_of_out: Int64) -> None:
-    """Gives each receive the send of its message id if only one process sent it. All other rows get -1."""
+    """Gives each receive the send of its message id if only one process sent it.
+
+    All other rows get -1.
+    """
     for row in range(len(kind)):
         send_of_out[row] = -1
         if kind[row] == RECEIVE and identity[row] >= 0 and state[identity[row]] != AMBIGUOUS:
@@ -194,10 +221,11 @@ def vector_rows(
     receives, sends: the rows of the matched receives in program order, and the send of each.
     starts: shape (processes + 1,): where each process's receives begin.
     column: shape (processes,): the output column for each process's component, or -1.
-    rows_out: shape (receives, columns + 1), zero on entry. The last column is the receive's Lamport timestamp, which
-        grows by one per event between receives.
-    cursor_out: shape (processes,): each process's first receive that could not be ordered, or ``starts[p + 1]``.
-    Returns the number of receives ordered, which is less than all if there is a cycle.
+    rows_out: shape (receives, columns + 1), zero on entry. The last column is the receive's Lamport
+        timestamp, which grows by one per event between receives.
+    cursor_out: shape (processes,): each process's first receive that could not be ordered, or
+        ``starts[p + 1]``. Returns the number of receives ordered, which is less than all if there
+        is a cycle.
     """
     processes = len(starts) - 1
     columns = rows_out.shape[1] - 1
@@ -220,7 +248,8 @@ def vector_rows(
             known = last_receive[send]
             q = process[send]
             if known >= cursor_out[q]:
-                # The sender's past is not known yet, so wait until its last receive has been processed.
+                # The sender's past is not known yet, so wait until its last receive has been
+                # processed.
                 waits_for[p] = known
                 next_waiter[p] = first_waiter[q]
                 first_waiter[q] = p
@@ -262,9 +291,16 @@ def vector_rows(
 
 @kernel
 def frontier(
-    last: int, sends: Int64, starts: Int64, process: Int32, index: Int64, last_receive: Int32, frontier_out: Int64
+    last: int,
+    sends: Int64,
+    starts: Int64,
+    process: Int32,
+    index: Int64,
+    last_receive: Int32,
+    frontier_out: Int64,
 ) -> None:
-    """Computes the vector of the event in row `last`, by following each message in its past backward once.
+    """Computes the vector of the event in row `last`, by following each message in its past
+    backward once.
 
     sends, starts: see `vector_rows`. frontier_out: shape (processes,), zero on entry.
     """

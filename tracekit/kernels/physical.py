@@ -10,10 +10,12 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def lower_hull(x: Int64, y: Int64, kept_out: Bool) -> None:
-    """Marks the corners of the lower convex hull of some points (Andrew's monotone chain). O(points).
+    """Marks the corners of the lower convex hull of some points (Andrew's monotone chain).
 
-    x, y: sorted by x, then by y. Turns are computed in floating point, so a corner that sticks out by less than about
-        one part in 2^52 may be treated as part of an edge.
+    O(points).
+
+    x, y: sorted by x, then by y. Turns are computed in floating point, so a corner that sticks out
+        by less than about one part in 2^52 may be treated as part of an edge.
     """
     hull = np.empty(len(x), np.int64)
     size = 0
@@ -34,12 +36,15 @@ def lower_hull(x: Int64, y: Int64, kept_out: Bool) -> None:
 
 
 @kernel
-def propagate_max(receive: Int64, sent: Int64, before_send: Int64, previous: Int64, latest_out: Int64) -> None:
+def propagate_max(
+    receive: Int64, sent: Int64, before_send: Int64, previous: Int64, latest_out: Int64
+) -> None:
     """Computes the largest value that messages have carried to each receive. O(messages).
 
-    The inputs have one entry per message, causes first: its receive, the value that it carries, the sender's last
-    receive before the send, and the receiver's previous receive; -1 if there is none.
-    latest_out: shape (receives + 1,), filled with the smallest value on entry. Index -1 reads its spare last entry.
+    The inputs have one entry per message, causes first: its receive, the value that it carries, the
+    sender's last receive before the send, and the receiver's previous receive; -1 if there is none.
+    latest_out: shape (receives + 1,), filled with the smallest value on entry. Index -1 reads its
+        spare last entry.
     """
     for message in range(len(receive)):
         inherited = max(latest_out[before_send[message]], latest_out[previous[message]])

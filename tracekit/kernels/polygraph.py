@@ -1,14 +1,19 @@
-"""Repairs a topological order until it satisfies choices between two edges. The work stays close to the broken choices.
+"""Repairs a topological order until it satisfies choices between two edges.
 
-Choice c needs the edge 2c or 2c + 1 to point forward. If neither does, the search commits to the shorter one, and moves
-nodes later until it does (Marchetti-Spaccamela, Nanni & Rohnert 1996). That may break choices, but never a commitment.
+The work stays close to the broken choices.
 
-A *nogood* is a set of edges that cannot all point forward. An edge that closes a cycle forms one with the commitments
-on the cycle. If nogoods block both edges of a choice, the commitments in them form another, and the latest of those is
-withdrawn. Nothing else is undone, as in dynamic backtracking (Ginsberg 1993). An empty nogood refutes the choices.
+Choice c needs the edge 2c or 2c + 1 to point forward. If neither does, the search commits to the
+shorter one, and moves nodes later until it does (Marchetti-Spaccamela, Nanni & Rohnert 1996). That
+may break choices, but never a commitment.
 
-The tables `nodes`, `edges`, `nogoods` and `members` have the columns that are named below. `first` and `head` are the
-known edges, as in `graphs`. `first_edge` and `by_tail` list the edges of choices in the same way.
+A *nogood* is a set of edges that cannot all point forward. An edge that closes a cycle forms one
+with the commitments on the cycle. If nogoods block both edges of a choice, the commitments in them
+form another, and the latest of those is withdrawn. Nothing else is undone, as in dynamic
+backtracking (Ginsberg 1993). An empty nogood refutes the choices.
+
+The tables `nodes`, `edges`, `nogoods` and `members` have the columns that are named below. `first`
+and `head` are the known edges, as in `graphs`. `first_edge` and `by_tail` list the edges of choices
+in the same way.
 """
 
 from __future__ import annotations
@@ -19,11 +24,13 @@ from tracekit.base.arrays import Bool, Int32, Int64
 from tracekit.kernels.engine import kernel
 
 POSITION, SEARCH, VIA, PARENT = range(4)
-"""Of a node: its position; the last search that reached it, by which commitment or -1, and from which node."""
+"""Of a node: its position; the last search that reached it, by which commitment or -1, and from
+which node."""
 TAIL, HEAD, SINCE, LAST_MEMBER = range(4)
 """Of an edge: its ends; when it became a commitment, or 0; and its last row in `members`, or 0."""
 FIRST, CHOICE, BLOCKER, OTHER_BLOCKER = range(4)
-"""Of a nogood: its first row in `members`; its choice, or -1 for a cycle; and the nogoods that blocked the choice."""
+"""Of a nogood: its first row in `members`; its choice, or -1 for a cycle; and the nogoods that
+blocked the choice."""
 EDGE, NOGOOD, PREVIOUS = range(3)
 """Of a member of a nogood: its edge, its nogood, and the edge's previous row. Row 0 is unused."""
 STEPS, CLOCK, QUEUED, NOGOODS, MEMBERS = range(5)
@@ -71,7 +78,9 @@ def add_member(edge: int, edges: Int32, members: Int32, counts: Int64) -> None:
 
 
 @kernel
-def finish_nogood(choice: int, blocker: int, other_blocker: int, nogoods: Int32, counts: Int64) -> None:
+def finish_nogood(
+    choice: int, blocker: int, other_blocker: int, nogoods: Int32, counts: Int64
+) -> None:
     """Ends the nogood that is being built, and notes what it was derived from."""
     new = counts[NOGOODS]
     nogoods[new, CHOICE] = choice
@@ -82,8 +91,20 @@ def finish_nogood(choice: int, blocker: int, other_blocker: int, nogoods: Int32,
 
 
 @kernel
-def visit(node: int, via: int, parent: int, last: int, nodes: Int32, reached: Int32, count: int, search: int) -> int:
-    """Appends a node to those reached, if it is new and not after the position `last`. Returns their new number."""
+def visit(
+    node: int,
+    via: int,
+    parent: int,
+    last: int,
+    nodes: Int32,
+    reached: Int32,
+    count: int,
+    search: int,
+) -> int:
+    """Appends a node to those reached, if it is new and not after the position `last`.
+
+    Returns their new number.
+    """
     if nodes[node, POSITION] > last or nodes[node, SEARCH] == search:
         return count
     nodes[node, SEARCH] = search
@@ -105,9 +126,12 @@ def closes_cycle(
     reached: Int32,
     counts: Int64,
 ) -> bool:
-    """Whether a backward edge's head reaches its tail. If not, all that it reaches before the tail has been marked.
+    """Whether a backward edge's head reaches its tail.
 
-    Known edges are exhausted before each commitment is followed, so that a cycle has few commitments.
+    If not, all that it reaches before the tail has been marked.
+
+    Known edges are exhausted before each commitment is followed, so that a cycle has few
+    commitments.
     """
     counts[CLOCK] += 1
     search = counts[CLOCK]
@@ -134,7 +158,9 @@ def closes_cycle(
 
 
 @kernel
-def learn_cycle(edge: int, edges: Int32, nodes: Int32, nogoods: Int32, members: Int32, counts: Int64) -> None:
+def learn_cycle(
+    edge: int, edges: Int32, nodes: Int32, nogoods: Int32, members: Int32, counts: Int64
+) -> None:
     """Makes a nogood of the cycle that `closes_cycle` has just found."""
     add_member(edge, edges, members, counts)
     node = edges[edge, TAIL]
@@ -147,9 +173,18 @@ def learn_cycle(edge: int, edges: Int32, nodes: Int32, nogoods: Int32, members: 
 
 @kernel
 def learn_dead_end(
-    choice: int, blocker: int, other_blocker: int, edges: Int32, nogoods: Int32, members: Int32, counts: Int64
+    choice: int,
+    blocker: int,
+    other_blocker: int,
+    edges: Int32,
+    nogoods: Int32,
+    members: Int32,
+    counts: Int64,
 ) -> int:
-    """Makes a nogood of the commitments that block a choice. Returns the latest of them, or -1 if there are none."""
+    """Makes a nogood of the commitments that block a choice.
+
+    Returns the latest of them, or -1 if there are none.
+    """
     latest = -1
     for nogood in (blocker, other_blocker):
         for row in range(nogoods[nogood, FIRST], nogoods[nogood + 1, FIRST]):
@@ -163,8 +198,13 @@ def learn_dead_end(
 
 
 @kernel
-def move_behind(edge: int, edges: Int32, nodes: Int32, order: Int64, moved_out: Int32, counts: Int64) -> int:
-    """Moves the nodes that `closes_cycle` has just marked right behind the edge's tail. Returns their number."""
+def move_behind(
+    edge: int, edges: Int32, nodes: Int32, order: Int64, moved_out: Int32, counts: Int64
+) -> int:
+    """Moves the nodes that `closes_cycle` has just marked right behind the edge's tail.
+
+    Returns their number.
+    """
     start = nodes[edges[edge, HEAD], POSITION]
     last = nodes[edges[edge, TAIL], POSITION]
     counts[STEPS] += last - start
@@ -229,10 +269,13 @@ def repair(
     limit: int,
     in_proof_out: Bool,
 ) -> tuple[int, int]:
-    """Changes an order of the known edges until it satisfies all choices. Returns how it ended, and the steps taken.
+    """Changes an order of the known edges until it satisfies all choices.
+
+    Returns how it ended, and the steps taken.
 
     queue: all choices. The last is examined first.
-    space: about how many members all nogoods may have. limit: about how many steps to take, well below 2**31.
+    space: about how many members all nogoods may have. limit: about how many steps to take, well
+        below 2**31.
     in_proof_out: for each choice, whether it is part of the refutation.
     """
     nodes = np.zeros((len(order), 4), np.int32)
@@ -274,5 +317,7 @@ def repair(
         else:
             edges[edge, SINCE] = counts[CLOCK]
             moved = move_behind(edge, edges, nodes, order, reached, counts)
-            queue_broken(reached[:moved], first_edge, by_tail, edges, nodes, queue, is_queued, counts)
+            queue_broken(
+                reached[:moved], first_edge, by_tail, edges, nodes, queue, is_queued, counts
+            )
     return SOLVED, counts[STEPS]

@@ -1,7 +1,7 @@
 """Searches the local states of processes for a global state that satisfies a conjunction.
 
-State k of a process is the state after its first k events. A run is a maximal stretch of states in which the process's
-condition is true, given by its first and last state.
+State k of a process is the state after its first k events. A run is a maximal stretch of states in
+which the process's condition is true, given by its first and last state.
 """
 
 from __future__ import annotations
@@ -25,7 +25,9 @@ def earliest_cut(
     run_starts: Int64,
     counts_out: Int64,
 ) -> bool:
-    """Finds the earliest consistent choice of one true state per process. Returns False if there is none.
+    """Finds the earliest consistent choice of one true state per process.
+
+    Returns False if there is none.
 
     A state is discarded if another chosen state knows that it has ended (Garg and Waldecker 1994).
 
@@ -83,12 +85,14 @@ def unavoidable_runs(
     run_starts: Int64,
     run_out: Int64,
 ) -> bool:
-    """Finds the earliest choice of one run per process in which each begins before every other ends, if there is one.
+    """Finds the earliest choice of one run per process in which each begins before every other
+    ends, if there is one.
 
-    Run i ends with the event after its last state. If the start of run j does not happen before that, no later run of j
-    does either, so run i is discarded (Garg and Waldecker 1996).
+    Run i ends with the event after its last state. If the start of run j does not happen before
+    that, no later run of j does either, so run i is discarded (Garg and Waldecker 1996).
 
-    run_out: the runs. On entry it is `IRRELEVANT` for processes without a condition. See `earliest_cut` for the rest.
+    run_out: the runs. On entry it is `IRRELEVANT` for processes without a condition. See
+        `earliest_cut` for the rest.
     """
     processes = len(run_out)
     waiting = np.empty(processes, np.int64)

@@ -1,7 +1,10 @@
-"""Stores the logs of a replicated state machine as one tree. A log is a node, and its entries are the path to it.
+"""Stores the logs of a replicated state machine as one tree.
 
-Equal prefixes share their nodes, but different groups share only the root. A node is a row of seven numbers (`PARENT`
-and so on). Jump pointers find an entry by index in O(log n) (Myers, "An applicative random-access stack", 1983).
+A log is a node, and its entries are the path to it.
+
+Equal prefixes share their nodes, but different groups share only the root. A node is a row of seven
+numbers (`PARENT` and so on). Jump pointers find an entry by index in O(log n) (Myers, "An
+applicative random-access stack", 1983).
 """
 
 from __future__ import annotations
@@ -13,7 +16,16 @@ from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 
 PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = 0, 1, 2, 3, 4, 5, 6
-LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = 0, 1, 2, 3, 4, 5, 6, 7
+LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = (
+    0,
+    1,
+    2,
+    3,
+    4,
+    5,
+    6,
+    7,
+)
 LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = 0, 1, 2, 3, 4
 ROOT = 0
 UNKNOWN = -1
@@ -27,7 +39,10 @@ HEADS = 256
 
 @kernel
 def ancestor(nodes: Int64, node: int, depth: int) -> int:
-    """The node of the entry at index `depth`. If that entry is unrecorded, it is a node with another depth."""
+    """The node of the entry at index `depth`.
+
+    If that entry is unrecorded, it is a node with another depth.
+    """
     while nodes[node, DEPTH] > depth:
         jump = nodes[node, JUMP]
         node = jump if nodes[jump, DEPTH] >= depth else nodes[node, PARENT]
@@ -35,8 +50,20 @@ def ancestor(nodes: Int64, node: int, depth: int) -> int:
 
 
 @kernel
-def child(nodes: Int64, table: Int64, count: int, parent: int, depth: int, term: int, digest: int, change: int) -> int:
-    """The node of an entry after a parent. If there is none yet, it is created with the number `count`."""
+def child(
+    nodes: Int64,
+    table: Int64,
+    count: int,
+    parent: int,
+    depth: int,
+    term: int,
+    digest: int,
+    change: int,
+) -> int:
+    """The node of an entry after a parent.
+
+    If there is none yet, it is created with the number `count`.
+    """
     mask = len(table) - 1
     slot = (parent * 1000003) ^ ((term & 1048575) * 92821) ^ ((digest & 1073741823) * 31337)
     slot = (slot ^ (slot >> 15)) & mask
@@ -94,18 +121,25 @@ def lowest_difference(nodes: Int64, first: int, second: int, low: int) -> int:
 
 @kernel
 def entry_slot(nodes: Int64, named: Int64, depth: int, term: int) -> int:
-    """The slot in `named` for the first node with this index and term, whether or not it is filled."""
+    """The slot in `named` for the first node with this index and term, whether or not it is
+    filled.
+    """
     mask = len(named) - 1
     slot = ((depth & 1099511627775) * 1000003) ^ ((term & 1048575) * 92821)
     slot = (slot ^ (slot >> 15)) & mask
-    while named[slot] >= 0 and (nodes[named[slot], DEPTH] != depth or nodes[named[slot], TERM] != term):
+    while named[slot] >= 0 and (
+        nodes[named[slot], DEPTH] != depth or nodes[named[slot], TERM] != term
+    ):
         slot = (slot + 1) & mask
     return int(slot)
 
 
 @kernel
 def has_entry(nodes: Int64, tip: int, floor: int, index: int, term: int) -> bool:
-    """Whether a log may have an entry with this index and term. An unrecorded entry may be the one."""
+    """Whether a log may have an entry with this index and term.
+
+    An unrecorded entry may be the one.
+    """
     if nodes[tip, DEPTH] < index:
         return False
     if index < floor:
@@ -129,16 +163,20 @@ def log_tree(
 ) -> int:
     """Applies every log change to its process's log, and returns the number of nodes.
 
-    groups: shape (g + 1, 2): where each group begins in `starts` and in the hash tables, and where the last one ends.
+    groups: shape (g + 1, 2): where each group begins in `starts` and in the hash tables, and where
+        the last one ends.
     starts: where each process's changes begin, followed by k. Changes are in program order.
-    changes: shape (k, 8): log_from and known_from; the offset and count in `entries`; the index and term of a snapshot
-        taken or installed; the index and term (or `ANY`) of the log's last entry. -1 means absent.
+    changes: shape (k, 8): log_from and known_from; the offset and count in `entries`; the index and
+        term of a snapshot taken or installed; the index and term (or `ANY`) of the log's last
+        entry. -1 means absent.
     entries: shape (m, 2): the term and the digest code, or -1 if unknown.
     nodes_out: shape (1 + m + 3 k, 7).
-    table, named: hash tables filled with -1. Each group's share is a power of two larger than its number of nodes.
-    states_out: shape (k, 5): the log after the change (-1 if unknown); its first known index; the lowest index that the
-        change removed or replaced (0 if none); the other process's node that the last entry was identified with (-1 if
-        none); and whether the earlier log matched the recording (1 yes, -1 no, 0 maybe).
+    table, named: hash tables filled with -1. Each group's share is a power of two larger than its
+        number of nodes.
+    states_out: shape (k, 5): the log after the change (-1 if unknown); its first known index; the
+        lowest index that the change removed or replaced (0 if none); the other process's node that
+        the last entry was identified with (-1 if none); and whether the earlier log matched the
+        recording (1 yes, -1 no, 0 maybe).
     """
     nodes_out[ROOT, :] = 0
     nodes_out[ROOT, TERM] = UNKNOWN
@@ -150,19 +188,36 @@ def log_tree(
         processes = starts[groups[g, 0] : groups[g + 1, 0] + 1]
         low = groups[g, 1]
         high = groups[g + 1, 1]
-        count = _grow(processes, changes, entries, nodes_out, table[low:high], named[low:high], states_out, count)
+        count = _grow(
+            processes,
+            changes,
+            entries,
+            nodes_out,
+            table[low:high],
+            named[low:high],
+            states_out,
+            count,
+        )
     return count
 
 
 @kernel
 def _grow(
-    starts: Int64, changes: Int64, entries: Int64, nodes: Int64, table: Int64, named: Int64, states: Int64, count: int
+    starts: Int64,
+    changes: Int64,
+    entries: Int64,
+    nodes: Int64,
+    table: Int64,
+    named: Int64,
+    states: Int64,
+    count: int,
 ) -> int:
     """Applies the changes of one group for `log_tree`, and returns the new number of nodes.
 
-    By Log Matching, an entry's index and term identify the whole log up to it, whoever wrote that. So a snapshot, or
-    the last entry that a process reports, identifies a log too. Processes advance in turn, and one whose log ends with
-    such an entry waits until somebody writes it. If nobody can advance, the entry is unrecorded.
+    By Log Matching, an entry's index and term identify the whole log up to it, whoever wrote that.
+    So a snapshot, or the last entry that a process reports, identifies a log too. Processes advance
+    in turn, and one whose log ends with such an entry waits until somebody writes it. If nobody can
+    advance, the entry is unrecorded.
     """
     at = starts[:-1].copy()
     ends = starts[1:]
@@ -175,7 +230,20 @@ def _grow(
         for p in range(len(at)):
             while at[p] < ends[p]:
                 k = at[p]
-                done = one_change(k, changes, entries, nodes, table, named, states, count, tips, floors, p, give_up)
+                done = one_change(
+                    k,
+                    changes,
+                    entries,
+                    nodes,
+                    table,
+                    named,
+                    states,
+                    count,
+                    tips,
+                    floors,
+                    p,
+                    give_up,
+                )
                 if done < 0:
                     break
                 count = done
@@ -188,9 +256,18 @@ def _grow(
 
 @kernel
 def log_up_to(
-    nodes: Int64, table: Int64, named: Int64, count: int, index: int, term: int, change: int, give_up: bool
+    nodes: Int64,
+    table: Int64,
+    named: Int64,
+    count: int,
+    index: int,
+    term: int,
+    change: int,
+    give_up: bool,
 ) -> int:
-    """The log that ends with an entry, whoever wrote it; -1 if nobody has yet and `give_up` is false."""
+    """The log that ends with an entry, whoever wrote it; -1 if nobody has yet and `give_up` is
+    false.
+    """
     if index == 0:
         return ROOT
     node = named[entry_slot(nodes, named, index, term)] if term >= 0 else UNKNOWN
@@ -214,7 +291,10 @@ def one_change(
     p: int,
     give_up: bool,
 ) -> int:
-    """Applies one change of process `p` for `log_tree`. Returns the number of nodes, or -1 as `log_up_to` does."""
+    """Applies one change of process `p` for `log_tree`.
+
+    Returns the number of nodes, or -1 as `log_up_to` does.
+    """
     start = changes[k, LOG_FROM]
     known = changes[k, KNOWN_FROM]
     index = changes[k, SNAPSHOT]
@@ -302,7 +382,9 @@ def one_change(
 
 @kernel
 def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: Int64) -> None:
-    """Finds the node at an index of each log; -1 if the entry is unrecorded, and -2 if the log is shorter."""
+    """Finds the node at an index of each log; -1 if the entry is unrecorded, and -2 if the log is
+    shorter.
+    """
     for i in range(len(logs)):
         out[i] = UNKNOWN
         if logs[i] < 0 or indexes[i] < 1:
@@ -317,7 +399,10 @@ def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: In
 
 @kernel
 def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> int:
-    """Adds a committed log to the heads, of which none is a prefix of another. Returns their new number."""
+    """Adds a committed log to the heads, of which none is a prefix of another.
+
+    Returns their new number.
+    """
     for h in range(count):
         head = heads[h, 0]
         if ancestor(nodes, head, nodes[node, DEPTH]) == node:
@@ -334,13 +419,16 @@ def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> i
 
 
 @kernel
-def incomplete_leaders(nodes: Int64, commits: Int64, leaders: Int64, heads: Int64, out: Int64) -> bool:
+def incomplete_leaders(
+    nodes: Int64, commits: Int64, leaders: Int64, heads: Int64, out: Int64
+) -> bool:
     """Leader Completeness: finds the entries committed in earlier terms that a leader's log lacks.
 
-    commits, leaders: shapes (c, 4) and (l, 4): log, first known index, term and group, sorted by group and term.
+    commits, leaders: shapes (c, 4) and (l, 4): log, first known index, term and group, sorted by
+        group and term.
     heads: scratch space of shape (`HEADS`, 2).
-    out: shape (l, 2): the lowest index at which the leader has no entry or a different one (0 if none), and the
-        committed log that has it.
+    out: shape (l, 2): the lowest index at which the leader has no entry or a different one (0 if
+        none), and the committed log that has it.
     Returns whether more logs diverged than could be followed.
     """
     count = 0
@@ -385,7 +473,9 @@ def newest_entries(nodes: Int64, logs: Int64, lows: Int64, out: Int64) -> int:
     count = 0
     for i in range(len(logs)):
         node = logs[i]
-        while nodes[node, DEPTH] >= lows[i] and nodes[node, DEPTH] > 0 and nodes[node, TERM] != BASE:
+        while (
+            nodes[node, DEPTH] >= lows[i] and nodes[node, DEPTH] > 0 and nodes[node, TERM] != BASE
+        ):
             out[count, 0] = i
             out[count, 1] = node
             count += 1
@@ -404,7 +494,8 @@ def stored_by(
     frontiers: Int64,
     out: Int64,
 ) -> None:
-    """Finds whether each process certainly (2), possibly (1) or certainly not (0) holds an entry at its frontier.
+    """Finds whether each process certainly (2), possibly (1) or certainly not (0) holds an entry at
+    its frontier.
 
     entries, indexes: shape (k,): each entry's node and index.
     logs, floors: shape (n,): the log and its first known index after each event, in program order.
@@ -424,7 +515,11 @@ def stored_by(
                 node = ancestor(nodes, log, indexes[i])
                 if node == entries[i]:
                     out[i, p] = 2
-                elif nodes[node, TERM] < 0 or nodes[node, DEPTH] != indexes[i] or nodes[entries[i], TERM] < 0:
+                elif (
+                    nodes[node, TERM] < 0
+                    or nodes[node, DEPTH] != indexes[i]
+                    or nodes[entries[i], TERM] < 0
+                ):
                     out[i, p] = 1
                 elif nodes[node, TERM] == nodes[entries[i], TERM]:
                     out[i, p] = 2
@@ -434,8 +529,8 @@ def stored_by(
 def latest_marked(nodes: Int64, marked: NDArray[np.bool_], out: Int64) -> None:
     """Finds the nearest marked node on each node's path to the root, including the node itself.
 
-    The result is the root if there is none, and -1 if unrecorded entries lie in between. Parents precede their
-    children.
+    The result is the root if there is none, and -1 if unrecorded entries lie in between. Parents
+    precede their children.
     """
     out[ROOT] = ROOT
     for node in range(1, len(nodes)):
@@ -449,7 +544,9 @@ def latest_marked(nodes: Int64, marked: NDArray[np.bool_], out: Int64) -> None:
 
 @kernel
 def committed_heads(nodes: Int64, commits: Int64, heads_out: Int64) -> int:
-    """Finds up to `HEADS` committed logs in each group, of which none is a prefix of another. Returns their number.
+    """Finds up to `HEADS` committed logs in each group, of which none is a prefix of another.
+
+    Returns their number.
 
     commits: shape (c, 3): log, first known index and group, sorted by group.
     heads_out: shape (c + `HEADS`, 2): log and first known index.
@@ -460,5 +557,8 @@ def committed_heads(nodes: Int64, commits: Int64, heads_out: Int64) -> int:
         if c > 0 and commits[c - 1, 2] != commits[c, 2]:
             first += count
             count = 0
-        count = min(_include(nodes, heads_out[first : first + HEADS], count, commits[c, 0], commits[c, 1]), HEADS)
+        count = min(
+            _include(nodes, heads_out[first : first + HEADS], count, commits[c, 0], commits[c, 1]),
+            HEADS,
+        )
     return first + count

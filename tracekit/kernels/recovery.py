@@ -10,7 +10,10 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def at_most(offsets: Int64, values: Int64, a: int, b: int) -> bool:
-    """Whether the vector of row a is at most that of row b in every component. Missing components are zero."""
+    """Whether the vector of row a is at most that of row b in every component.
+
+    Missing components are zero.
+    """
     first = offsets[a]
     second = offsets[b]
     size = offsets[a + 1] - first
@@ -31,14 +34,21 @@ def entry(offsets: Int64, values: Int64, row: int, c: int) -> int:
 
 @kernel
 def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
-    """The last position in a chain that a component `value` certainly knows of; begin - 1 if there is none.
+    """The last position in a chain that a component `value` certainly knows of; begin - 1 if there
+    is none.
 
-    known_from: for each position, the smallest component that knows of it. A component of zero knows nothing.
+    known_from: for each position, the smallest component that knows of it. A component of zero
+        knows nothing.
     """
     if value <= 0 or begin == end or known_from[begin] > value:
         return begin - 1
-    guess: int = begin + value - known_from[begin]  # This is the right position if every event ticks.
-    if guess < end and known_from[guess] == value and (guess + 1 == end or known_from[guess + 1] > value):
+    # This is the right position if every event ticks.
+    guess: int = begin + value - known_from[begin]
+    if (
+        guess < end
+        and known_from[guess] == value
+        and (guess + 1 == end or known_from[guess + 1] > value)
+    ):
         return guess
     low = begin
     high = end
@@ -53,7 +63,10 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
 
 @kernel
 def last_kept(back: Int64, at: int, begin: int) -> int:
-    """The last position at or before `at` that was not removed, or one below `begin`. It halves paths as it goes."""
+    """The last position at or before `at` that was not removed, or one below `begin`.
+
+    It halves paths as it goes.
+    """
     while at >= begin and back[at] != at:
         step = back[at]
         if step >= begin:
@@ -64,15 +77,22 @@ def last_kept(back: Int64, at: int, begin: int) -> int:
 
 @kernel
 def chains(
-    rows: Int64, process: Int32, present: Bool, offsets: Int64, values: Int64, chain_out: Int64, starts_out: Int64
+    rows: Int64,
+    process: Int32,
+    present: Bool,
+    offsets: Int64,
+    values: Int64,
+    chain_out: Int64,
+    starts_out: Int64,
 ) -> int:
     """Keeps each process's events whose vectors never decrease, and returns how many there are.
 
-    Of two neighbors that contradict each other, both are dropped, since either may be wrong. So at most twice as many
-    events are dropped as have wrong clocks.
+    Of two neighbors that contradict each other, both are dropped, since either may be wrong. So at
+    most twice as many events are dropped as have wrong clocks.
 
     rows: all rows in program order.
-    chain_out, starts_out: shapes (n,) and (processes + 1,): the rows kept, and where each process begins.
+    chain_out, starts_out: shapes (n,) and (processes + 1,): the rows kept, and where each process
+        begins.
     """
     count = 0
     current = -1
@@ -96,7 +116,10 @@ def chains(
 
 @kernel
 def totals(chain: Int64, offsets: Int64, values: Int64, totals_out: Int64) -> None:
-    """Sums the components of each vector, counting none as more than 2^40. A vector has no less than those below it."""
+    """Sums the components of each vector, counting none as more than 2^40.
+
+    A vector has no less than those below it.
+    """
     for i in range(len(chain)):
         total = 0
         for at in range(offsets[chain[i]], offsets[chain[i] + 1]):
@@ -117,13 +140,16 @@ def closed_pasts(
 ) -> None:
     """Marks the events whose vector is at least that of every event that they know of.
 
-    What a marked event knows need not be compared again by those that know it. So an event is compared first with the
-    one that knows most, which is usually its sender, and then seldom with another.
+    What a marked event knows need not be compared again by those that know it. So an event is
+    compared first with the one that knows most, which is usually its sender, and then seldom with
+    another.
 
-    total: see `totals`. order: the positions in the chain, by their totals. closed_out: false on entry.
+    total: see `totals`. order: the positions in the chain, by their totals. closed_out: false on
+        entry.
     """
     processes = len(starts) - 1
-    settled = np.empty(processes, np.int64)  # Up to this value, a component knows only of events that were compared.
+    # Up to this value, a component knows only of events that were compared.
+    settled = np.empty(processes, np.int64)
     for i in order:
         row = chain[i]
         p = np.searchsorted(starts, i + 1) - 1
@@ -164,15 +190,17 @@ def contradictions(
 ) -> None:
     """Removes events that contradict an event which they know of.
 
-    An event that knows another must know all of that one's past, and must not be known by it. Otherwise both are
-    removed. An event that knows more of a process than `limit` is removed alone. Only components that grew are checked,
-    since the others were checked when they arrived, and removing events only reduces what is known.
+    An event that knows another must know all of that one's past, and must not be known by it.
+    Otherwise both are removed. An event that knows more of a process than `limit` is removed alone.
+    Only components that grew are checked, since the others were checked when they arrived, and
+    removing events only reduces what is known.
 
     known_from: for each position in the chain, the smallest component that knows of it.
-    closed: the positions that are known to have all of the past of each event that they know; see `closed_pasts`.
+    closed: the positions that are known to have all of the past of each event that they know; see
+        `closed_pasts`.
     back_out: each position's own number on entry. It becomes smaller if the event is removed.
-    why_out: shape (positions, 2), zero on entry. For the event that shows a contradiction: the component plus 1, and
-        the other event's position plus 1, or 0 if it exceeds `limit`.
+    why_out: shape (positions, 2), zero on entry. For the event that shows a contradiction: the
+        component plus 1, and the other event's position plus 1, or 0 if it exceeds `limit`.
     """
     for p in range(len(starts) - 1):
         for i in range(starts[p], starts[p + 1]):
@@ -182,16 +210,24 @@ def contradictions(
             before = last_kept(back_out, i - 1, starts[p])
             for c in range(offsets[row + 1] - offsets[row]):
                 value = values[offsets[row] + c]
-                if c == p or value <= 0 or (before >= starts[p] and value <= entry(offsets, values, chain[before], c)):
+                if (
+                    c == p
+                    or value <= 0
+                    or (before >= starts[p] and value <= entry(offsets, values, chain[before], c))
+                ):
                     continue
                 if value > limit[c]:
                     back_out[i] = i - 1
                     why_out[i, 0] = c + 1
                     break
-                known = last_kept(back_out, place_of(known_from, starts[c], starts[c + 1], value), starts[c])
+                known = last_kept(
+                    back_out, place_of(known_from, starts[c], starts[c + 1], value), starts[c]
+                )
                 if known < starts[c]:
                     continue
-                heard = place_of(known_from, starts[p], starts[p + 1], entry(offsets, values, chain[known], p))
+                heard = place_of(
+                    known_from, starts[p], starts[p + 1], entry(offsets, values, chain[known], p)
+                )
                 if heard >= i or not (closed[i] or at_most(offsets, values, chain[known], row)):
                     back_out[i] = i - 1
                     back_out[known] = known - 1
@@ -201,8 +237,12 @@ def contradictions(
 
 
 @kernel
-def joins(chain: Int64, starts: Int64, known_from: Int64, offsets: Int64, values: Int64, join_out: Bool) -> int:
-    """Marks the events that know more events of other processes than their predecessor does, and counts them."""
+def joins(
+    chain: Int64, starts: Int64, known_from: Int64, offsets: Int64, values: Int64, join_out: Bool
+) -> int:
+    """Marks the events that know more events of other processes than their predecessor does, and
+    counts them.
+    """
     count = 0
     processes = len(starts) - 1
     known = np.empty(processes, np.int64)
@@ -214,7 +254,11 @@ def joins(chain: Int64, starts: Int64, known_from: Int64, offsets: Int64, values
             before = chain[i - 1] if i > starts[p] else -1
             for c in range(offsets[row + 1] - offsets[row]):
                 value = values[offsets[row] + c]
-                if c == p or value <= 0 or (before >= 0 and value <= entry(offsets, values, before, c)):
+                if (
+                    c == p
+                    or value <= 0
+                    or (before >= 0 and value <= entry(offsets, values, before, c))
+                ):
                     continue
                 place = place_of(known_from, starts[c], starts[c + 1], value)
                 if place > known[c]:
@@ -238,9 +282,11 @@ def join_rows(
 ) -> None:
     """Computes how many events of each other process each join certainly knows.
 
-    counts: for each position in the chain, how many events of its process are known to anyone who knows it.
+    counts: for each position in the chain, how many events of its process are known to anyone who
+        knows it.
     join: the joins' positions in the chain, ascending.
-    rows_out: shape (joins, processes + 1), zero on entry. The own component and the last column are left unchanged.
+    rows_out: shape (joins, processes + 1), zero on entry. The own component and the last column are
+        left unchanged.
     """
     processes = len(starts) - 1
     p = 0
@@ -257,13 +303,22 @@ def join_rows(
 
 @kernel
 def covering(
-    vectors: Int32, at: Int32, last_receive: Int32, rows: Int64, starts: Int64, sources_out: Int64, starts_out: Int64
+    vectors: Int32,
+    at: Int32,
+    last_receive: Int32,
+    rows: Int64,
+    starts: Int64,
+    sources_out: Int64,
+    starts_out: Int64,
 ) -> int:
-    """Transitive reduction: keeps an edge from each event that a join learned of directly. Returns their number.
+    """Transitive reduction: keeps an edge from each event that a join learned of directly.
+
+    Returns their number.
 
     vectors, at: the vector and the process of each join.
     rows, starts: all rows in program order.
-    sources_out, starts_out: the rows of each join's senders, and where each join begins in them (joins + 1 offsets).
+    sources_out, starts_out: the rows of each join's senders, and where each join begins in them
+        (joins + 1 offsets).
     """
     processes = len(starts) - 1
     grown = np.empty(processes, np.int64)
@@ -276,13 +331,19 @@ def covering(
             if c != at[r] and vectors[r, c] > (0 if first else vectors[r - 1, c]):
                 grown[size] = c
                 size += 1
-        h = 0  # The event that knew of the previous one is tried first. Usually it is the sender, and knows of all.
+        # The event that knew of the previous one is tried first. Usually it is the sender, and
+        # knows of all.
+        h = 0
         for g in range(size):
             c = grown[g]
             through = False
             for _ in range(size):
                 other = rows[starts[grown[h]] + vectors[r, grown[h]] - 1]
-                if h != g and last_receive[other] >= 0 and vectors[last_receive[other], c] >= vectors[r, c]:
+                if (
+                    h != g
+                    and last_receive[other] >= 0
+                    and vectors[last_receive[other], c] >= vectors[r, c]
+                ):
                     through = True
                     break
                 h = h + 1 if h + 1 < size else 0

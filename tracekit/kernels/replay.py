@@ -26,18 +26,22 @@ def replay(
     wrong_out: Array,
     unseen_out: Array,
 ) -> tuple[int, int]:
-    """Finds the reads that see another write than they returned, and the writes that do not see their predecessor.
+    """Finds the reads that see another write than they returned, and the writes that do not see
+    their predecessor.
 
-    order: the nodes. Transaction t reads at node t and writes at node ``first_commit + t``. The initial one is last.
+    order: the nodes. Transaction t reads at node t and writes at node ``first_commit + t``. The
+        initial one is last.
     first_read, reads: each transaction's reads, as rows of KEY and WRITER.
     first_write, writes: the keys that it writes.
-    first_out, next_out: the first write of each key, and the next one after each write. They are undefined if there is
-        none.
-    wrong_out: rows of a read and the write that it sees, or -1. unseen_out: rows of two consecutive writes.
+    first_out, next_out: the first write of each key, and the next one after each write. They are
+        undefined if there is none.
+    wrong_out: rows of a read and the write that it sees, or -1. unseen_out: rows of two consecutive
+        writes.
     Returns the number of rows in both. O(n).
     """
     txns = len(first_read) - 1
-    store = np.full((len(first_out), 3), -1, np.int32)  # The last write of each key, its transaction, and its turn.
+    # The last write of each key, its transaction, and its turn.
+    store = np.full((len(first_out), 3), -1, np.int32)
     for key in range(len(store)):
         store[key, 1] = txns - 1
     began = np.zeros(txns, np.int32)

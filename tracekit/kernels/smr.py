@@ -1,4 +1,6 @@
-"""Finds requests that a replicated state machine executes although its state already includes them."""
+"""Finds requests that a replicated state machine executes although its state already includes
+them.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +13,20 @@ Array = NDArray[np.int64]
 
 
 @kernel
-def executed_again(process: Array, request: Array, index: Array, requests: int, again_out: Array) -> None:
-    """For each execution, finds an earlier one of the same request that the state still includes, or -1.
+def executed_again(
+    process: Array, request: Array, index: Array, requests: int, again_out: Array
+) -> None:
+    """For each execution, finds an earlier one of the same request that the state still includes,
+    or -1.
 
-    Events are sorted by process and program order. A process's resets are kept with ascending indices, so the first one
-    after an event is the lowest since then. O(n log n).
+    Events are sorted by process and program order. A process's resets are kept with ascending
+    indices, so the first one after an event is the lowest since then. O(n log n).
 
-    request: a number below `requests` for each pair of process and request. -1 marks a reset to the state after
-        `index`, which includes no execution at a higher index.
+    request: a number below `requests` for each pair of process and request. -1 marks a reset to the
+        state after `index`, which includes no execution at a higher index.
     """
-    lowest = np.full(requests, -1, np.int64)  # The lowest index at which the current state executed each request.
+    # The lowest index at which the current state executed each request.
+    lowest = np.full(requests, -1, np.int64)
     where = np.full(requests, -1, np.int64)
     last_event = np.full(requests, -1, np.int64)
     reset_at = np.empty(len(process), np.int64)

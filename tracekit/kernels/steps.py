@@ -14,8 +14,13 @@ MEMBERS = 4
 
 
 @kernel
-def split_list(text: bytes, members_out: NDArray[np.uint8], ends_out: NDArray[np.int64], first: int) -> int:
-    """Splits one list, and stores its members from number `first` on. Returns how many steps it has, or -1."""
+def split_list(
+    text: bytes, members_out: NDArray[np.uint8], ends_out: NDArray[np.int64], first: int
+) -> int:
+    """Splits one list, and stores its members from number `first` on.
+
+    Returns how many steps it has, or -1.
+    """
     size = ends_out[first]
     member = first
     depth = previous = 0
@@ -41,7 +46,11 @@ def split_list(text: bytes, members_out: NDArray[np.uint8], ends_out: NDArray[np
             member += 1
             few = member % MEMBERS == 1
             full = member % MEMBERS == 0
-            if size == ends_out[member - 1] or byte == CLOSE_MAP or (few if byte == CLOSE else full):
+            if (
+                size == ends_out[member - 1]
+                or byte == CLOSE_MAP
+                or (few if byte == CLOSE else full)
+            ):
                 return -1
             ends_out[member] = size
             while byte == CLOSE and member % MEMBERS != 0:
@@ -70,15 +79,20 @@ def split_lists(
     ends_out: NDArray[np.int64],
     sizes_out: NDArray[np.int64],
 ) -> int:
-    """Splits the lists between the offsets. It does not check that the members are valid JSON. O(bytes).
+    """Splits the lists between the offsets.
 
-    members_out, ends_out: the members without whitespace, and their offsets from 0. Each step has `MEMBERS` of them,
-        and those that it lacks are empty.
-    sizes_out: the number of steps in each list; -1 unless all its elements are lists of two to four members.
+    It does not check that the members are valid JSON. O(bytes).
+
+    members_out, ends_out: the members without whitespace, and their offsets from 0. Each step has
+        `MEMBERS` of them, and those that it lacks are empty.
+    sizes_out: the number of steps in each list; -1 unless all its elements are lists of two to four
+        members.
     Returns the number of all steps.
     """
     steps = 0
     for row in range(len(sizes_out)):
-        sizes_out[row] = split_list(text[offsets[row] : offsets[row + 1]], members_out, ends_out, MEMBERS * steps)
+        sizes_out[row] = split_list(
+            text[offsets[row] : offsets[row + 1]], members_out, ends_out, MEMBERS * steps
+        )
         steps += max(sizes_out[row], 0)
     return steps

@@ -1,4 +1,6 @@
-"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup & Pavlogiannis 2025)."""
+"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup &
+Pavlogiannis 2025).
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,8 @@ Array = NDArray[np.int32]
 
 NEVER = 2**31 - 1
 LONGER = 8
-"""If a list of writes is this many times longer than the reads, binary search skips those that are not read."""
+"""If a list of writes is this many times longer than the reads, binary search skips those that are
+not read."""
 
 
 @kernel
@@ -31,18 +34,22 @@ def seen_directly(
     write_keys: Array,
     pairs_out: Array,
 ) -> int:
-    """Pairs the writes of the transactions that a reader saw directly with its reads of other writes. O(n^1.5 log n).
+    """Pairs the writes of the transactions that a reader saw directly with its reads of other
+    writes. O(n^1.5 log n).
 
-    Each ``first_*`` says where each transaction's rows begin in the arrays that follow it. Reads and writes are sorted
-    by key. Of a reader's reads and a writer's writes, the shorter list determines the cost.
+    Each ``first_*`` says where each transaction's rows begin in the arrays that follow it. Reads
+    and writes are sorted by key. Of a reader's reads and a writer's writes, the shorter list
+    determines the cost.
 
-    atomic: whether a transaction counts as seen from the reader's start, and not only after the step `seen_at`.
+    atomic: whether a transaction counts as seen from the reader's start, and not only after the
+        step `seen_at`.
     keys: the number of keys.
     Returns the number of (write, read) pairs, of which it writes as many as fit.
     """
     since = np.full(len(first_seen), NEVER, np.int32)
     pairs = 0
-    read_of_key = np.full(keys, -1, np.int32)  # The first read of each key by the latest reader that has one.
+    # The first read of each key by the latest reader that has one.
+    read_of_key = np.full(keys, -1, np.int32)
     for reader in range(len(first_seen) - 1):
         read_start = first_read[reader]
         read_end = first_read[reader + 1]

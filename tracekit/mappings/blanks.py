@@ -1,7 +1,9 @@
-"""Decides how each call of a mapped log ended, and what it means if the log lacks one of its values.
+"""Decides how each call of a mapped log ended, and what it means if the log lacks one of its
+values.
 
-A missing value is nil only if the line or the mapping says so, with one documented default: a read without a result
-returned nil. Any other call that lacks a value is not understood, so it may have been any call.
+A missing value is nil only if the line or the mapping says so, with one documented default: a read
+without a result returned nil. Any other call that lacks a value is not understood, so it may have
+been any call.
 """
 
 from __future__ import annotations
@@ -30,12 +32,20 @@ TROUBLE = re.compile(
     r"(?i)info|false|time.{0,3}out|err|fail|unknown|indeterm|refus|reset|unavail|unreach|exception|abort|cancel|lost|"
     r"crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch|^(?!404)[45]\d\d\b"
 )
-"""Matches the other outcomes that are understood. They mean that nobody knows whether the call took effect."""
+"""Matches the other outcomes that are understood. They mean that nobody knows whether the call took
+effect."""
 SYNONYMS = {
-    "outcome": ("every call succeeded", ("status", "result", "success", "ok", "error", "state", "code")),
-    "key": ("all calls act on one object", ("object", "obj", "register", "item", "k", "row", "resource")),
+    "outcome": (
+        "every call succeeded",
+        ("status", "result", "success", "ok", "error", "state", "code"),
+    ),
+    "key": (
+        "all calls act on one object",
+        ("object", "obj", "register", "item", "k", "row", "resource"),
+    ),
 }
-"""For optional parts of an operation: what their absence means, and the names that people use for them."""
+"""For optional parts of an operation: what their absence means, and the names that people use for
+them."""
 WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
 RETURNS = (*READS, "dequeue", "pop", "generate")
 NIL = r"nil|null|none|undefined"
@@ -47,8 +57,8 @@ EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exis
 class Presence(NamedTuple):
     """What the sources of one target did in each row.
 
-    applies: their conditions hold. found: they also had something to convert. passed_over: they had something, but
-        `when` does not list the row.
+    applies: their conditions hold. found: they also had something to convert. passed_over: they had
+        something, but `when` does not list the row.
     """
 
     applies: Bool
@@ -63,7 +73,9 @@ class Blanks:
     states_nil: whether a line or the mapping has said that a missing value is nil.
     """
 
-    def __init__(self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses) -> None:
+    def __init__(
+        self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses
+    ) -> None:
         self.table = table
         self.presence = presence
         self.rejects = rejects
@@ -72,15 +84,20 @@ class Blanks:
         self.states_nil = any(source.nil for source in self.mapping.sources)
 
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
-        """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each row."""
+        """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each
+        row.
+        """
         f = columns["f"].map(str.lower)
         kinds = self._kinds(columns)
         self._offer_own_columns(columns)
         may_have_happened = ~kinds.among(("fail",))
         unknown = self._unwritten(columns, "argument", f.among(WRITES) & may_have_happened)
         unknown |= self._keyless(columns, f.among((*WRITES, *READS)) & may_have_happened & ~unknown)
-        silent = self._unreturned(columns, "answer", f.among(RETURNS) & kinds.among(("ok",)) & ~unknown)
-        if "transaction" not in columns:  # a transaction stays whole, and its statements have fixed names
+        silent = self._unreturned(
+            columns, "answer", f.among(RETURNS) & kinds.among(("ok",)) & ~unknown
+        )
+        # a transaction stays whole, and its statements have fixed names
+        if "transaction" not in columns:
             f = columns["f"].only(~unknown)
         return {**columns, "f": f, "outcome": _as_info(kinds, unknown | silent)}
 
@@ -98,39 +115,69 @@ class Blanks:
         calls = columns["f"].present
         if outcome is None:
             return Values.constant("ok", len(self.table))
-        kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
-        strange = [word for word in outcome.labels if word.lower() not in OUTCOMES and not TROUBLE.search(word)]
+        kinds = outcome.map(
+            lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info")
+        )
+        strange = [
+            word
+            for word in outcome.labels
+            if word.lower() not in OUTCOMES and not TROUBLE.search(word)
+        ]
         if strange := [word for word in strange if word not in KINDS]:
-            reason = f"the outcome is not understood; map it under `outcome` in {self.mapping.title}"
+            reason = (
+                f"the outcome is not understood; map it under `outcome` in {self.mapping.title}"
+            )
             ended = columns.get("end", columns.get("duration", outcome)).present
             self._reject(outcome.among(strange) & calls & ended, reason)
         blank = ~outcome.present & calls
         kinds = _as_info(kinds, blank & self.presence["outcome"].found)  # it has no translation
-        self._guess_success(columns, kinds, blank & ~kinds.present & self.presence["outcome"].applies)
+        self._guess_success(
+            columns, kinds, blank & ~kinds.present & self.presence["outcome"].applies
+        )
         return kinds.or_else(Values.constant("ok", len(self.table)))
 
     def _guess_success(self, columns: Mapping[str, Values], kinds: Values, blank: Bool) -> None:
-        """An empty outcome means success in a column of errors, but not where most calls say that they succeeded."""
+        """An empty outcome means success in a column of errors, but not where most calls say that
+        they succeeded.
+        """
         if not blank.any():
             return
         f = columns["f"].codes + 1
-        stated, silent = (np.bincount(f[rows], minlength=f.max() + 1) for rows in (kinds.among(("ok",)), blank))
+        stated, silent = (
+            np.bincount(f[rows], minlength=f.max() + 1) for rows in (kinds.among(("ok",)), blank)
+        )
         others = []
         odd = blank & (stated >= silent)[f]
         if odd.any():
             evidence = f"other calls report success, but {self._place(odd)} does not"
             changes = self.guesses.with_options("outcome", absent="info")
             others.append(
-                self.guesses.other("its outcome is unknown", evidence, _option("outcome", 'absent = "info"'), **changes)
+                self.guesses.other(
+                    "its outcome is unknown",
+                    evidence,
+                    _option("outcome", 'absent = "info"'),
+                    **changes,
+                )
             )
-        self.guesses.add("a call without an outcome succeeded", "assumed", _option("outcome", 'absent = "ok"'), *others)
+        self.guesses.add(
+            "a call without an outcome succeeded",
+            "assumed",
+            _option("outcome", 'absent = "ok"'),
+            *others,
+        )
 
     def _offer_own_columns(self, columns: Mapping[str, Values]) -> None:
-        """Offers a column of the user's own, such as `status`, for a part that the mapping lacks."""
+        """Offers a column of the user's own, such as `status`, for a part that the mapping
+        lacks.
+        """
         for part, (default, names) in SYNONYMS.items():
             for name in [name for name in names if name in columns and part not in columns][:1]:
                 words = columns[name].labels[:100]
-                telling = [word for word in words if TROUBLE.search(word)] if part == "outcome" else words[1:]
+                telling = (
+                    [word for word in words if TROUBLE.search(word)]
+                    if part == "outcome"
+                    else words[1:]
+                )
                 if telling:
                     other = self.guesses.other(
                         f"`{name}` is the {part}",
@@ -138,7 +185,9 @@ class Blanks:
                         f"`{part}` in place of `{name}`",
                         **self.guesses.with_options(name, target=part),
                     )
-                    self.guesses.add(default, "assumed", f"another name in place of `{name}`", other)
+                    self.guesses.add(
+                        default, "assumed", f"another name in place of `{name}`", other
+                    )
 
     def _unwritten(self, columns: Mapping[str, Values], target: str, writes: Bool) -> Bool:
         """Returns the writes whose value is unknown."""
@@ -152,18 +201,27 @@ class Blanks:
         if swaps.any():
             blank |= (
                 swaps
-                & values.map(lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None).present
+                & values.map(
+                    lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None
+                ).present
             )
         if self._means_nil(target):
             return np.zeros(len(writes), np.bool_)
         blank &= ~self._says(blank, f"{self._nil(target, NIL)}|{_word(DELETES)}")
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
-        return self._reject(blank, f"the write has no value; {advice}", "value" if target == "value" else None)
+        return self._reject(
+            blank, f"the write has no value; {advice}", "value" if target == "value" else None
+        )
 
     def _guess_nothing_written(self, target: str, writes: Bool) -> None:
         if writes.any():
             advice = f'in {self.mapping.title}, say which column has the value: {target} = "COLUMN"'
-            other = Alternative("the writes have values", f"the mapping has no `{target}`", advice, fields=("value",))
+            other = Alternative(
+                "the writes have values",
+                f"the mapping has no `{target}`",
+                advice,
+                fields=("value",),
+            )
             line = f'{target} = {{ column = "none", optional = true, nil = true }}'
             self.guesses.add("every write writes nil", "assumed", line, other)
 
@@ -205,17 +263,33 @@ class Blanks:
             line = _option(target, "nil = false")
             changes = self.guesses.with_options(target, nil=False)
             others = (
-                [self.guesses.other(reading, f"{self._place(odd)} {evidence}", line, **changes)] if odd.any() else []
+                [self.guesses.other(reading, f"{self._place(odd)} {evidence}", line, **changes)]
+                if odd.any()
+                else []
             )
-            self.guesses.add("a read without a result returned nil", "assumed", _option(target, "nil = true"), *others)
+            self.guesses.add(
+                "a read without a result returned nil",
+                "assumed",
+                _option(target, "nil = true"),
+                *others,
+            )
         return lost
 
     def _column_of_results(self, columns: Mapping[str, Values], reads: Bool) -> str | None:
-        """Finds a column that the mapping overlooks, in which reads have values that were written."""
+        """Finds a column that the mapping overlooks, in which reads have values that were
+        written.
+        """
         written = columns.get("argument", columns.get("value", Values.absent(len(reads)))).labels
-        used = {path for source in self.mapping.sources if source.target != "argument" for path in source.paths}
+        used = {
+            path
+            for source in self.mapping.sources
+            if source.target != "argument"
+            for path in source.paths
+        }
         others = (name for name in self.table.names() if name not in used)
-        return next((name for name in others if self.table.column(name).among(written)[reads].any()), None)
+        return next(
+            (name for name in others if self.table.column(name).among(written)[reads].any()), None
+        )
 
     def _keyless(self, columns: Mapping[str, Values], calls: Bool) -> Bool:
         """Returns the calls that lack a key although most have one."""
@@ -231,14 +305,23 @@ class Blanks:
         return self._reject(blank, reason, "key" if "kind" in columns else None)
 
     def _means_nil(self, target: str) -> bool | None:
-        return next((s.nil for s in self.mapping.sources if s.target == target and s.nil is not None), None)
+        return next(
+            (s.nil for s in self.mapping.sources if s.target == target and s.nil is not None), None
+        )
 
     def _nil(self, target: str, markers: str) -> str:
         """Returns an expression for a line that spells out that the target is nil."""
         if self.mapping.layout.kind != "jsonl":
             return rf"(?:^|[^\w.:-]|\D:)(?:{markers})(?:$|[^\w.-])"
-        paths = (path for source in self.mapping.sources if source.target == target for path in source.paths)
-        names = "|".join(re.escape(name) for path in paths for name in re.findall(r"[^.\[\]]+", path))
+        paths = (
+            path
+            for source in self.mapping.sources
+            if source.target == target
+            for path in source.paths
+        )
+        names = "|".join(
+            re.escape(name) for path in paths for name in re.findall(r"[^.\[\]]+", path)
+        )
         return rf'"(?:{names})\\?"\s*:\s*(?:\[[^\]]*|\\?"\W?)?(?:{markers})'
 
     def _says(self, rows: Bool, expression: str) -> Bool:

@@ -35,7 +35,8 @@ from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 OP_NAME = "tracekit.op"
-"""In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that excerpt."""
+"""In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that
+excerpt."""
 
 
 def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Events) -> Trace:
@@ -46,11 +47,18 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
     }
     if mapping.layout.kind == "spans":
-        columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
+        columns["source"] = _column(
+            "source", reader.table.column("span.source").take(rows), typed=True, appends=False
+        )
     processes = mapping.processes
     inferred = (*guesses.made, *reader.assumed, *events.assumed)
     if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
-        inferred += ("messages that fit no template of the mapping matter only if they look like events (assumed)",)
+        inferred += (
+            (
+                "messages that fit no template of the mapping matter only if they look like events "
+                "(assumed)"
+            ),
+        )
     appends = "f" in events.columns and "append" in events.columns["f"].labels
     for target, values in events.columns.items():
         if target not in VECTORS:
@@ -60,16 +68,27 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     if "op" in events.columns and guesses.excerpt.is_piece:
         columns |= _op_names(events.columns["op"], typed=reader.table.typed)
     for target in (name for name in VECTORS if name in events.columns):
-        processes, columns[target], conventions = _clocks(target, events.columns, processes, reader, rows)
+        processes, columns[target], conventions = _clocks(
+            target, events.columns, processes, reader, rows
+        )
         inferred += conventions if target == "vclock" else ()
-    if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
+    if "index" not in columns and (
+        mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)
+    ):
         columns["index"] = Column(np.arange(len(rows)))
-        inferred += (index_from_line_order("the mapping sets one_recorder" if mapping.one_recorder else ""),)
+        inferred += (
+            index_from_line_order("the mapping sets one_recorder" if mapping.one_recorder else ""),
+        )
     run = mapping.run
     if events.error_ns:
-        run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})
-    trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred)
-    has_values = "value" in events.columns and events.columns["value"].present.any()  # They may all be `null`.
+        run = replace(
+            run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns}
+        )
+    trace = assemble(
+        columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred
+    )
+    # They may all be `null`.
+    has_values = "value" in events.columns and events.columns["value"].present.any()
     return spell_out_nil(trace) if reader.states_nil or has_values else trace
 
 
@@ -84,7 +103,9 @@ _ARROW = {
 
 
 def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyColumn:
-    """Builds a column of the trace. Without a fixed type it holds numbers if possible, and otherwise strings.
+    """Builds a column of the trace.
+
+    Without a fixed type it holds numbers if possible, and otherwise strings.
 
     The strings are JSON for `value`, and for keys of mixed types.
     """
@@ -103,14 +124,20 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
         labels = values.distinct if values.is_text else pa.array(values.labels, pa.string())
         return _expand(values, labels.dictionary_encode().indices.cast(pa.int64()), pa.int64())
     kinds = {str} if values.is_text and len(items) else set(map(type, values.items))
-    if target not in FIELD and target not in domain_fields() and kinds in ({bool}, {float}, {int, float}):
+    if (
+        target not in FIELD
+        and target not in domain_fields()
+        and kinds in ({bool}, {float}, {int, float})
+    ):
         return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
     as_json = target == "value" or (target == "key" and kinds != {str})
     if as_json and values.is_text and not matching(items, r'["\\\x00-\x1f]').any():
         return _expand(values, pc.binary_join_element_wise('"', items, '"', ""), pa.string())
     if as_json or not values.is_text:
         write = exact_json.dumps if target == "value" else json_text
-        return _expand(values, list(map(write, values.items)) if as_json else values.labels, pa.string())
+        return _expand(
+            values, list(map(write, values.items)) if as_json else values.labels, pa.string()
+        )
     return _expand(values, values.distinct, pa.string())
 
 
@@ -126,7 +153,9 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
     """Builds a column by looking up each row's code in `distinct`."""
     present = values.present
     if distinct is values.distinct and isinstance(distinct, pa.Int64Array) and kind == pa.int64():
-        return Column(np.require(values.integers(), requirements="W"), None if present.all() else present)
+        return Column(
+            np.require(values.integers(), requirements="W"), None if present.all() else present
+        )
     if values.unique and distinct is values.distinct:
         return Column(values.codes, None if present.all() else present, distinct)
     if isinstance(distinct, list) or not len(distinct):
@@ -138,9 +167,16 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
 
 
 def _clocks(
-    target: str, columns: Mapping[str, Values], declared: Sequence[str], reader: ColumnReader, rows: NDArray[np.int64]
+    target: str,
+    columns: Mapping[str, Values],
+    declared: Sequence[str],
+    reader: ColumnReader,
+    rows: NDArray[np.int64],
 ) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
-    """Returns the processes in component order, the clocks, and what was inferred. Clocks may be lists or objects."""
+    """Returns the processes in component order, the clocks, and what was inferred.
+
+    Clocks may be lists or objects.
+    """
     hosts = columns["process"]
     recorded = columns[target]
     values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
@@ -149,7 +185,9 @@ def _clocks(
     for row, value in enumerate(values):
         if isinstance(value, list):
             line = int(reader.table.lines[rows[row]])
-            reader.rejects.add(line, "this clock is a list, but the others are objects", str(value), target)
+            reader.rejects.add(
+                line, "this clock is a list, but the others are objects", str(value), target
+            )
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}

@@ -1,4 +1,6 @@
-"""Completes what a log says about channels: which receive belongs to which send, and what a snapshot found in them."""
+"""Completes what a log says about channels: which receive belongs to which send, and what a
+snapshot found in them.
+"""
 
 from __future__ import annotations
 
@@ -31,22 +33,36 @@ _EMPTY = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
 
 
 def complete_channels(events: Events, mapping: MappingFile) -> Events:
-    """Gives each marker and each channel state an event, and numbers the targets that have the option `per`."""
+    """Gives each marker and each channel state an event, and numbers the targets that have the
+    option `per`.
+    """
     if LISTED in events.columns:
         events = _one_event_per_channel(events)
-    if mapping.processes and "peer" in events.columns and events.columns["peer"].among((EVERYONE,)).any():
+    if (
+        mapping.processes
+        and "peer" in events.columns
+        and events.columns["peer"].among((EVERYONE,)).any()
+    ):
         events = _one_send_per_receiver(events, mapping.processes)
     if {"name", SENDER} <= events.columns.keys():
         events = _collect_messages(events)
     columns = dict(events.columns)
-    for target, per in {source.target: source.per for source in mapping.sources if source.per}.items():
-        columns[target] = message_ids(columns, per) if target == "message" else _snapshot_ids(columns, target)
+    for target, per in {
+        source.target: source.per for source in mapping.sources if source.per
+    }.items():
+        columns[target] = (
+            message_ids(columns, per) if target == "message" else _snapshot_ids(columns, target)
+        )
     return replace(events, columns=columns)
 
 
 def channel_contents(value: Any) -> list[str] | dict[str, Any]:
-    """Parses the messages in a channel: ``[m1, m2]``, ``$5 $3``, ``empty``, or an object with a list per sender."""
-    if isinstance(value, str) and (lists := re.findall(r"([\w.>→-]+)[\"']?\s*[:=]\s*(\[[^\]]*\])", value)):
+    """Parses the messages in a channel: ``[m1, m2]``, ``$5 $3``, ``empty``, or an object with a
+    list per sender.
+    """
+    if isinstance(value, str) and (
+        lists := re.findall(r"([\w.>→-]+)[\"']?\s*[:=]\s*(\[[^\]]*\])", value)
+    ):
         value = dict(lists)
     elif isinstance(value, str) and value.startswith('["'):
         value = parse(value)
@@ -54,38 +70,58 @@ def channel_contents(value: Any) -> list[str] | dict[str, Any]:
         return {name: channel_contents(messages) for name, messages in value.items()}
     if isinstance(value, list):
         return list(map(label, value))
-    return [] if _EMPTY.fullmatch(label(value)) else re.findall(r"""[^\s,;|$\[\](){}<>"']+""", label(value))
+    return (
+        []
+        if _EMPTY.fullmatch(label(value))
+        else re.findall(r"""[^\s,;|$\[\](){}<>"']+""", label(value))
+    )
 
 
 def _one_event_per_channel(events: Events) -> Events:
-    """Splits each event that lists the messages of several channels. ``P0->P1`` is the channel from P0."""
+    """Splits each event that lists the messages of several channels.
+
+    ``P0->P1`` is the channel from P0.
+    """
     listed = events.columns[LISTED]
     if not any(isinstance(item, dict) for item in listed.items):
         return events
-    parts = [[*item.items()] if isinstance(item, dict) else [(None, item)] for item in [*listed.items, None]]
+    parts = [
+        [*item.items()] if isinstance(item, dict) else [(None, item)]
+        for item in [*listed.items, None]
+    ]
     places, codes = events.spread(LISTED, list(map(len, parts)))
     senders = [name and re.split("-+>|→", name)[0] for some in parts for name, _ in some]
     columns = {name: values.take(places) for name, values in events.columns.items()}
-    columns[SENDER] = Values.of(codes, senders).or_else(columns.get(SENDER, Values.absent(len(places))))
+    columns[SENDER] = Values.of(codes, senders).or_else(
+        columns.get(SENDER, Values.absent(len(places)))
+    )
     columns[LISTED] = Values.of(codes, [messages for some in parts for _, messages in some])
     return replace(events, rows=events.rows[places], columns=columns)
 
 
 def _one_send_per_receiver(events: Events, processes: Sequence[str]) -> Events:
     """Splits each send to everyone into a multicast, whose sends share one timestamp."""
-    parts = [processes if peer == EVERYONE else [peer] for peer in [*events.columns["peer"].labels, None]]
+    parts = [
+        processes if peer == EVERYONE else [peer] for peer in [*events.columns["peer"].labels, None]
+    ]
     places, codes = events.spread("peer", list(map(len, parts)))
     peer = Values.of(codes, [name for some in parts for name in some])
-    is_own = numbers_of(pc.equal(peer.texts(), events.columns["process"].take(places).texts()).fill_null(False))
+    is_own = numbers_of(
+        pc.equal(peer.texts(), events.columns["process"].take(places).texts()).fill_null(False)
+    )
     kept = np.flatnonzero(~(is_own & events.columns["peer"].among((EVERYONE,))[places]))
-    columns = {name: values.take(places[kept]) for name, values in events.columns.items()} | {"peer": peer.take(kept)}
+    columns = {name: values.take(places[kept]) for name, values in events.columns.items()} | {
+        "peer": peer.take(kept)
+    }
     return replace(events, rows=events.rows[places[kept]], columns=columns)
 
 
 def _collect_messages(events: Events) -> Events:
-    """Gives a bare channel state the messages that its process has noted in that channel since the last.
+    """Gives a bare channel state the messages that its process has noted in that channel since the
+    last.
 
-    The state that a marker's line implies is empty if none was noted. It is dropped if another line gives that state.
+    The state that a marker's line implies is empty if none was noted. It is dropped if another line
+    gives that state.
     """
     columns = dict(events.columns)
     absent = Values.absent(len(events.rows))
@@ -93,10 +129,15 @@ def _collect_messages(events: Events) -> Events:
     is_bare = ~(columns.get(LISTED, absent).present | columns.get("snapshot.value", absent).present)
     is_implied = is_bare & isin(events.rows, events.rows[columns["name"].among((MARKER,))])
     owned = columns | {OWNER: columns.get(OWNER, absent).or_else(columns.get("process", absent))}
-    sources = [owned.get(target, absent) for target in ("name", "snapshot.item", OWNER, SENDER, "snapshot.id")]
+    sources = [
+        owned.get(target, absent)
+        for target in ("name", "snapshot.item", OWNER, SENDER, "snapshot.id")
+    ]
     cells = list(zip(*(source.take(rows).texts().to_pylist() for source in sources), strict=True))
     stated = {
-        cell[2:] for cell, implied in zip(cells, is_implied[rows], strict=True) if cell[0] != IN_CHANNEL and not implied
+        cell[2:]
+        for cell, implied in zip(cells, is_implied[rows], strict=True)
+        if cell[0] != IN_CHANNEL and not implied
     }
     noted = defaultdict[object, list[str]](list)
     lists: list[list[str] | None] = []
@@ -106,25 +147,45 @@ def _collect_messages(events: Events) -> Events:
         kept[row] = not (is_implied[row] and (process, sender, snapshot) in stated)
         if name == IN_CHANNEL:
             noted[process, sender].append(item or "?")
-        closes = name == CHANNEL_STATE and kept[row] and is_bare[row] and (takes_notes or is_implied[row])
+        closes = (
+            name == CHANNEL_STATE
+            and kept[row]
+            and is_bare[row]
+            and (takes_notes or is_implied[row])
+        )
         lists.append(noted.pop((process, sender), []) if closes else None)
     codes = absent.codes.copy()
     codes[rows] = np.arange(len(rows))
     if any(messages is not None for messages in lists):
         columns[LISTED] = columns.get(LISTED, absent).or_else(Values.of(codes, lists))
     places = np.flatnonzero(kept)
-    return replace(events, rows=events.rows[places], columns={name: v.take(places) for name, v in columns.items()})
+    return replace(
+        events,
+        rows=events.rows[places],
+        columns={name: v.take(places) for name, v in columns.items()},
+    )
 
 
 def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:
-    """Numbers snapshots: a process's k-th state, and the k-th marker and state of a channel, belong to the k-th."""
-    keys = [columns[name] for name in ("process", OWNER, "kind", "name", "peer", SENDER) if name in columns]
+    """Numbers snapshots: a process's k-th state, and the k-th marker and state of a channel, belong
+    to the k-th.
+    """
+    keys = [
+        columns[name]
+        for name in ("process", OWNER, "kind", "name", "peer", SENDER)
+        if name in columns
+    ]
     number = _count(keys, columns[target].present)
-    return Values(np.arange(len(number), dtype=np.int32), pa.array(number)).only(columns[target].present)
+    return Values(np.arange(len(number), dtype=np.int32), pa.array(number)).only(
+        columns[target].present
+    )
 
 
 def message_ids(columns: Mapping[str, Values], per: str) -> Values:
-    """Names a message ``a>b:value``, or ``a:value`` per sender. Its repeats get ``#2``, ``#3`` and so on."""
+    """Names a message ``a>b:value``, or ``a:value`` per sender.
+
+    Its repeats get ``#2``, ``#3`` and so on.
+    """
     value = columns["message"]
     sends = pa.array(columns["kind"].among(("send",)))
     own = columns["process"].texts()

@@ -47,7 +47,9 @@ VALUE_TARGETS = ("value", "argument", "answer")
 
 
 class ColumnReader:
-    """Computes the trace's columns from a table, and records the values that do not fit as skipped."""
+    """Computes the trace's columns from a table, and records the values that do not fit as
+    skipped.
+    """
 
     def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
         self.table = table
@@ -62,7 +64,10 @@ class ColumnReader:
         self.states_nil = False
 
     def calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
-        """Returns the columns of one table of the mapping. They are empty in the rows that its `only` leaves out."""
+        """Returns the columns of one table of the mapping.
+
+        They are empty in the rows that its `only` leaves out.
+        """
         if not sources[0].only:
             return self._calls_or_events(sources)
         whole = self.table
@@ -95,11 +100,16 @@ class ColumnReader:
             if source.carry:
                 before = columns.get("process") if source.target != "process" else None
                 values = self.carry_forward(source, values, before)
-            columns[source.target] = columns[source.target].or_else(values) if source.target in columns else values
+            columns[source.target] = (
+                columns[source.target].or_else(values) if source.target in columns else values
+            )
         return columns
 
     def read(self, source: Source) -> Values:
-        """Computes one source. A value that does not fit is skipped only in the rows to which the source applies."""
+        """Computes one source.
+
+        A value that does not fit is skipped only in the rows to which the source applies.
+        """
         values = self.select(source)
         presence = self._find_presence(source, values)
         applies = presence.applies
@@ -138,14 +148,30 @@ class ColumnReader:
         return reduce(Values.or_else, map(self.column, source.columns))
 
     def column(self, name: str) -> Values:
-        """Returns a column, or fills in a string with columns in braces. A row that lacks one has no value."""
+        """Returns a column, or fills in a string with columns in braces.
+
+        A row that lacks one has no value.
+        """
         parts = braces(name)
-        if len(parts) == 1 or (name in self.table.columns and self.table.columns[name].present.any()):
+        if len(parts) == 1 or (
+            name in self.table.columns and self.table.columns[name].present.any()
+        ):
             return self.table.column(name)
-        return Values.joined([self.table.column(p).texts() if k % 2 else p for k, p in enumerate(parts) if k % 2 or p])
+        return Values.joined(
+            [
+                self.table.column(p).texts() if k % 2 else p
+                for k, p in enumerate(parts)
+                if k % 2 or p
+            ]
+        )
 
     def transform(
-        self, source: Source, values: Values, change: Callable[[Any], Any], reason: str, applies: Bool | None = None
+        self,
+        source: Source,
+        values: Values,
+        change: Callable[[Any], Any],
+        reason: str,
+        applies: Bool | None = None,
     ) -> Values:
         """Applies a function to each distinct value, and skips the values for which it raises."""
         items: list[Any] = []
@@ -157,9 +183,16 @@ class ColumnReader:
         return self.replace_values(source, values, items, reason, applies)
 
     def replace_values(
-        self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str, applies: Bool | None = None
+        self,
+        source: Source,
+        values: Values,
+        items: list[Any] | pa.Array,
+        reason: str,
+        applies: Bool | None = None,
     ) -> Values:
-        """Replaces the distinct values, and records those that become None as skipped, where the source `applies`."""
+        """Replaces the distinct values, and records those that become None as skipped, where the
+        source `applies`.
+        """
         if isinstance(items, pa.Array) and not items.null_count:
             return Values(values.codes, items)
         items = items if isinstance(items, list) else items.to_pylist()
@@ -197,15 +230,25 @@ class ColumnReader:
             return values
         if wanted in (Type.INT, Type.FLOAT) and values.is_text:
             values = Values(values.codes, without_separators(values.distinct, self.table.notation))
-        if wanted is Type.INT and values.is_text and (numbers := parse_integers(values.distinct)) is not None:
+        if (
+            wanted is Type.INT
+            and values.is_text
+            and (numbers := parse_integers(values.distinct)) is not None
+        ):
             return Values(values.codes, numbers)
-        convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(target, _CONVERT[wanted])
+        convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(
+            target, _CONVERT[wanted]
+        )
         return self.transform(source, values, convert, f"not of type {wanted}")
 
     def convert_times(self, source: Source, values: Values) -> Values:
         target = source.target
         unit = source.unit or "ns"
-        values = written_times(values, self.table, self.guesses) if UNITS.get(unit) else as_typed(values, None)
+        values = (
+            written_times(values, self.table, self.guesses)
+            if UNITS.get(unit)
+            else as_typed(values, None)
+        )
         if self.guesses and target in INSTANTS:
             doubt_rounded_times(source, values, self.guesses)
         if self.guesses and _ends_call(source, self.guesses.mapping):
@@ -225,8 +268,8 @@ class ColumnReader:
     def carry_forward(self, source: Source, values: Values, process: Values | None) -> Values:
         """Fills each row without a value from the previous row of its process.
 
-        A domain's field is state, which may have changed unrecorded. So it is carried only if the next recorded value
-        is the same, or there is none.
+        A domain's field is state, which may have changed unrecorded. So it is carried only if the
+        next recorded value is the same, or there is none.
         """
         of = np.zeros(len(values), np.int32) if process is None else process.codes
         order = order_by(of)
@@ -238,8 +281,12 @@ class ColumnReader:
         if "." in source.target:
             following = np.minimum.accumulate(np.where(codes >= 0, places, len(codes))[::-1])[::-1]
             ends = np.searchsorted(of[order], of[order], side="right")
-            alike = np.append(numbers_of(pa.array(values.labels, pa.string()).dictionary_encode().indices), -1)[codes]
-            known &= (following >= ends) | (alike[np.minimum(following, len(codes) - 1)] == alike[last])
+            alike = np.append(
+                numbers_of(pa.array(values.labels, pa.string()).dictionary_encode().indices), -1
+            )[codes]
+            known &= (following >= ends) | (
+                alike[np.minimum(following, len(codes) - 1)] == alike[last]
+            )
         filled = np.empty_like(values.codes)
         filled[order] = np.where(known, codes[last], codes)
         lines = self.table.lines
@@ -259,11 +306,16 @@ class ColumnReader:
 
 def _ends_call(source: Source, mapping: MappingFile) -> bool:
     """Whether a source is needed only for the end of a call, since its start is logged."""
-    return source.target in ("end", "duration") and any(other.target == "start" for other in mapping.operation)
+    return source.target in ("end", "duration") and any(
+        other.target == "start" for other in mapping.operation
+    )
 
 
 def _fold_kinds(words: Values) -> Values:
-    """Reads ``INVOKE`` as ``invoke``. If ``INFO`` is the only such word, it is the level of a message."""
+    """Reads ``INVOKE`` as ``invoke``.
+
+    If ``INFO`` is the only such word, it is the level of a message.
+    """
     if {word.lower() for word in words.labels if word not in KINDS} & KINDS.keys() <= {"info"}:
         return words
     return words.map(lambda word: word.lower() if word.lower() in KINDS else word)
@@ -286,7 +338,11 @@ def _fits(wanted: Type, values: Values) -> bool:
         of_texts = wanted is Type.TEXTS and kinds <= {str}
         return of_texts or (wanted is Type.VECTOR and kinds <= {int} and are_int64(members))
     is_int = pa.types.is_integer(values.distinct.type)
-    return (wanted is Type.TEXT and values.is_text) or (wanted is Type.INT and is_int) or not len(values.distinct)
+    return (
+        (wanted is Type.TEXT and values.is_text)
+        or (wanted is Type.INT and is_int)
+        or not len(values.distinct)
+    )
 
 
 def _integer(value: Any) -> int:
@@ -332,6 +388,10 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
 
 def _first_captures(pattern: Pattern, values: Values) -> Values:
     """Returns each value's first capture that is not empty."""
-    groups = pattern.extract(values.distinct if values.is_text else pa.array(values.labels, pa.string())).flatten()
-    cut = Values.of_texts(pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups)))
+    groups = pattern.extract(
+        values.distinct if values.is_text else pa.array(values.labels, pa.string())
+    ).flatten()
+    cut = Values.of_texts(
+        pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups))
+    )
     return Values(np.append(cut.codes, np.int32(-1))[values.codes], cut.distinct, unique=True)

@@ -1,4 +1,6 @@
-"""Finds the header and the delimiter of a CSV file from the columns that a mapping names, and reads its table."""
+"""Finds the header and the delimiter of a CSV file from the columns that a mapping names, and reads
+its table.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,10 @@ FIRST_LINES = 1000
 
 
 def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
-    """Reads a table whose lines end in line feeds. Raises TracekitError TK104 or TK201 if its header is bad."""
+    """Reads a table whose lines end in line feeds.
+
+    Raises TracekitError TK104 or TK201 if its header is bad.
+    """
     texts = all_lines(data).view(pa.large_string())
     filled = np.flatnonzero(~matching(texts[:FIRST_LINES], EMPTY_ROW))
     if len(filled) < 2 * MAX_TITLE_LINES:
@@ -34,12 +39,16 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Tab
     if not len(filled):
         return Table(filled, texts[:0], {})
     filled = filled[:FIRST_LINES]
-    header = _read_header(texts.take(filled).to_pylist(), (filled + 1).tolist(), layout, needs.paths, rejects)
+    header = _read_header(
+        texts.take(filled).to_pylist(), (filled + 1).tolist(), layout, needs.paths, rejects
+    )
     rows, lines = split_table(data, header, rejects)
     cells = dict(zip(header.names, rows.columns, strict=True))
 
     def build(name: str) -> Values:
-        return column_of(cells[name], is_bulk=name in needs.bulk, keeps_spaces=name in needs.verbatim)
+        return column_of(
+            cells[name], is_bulk=name in needs.bulk, keeps_spaces=name in needs.verbatim
+        )
 
     first_lines = pc.ascii_rtrim(texts.take(lines - 1), "\n")
     table = Table(lines, first_lines, build_columns(build, cells, len(lines)), needs)
@@ -47,7 +56,9 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Tab
     return table
 
 
-def _read_header(texts: list[str], lines: list[int], layout: Layout, paths: Sequence[str], rejects: Rejects) -> Header:
+def _read_header(
+    texts: list[str], lines: list[int], layout: Layout, paths: Sequence[str], rejects: Rejects
+) -> Header:
     """Returns the header, given the first lines that are not empty. It may span several."""
     start = 0 if layout.columns else _find_header(texts, layout, paths)
     delimiter = _find_delimiter(texts[start : start + MAX_TITLE_LINES], layout, paths)
@@ -55,16 +66,28 @@ def _read_header(texts: list[str], lines: list[int], layout: Layout, paths: Sequ
     if layout.columns:
         validate_columns([name for name in layout.columns if name in paths], at)
         return Header(0, delimiter, list(layout.columns), padded=True)
-    reader = csv.reader((text.replace("\r", " ") for text in texts[start:]), delimiter=delimiter, skipinitialspace=True)
+    reader = csv.reader(
+        (text.replace("\r", " ") for text in texts[start:]),
+        delimiter=delimiter,
+        skipinitialspace=True,
+    )
     try:
         names = _column_names(next(reader), paths)
     except csv.Error as error:
         hint = "look for a quotation mark that is not closed"
-        raise TracekitError("TK201", "cannot read the table's header", at=at, found=str(error), help=hint) from None
+        raise TracekitError(
+            "TK201", "cannot read the table's header", at=at, found=str(error), help=hint
+        ) from None
     validate_columns([name for name in names if name], at)
     end = start + reader.line_num
     rejects.use(lines[start:end])
-    return Header(lines[end - 1], delimiter, names, True, has_final_delimiter(texts[end:], delimiter, len(names)))
+    return Header(
+        lines[end - 1],
+        delimiter,
+        names,
+        True,
+        has_final_delimiter(texts[end:], delimiter, len(names)),
+    )
 
 
 def _find_header(texts: list[str], layout: Layout, paths: Sequence[str]) -> int:
@@ -80,7 +103,8 @@ def _find_header(texts: list[str], layout: Layout, paths: Sequence[str]) -> int:
 def _find_delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> str:
     """Returns the mapping's delimiter, or else the one that is most frequent in the first line.
 
-    Commas take precedence if they give the columns that the mapping names: a cell may be full of semicolons.
+    Commas take precedence if they give the columns that the mapping names: a cell may be full of
+    semicolons.
     """
     frequent = layout.delimiter or max(DELIMITERS, key=lines[0].count)
     if layout.delimiter or frequent == ",":
@@ -101,4 +125,7 @@ def _column_names(cells: list[str], paths: Sequence[str]) -> list[str]:
     folded = [letters_of(name) for name in names]
     spelled = {letters_of(path): path for path in paths if path not in names}
     uses = Counter(folded)
-    return [spelled.get(fold, name) if uses[fold] == 1 else name for name, fold in zip(names, folded, strict=True)]
+    return [
+        spelled.get(fold, name) if uses[fold] == 1 else name
+        for name, fold in zip(names, folded, strict=True)
+    ]

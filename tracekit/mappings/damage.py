@@ -18,7 +18,9 @@ _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
 
 
 def are_damaged(lines: pa.Array) -> Bool:
-    """Returns which lines have binary garbage, or run into a line that starts like the one in the middle of the log."""
+    """Returns which lines have binary garbage, or run into a line that starts like the one in the
+    middle of the log.
+    """
     expression = GARBAGE
     if len(lines) and (start := _UP_TO_TIME.match(lines[len(lines) // 2].as_py())):
         shape = re.sub(r"\d", r"\\d", re.escape(start[0]))
@@ -31,7 +33,9 @@ def without_damaged(table: Table, rejects: Rejects, excerpt: Excerpt) -> Table:
     if not table.has_lines:
         return table
     damaged = are_damaged(table.texts)
-    is_usual = 2 * excerpt.tally("damaged", table.lines[damaged]) > excerpt.tally("rows", table.lines)
+    is_usual = 2 * excerpt.tally("damaged", table.lines[damaged]) > excerpt.tally(
+        "rows", table.lines
+    )
     if not damaged.any() or is_usual:  # then it is how the log is written
         return table
     return keep_rows(table, ~damaged, rejects, DAMAGED)

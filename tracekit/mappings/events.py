@@ -1,4 +1,6 @@
-"""Turns a log's rows into events: one per row, several, or an operation's invocation and completion."""
+"""Turns a log's rows into events: one per row, several, or an operation's invocation and
+completion.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +52,10 @@ class Events:
         return not KINDS.keys().isdisjoint(self.columns["kind"].labels)
 
     def for_each(self, target: str) -> Events:
-        """Makes an event for each member of a column's lists, ``[a, b]`` or ``a, b``. An empty list gives none."""
+        """Makes an event for each member of a column's lists, ``[a, b]`` or ``a, b``.
+
+        An empty list gives none.
+        """
         column = self.columns[target]
         lists = [*(re.findall(r"""[^\s,\[\]"']+""", text) for text in column.labels), [None]]
         places, codes = self.spread(target, list(map(len, lists)))
@@ -59,7 +64,9 @@ class Events:
         return Events(self.rows[places], others | {target: members})
 
     def spread(self, target: str, counts: list[int]) -> tuple[Int64, Codes]:
-        """Repeats each event once for each member of its value. Returns the events, and the numbers of the members.
+        """Repeats each event once for each member of its value.
+
+        Returns the events, and the numbers of the members.
 
         counts: how many members each distinct value has, and then a missing one.
         """
@@ -70,12 +77,18 @@ class Events:
         return places, ((np.cumsum(sizes) - sizes)[codes][places] + within).astype(np.int32)
 
     def by_time(self) -> Events:
-        """Sorts by time if some row holds several events, since row order is then not event order."""
+        """Sorts by time if some row holds several events, since row order is then not event
+        order.
+        """
         time = self.columns.get("time_ns")
         if time is None or not time.present.all() or np.diff(self.rows).all():
             return self
         order = order_by(numbers(time))
-        return replace(self, rows=self.rows[order], columns={name: c.take(order) for name, c in self.columns.items()})
+        return replace(
+            self,
+            rows=self.rows[order],
+            columns={name: c.take(order) for name, c in self.columns.items()},
+        )
 
     def merge(self, others: Events) -> Events:
         """Merges two sets of events in row order. Within a row, these come first."""
@@ -93,11 +106,17 @@ class Events:
                 for events, places, which in ((self, here, mine), (others, there, ~mine))
             ]
             columns[target] = parts[0].or_else(parts[1]).take(order)
-        return Events(rows[order], columns, self.assumed + others.assumed, max(self.error_ns, others.error_ns))
+        return Events(
+            rows[order], columns, self.assumed + others.assumed, max(self.error_ns, others.error_ns)
+        )
 
 
 def operations_as_events(
-    columns: dict[str, Values], resolutions: Mapping[str, int], table: Table, rejects: Rejects, guesses: Guesses
+    columns: dict[str, Values],
+    resolutions: Mapping[str, int],
+    table: Table,
+    rejects: Rejects,
+    guesses: Guesses,
 ) -> Events:
     """Returns an invocation and a completion for each row, in time order.
 
@@ -116,7 +135,9 @@ def operations_as_events(
     if "transaction" in columns:
         rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
-    events = _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
+    events = (
+        _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
+    )
     sentence = f"operation times computed from durations are accurate to {duration(error_ns)}"
     assumed = [Statement(Assumed.READER, sentence, error_ns=error_ns)] if error_ns else []
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
@@ -125,9 +146,11 @@ def operations_as_events(
 def _one_after_another(
     columns: Mapping[str, Values], table: Table, stamp: str, rounding: int, guesses: Guesses
 ) -> dict[str, Values]:
-    """Returns the start or end that removes the overlaps between a process's calls that rounding explains.
+    """Returns the start or end that removes the overlaps between a process's calls that rounding
+    explains.
 
-    A process that also has larger overlaps makes several calls at once, so its calls stay as they are.
+    A process that also has larger overlaps makes several calls at once, so its calls stay as they
+    are.
 
     stamp: the one of `start` and `end` that was logged. It is kept.
     """
@@ -141,12 +164,15 @@ def _one_after_another(
     rows, copies, originals = _without_copies(rows, times, table)
     process = columns["process"].codes[rows]
     overlap = np.where(process[1:] == process[:-1], end[rows[:-1]] - start[rows[1:]], 0)
-    large = (overlap > rounding) & ~columns["outcome"].among(("info",))[rows[:-1]]  # a call may outlast its timeout
+    # a call may outlast its timeout
+    large = (overlap > rounding) & ~columns["outcome"].among(("info",))[rows[:-1]]
     small = (overlap > 0) & (overlap <= rounding)
     if not mapping.sequential:
         small &= ~isin(process[1:], process[1:][large])
     if mapping.sequential is None and guesses.excerpt.is_piece:
-        _compare_with_earlier(columns["process"], process[1:][small], process[1:][large], guesses.excerpt)
+        _compare_with_earlier(
+            columns["process"], process[1:][small], process[1:][large], guesses.excerpt
+        )
     if mapping.sequential is False or not small.any():
         return {}
     if mapping.sequential is None:
@@ -160,8 +186,14 @@ def _one_after_another(
             "sequential = false",
             sequential=False,
         )
-        is_doubtful = mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
-        chosen = "a process's calls are sequential if they overlap only because their times are rounded"
+        is_doubtful = (
+            mapping.drafted
+            and not any(map(CLIENT.search, names))
+            and not THREAD.search(table.text(0))
+        )
+        chosen = (
+            "a process's calls are sequential if they overlap only because their times are rounded"
+        )
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
     earlier = rows[:-1][small]
     later = rows[1:][small]
@@ -174,8 +206,12 @@ def _one_after_another(
     return {"start": as_values(start, columns["start"].present)}
 
 
-def _compare_with_earlier(process: Values, sequential: Codes, concurrent: Codes, excerpt: Excerpt) -> None:
-    """Doubts a log in which a process seems to make one call at a time in one piece, and several in another."""
+def _compare_with_earlier(
+    process: Values, sequential: Codes, concurrent: Codes, excerpt: Excerpt
+) -> None:
+    """Doubts a log in which a process seems to make one call at a time in one piece, and several in
+    another.
+    """
     sorts = []
     for sort, codes in (("sequential", sequential), ("concurrent", concurrent)):
         names = {process.labels[code] for code in unique(codes[codes >= 0]).tolist()}
@@ -188,12 +224,15 @@ def _compare_with_earlier(process: Values, sequential: Codes, concurrent: Codes,
 def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int64, Int64]:
     """Separates the rows that repeat the row before them, and returns them with their originals.
 
-    They must keep the times of their originals, or a line that was shipped twice would look like two calls.
+    They must keep the times of their originals, or a line that was shipped twice would look like
+    two calls.
     """
     is_copy = np.zeros(len(rows), np.bool_)
     tied = np.flatnonzero(times[rows[1:]] == times[rows[:-1]])
     if len(tied):
-        is_copy[tied + 1] = numbers_of(pc.equal(table.texts_at(rows[tied]), table.texts_at(rows[tied + 1])))
+        is_copy[tied + 1] = numbers_of(
+            pc.equal(table.texts_at(rows[tied]), table.texts_at(rows[tied + 1]))
+        )
     distinct = rows[~is_copy]
     return distinct, rows[is_copy], distinct[np.cumsum(~is_copy)[is_copy] - 1]
 
@@ -209,7 +248,9 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     end = columns["end"]
     answer = columns.get("answer")
     lost = np.flatnonzero(~start.present)
-    rejects.add_many(table.lines[lost].tolist(), "the operation has no start", lambda k: table.text(int(lost[k])))
+    rejects.add_many(
+        table.lines[lost].tolist(), "the operation has no start", lambda k: table.text(int(lost[k]))
+    )
     begun = np.flatnonzero(start.present)
     ended = np.flatnonzero(start.present & end.present)
     rows = np.concatenate([begun, ended])
@@ -217,7 +258,8 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     begins = numbers(start)[rows]
     ends = np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
     time = np.where(completion, ends, begins)
-    # At equal times, earlier operations end first, then come those of zero length, and then the others start.
+    # At equal times, earlier operations end first, then come those of zero length, and then the
+    # others start.
     tie_break = np.where(begins == ends, 1, np.where(completion, 0, 2))
     direction = min(_direction(numbers(start)[begun]), _direction(numbers(end)[ended]))
     order = order_by(time, tie_break, rows * direction, completion)
@@ -230,16 +272,23 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
         for name, values in columns.items()
         if name not in (*INVOKED, *ANSWERED)
     }
-    given, got = (Values.absent(len(table)) if v is None else v for v in (columns.get("argument"), answer))
+    given, got = (
+        Values.absent(len(table)) if v is None else v for v in (columns.get("argument"), answer)
+    )
     events["value"] = given.take(rows).only(~completion).or_else(got.take(rows).only(completion))
-    events["kind"] = columns["outcome"].take(rows).only(completion).or_else(Values.constant("invoke", len(rows)))
+    events["kind"] = (
+        columns["outcome"].take(rows).only(completion).or_else(Values.constant("invoke", len(rows)))
+    )
     events["op"] = Values(rows.astype(np.int32), pa.array(np.arange(len(table))))
     events["time_ns"] = Values(np.arange(len(rows), dtype=np.int32), pa.array(time))
     return Events(rows, events)
 
 
 def _completions(columns: Mapping[str, Values], rows: int) -> Events:
-    """Returns only completions. Whether a read is stale depends on when it started, so no start is invented."""
+    """Returns only completions.
+
+    Whether a read is stale depends on when it started, so no start is invented.
+    """
     given, got = (columns.get(name, Values.absent(rows)) for name in ("argument", "answer"))
     f = columns["f"].map(str.lower)
     asks = f.among(READS)
@@ -251,7 +300,9 @@ def _completions(columns: Mapping[str, Values], rows: int) -> Events:
     return Events(order, {name: values.take(order) for name, values in events.items()})
 
 
-def _times(columns: Mapping[str, Values], resolutions: Mapping[str, int]) -> tuple[Values, Values, int]:
+def _times(
+    columns: Mapping[str, Values], resolutions: Mapping[str, int]
+) -> tuple[Values, Values, int]:
     """Returns the start and end of each row's operation, and their largest possible error in ns."""
     if {"start", "end"} <= columns.keys():
         return columns["start"], columns["end"], 0

@@ -1,4 +1,7 @@
-"""Collects what is guessed while a mapping is applied. Each other reading is the same log under a changed mapping."""
+"""Collects what is guessed while a mapping is applied.
+
+Each other reading is the same log under a changed mapping.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,15 @@ from typing import Any
 from tracekit.base.statements import Assumed
 from tracekit.formats.excerpt import Excerpt
 from tracekit.mappings.mapping import MappingFile, OtherReading, Source
-from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.guesses import (
+    ANY_FIELD,
+    PASS,
+    RIVALS,
+    VIOLATION,
+    Alternative,
+    Guess,
+    guesses_among,
+)
 from tracekit.trace.subjects import CORE_SUBJECTS
 from tracekit.trace.trace import Trace
 
@@ -25,59 +36,110 @@ class Guesses:
     """
 
     def __init__(
-        self, mapping: MappingFile, read: Callable[[MappingFile], Trace], excerpt: Excerpt | None = None
+        self,
+        mapping: MappingFile,
+        read: Callable[[MappingFile], Trace],
+        excerpt: Excerpt | None = None,
     ) -> None:
         self.mapping = mapping
         self.read = read
         self.excerpt = excerpt or Excerpt()
         self.made: list[Guess] = []
 
-    def add(self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any) -> None:
+    def add(
+        self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any
+    ) -> None:
         """Records a guess, with the line of a mapping that declares it.
 
         The wording must not depend on the log, so that the logs of a run share one guess.
         """
         declare = self._advice(f"write {line}")
-        self.made.append(Guess(Assumed.READER, chosen, evidence, declare, others, mapping=self.mapping.title, **facts))
+        self.made.append(
+            Guess(
+                Assumed.READER,
+                chosen,
+                evidence,
+                declare,
+                others,
+                mapping=self.mapping.title,
+                **facts,
+            )
+        )
 
     def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
-        """Returns the reading in which some fields of the mapping are changed, as `line` changes them."""
+        """Returns the reading in which some fields of the mapping are changed, as `line` changes
+        them.
+        """
         reread = partial(self.read, replace(self.mapping, **changes))
         return Alternative(reading, evidence, self._advice(f"write {line}"), reread)
 
     def with_options(self, target: str, /, **options: Any) -> dict[str, Any]:
         """Returns the changes for `other` that give all sources of a target some options."""
-        return self._with_sources(lambda source: [replace(source, **options) if source.target == target else source])
+        return self._with_sources(
+            lambda source: [replace(source, **options) if source.target == target else source]
+        )
 
     def add_choices_of_draft(self) -> None:
-        """Records each line of a draft, and each line that the mapping offers another reading for."""
+        """Records each line of a draft, and each line that the mapping offers another reading
+        for.
+        """
         mapping = self.mapping
         written: dict[str, str] = {}
         for source in mapping.sources:
             written.setdefault(source.target, _describe(source))
-        if mapping.drafted and mapping.lines:  # `doubt_choices` tests these two against the whole run.
+        # `doubt_choices` tests these two against the whole run.
+        if mapping.drafted and mapping.lines:
             written["kind"] = "given by the verbs"
-            if any("lock.name" in clause.verb.fields.values() for line in mapping.lines for clause in line.clauses):
+            if any(
+                "lock.name" in clause.verb.fields.values()
+                for line in mapping.lines
+                for clause in line.clauses
+            ):
                 written["lock.name"] = "given by the templates"
-        for target in dict.fromkeys([*written, *(other.target for other in mapping.other_readings)]):
-            others = [other for other in mapping.other_readings if other.target == target and not _is_omission(other)]
+        for target in dict.fromkeys(
+            [*written, *(other.target for other in mapping.other_readings)]
+        ):
+            others = [
+                other
+                for other in mapping.other_readings
+                if other.target == target and not _is_omission(other)
+            ]
             if others or (mapping.drafted and target in written):
                 confirm = f"delete the line `{others[0].key}`" if others else CONFIRM
                 chosen = f"{target} is {written.get(target, 'not mapped')}"
                 alternatives = [self._alternative(other) for other in others]
-                facts = {"drafted": target, "unconfirmed": mapping.drafted, "mapping": mapping.title}
-                self.made.append(Guess(Assumed.READER, chosen, "drafted", self._advice(confirm), alternatives, **facts))
+                facts = {
+                    "drafted": target,
+                    "unconfirmed": mapping.drafted,
+                    "mapping": mapping.title,
+                }
+                self.made.append(
+                    Guess(
+                        Assumed.READER,
+                        chosen,
+                        "drafted",
+                        self._advice(confirm),
+                        alternatives,
+                        **facts,
+                    )
+                )
         self._add_omissions()
         self._add_rivals()
 
     def _add_omissions(self) -> None:
-        """Nothing can confirm this guess but a meaning for the lines, so both readings have the same advice."""
+        """Nothing can confirm this guess but a meaning for the lines, so both readings have the
+        same advice.
+        """
         for other in filter(_is_omission, self.mapping.other_readings):
             alternative = self._alternative(other)
-            advice = self._advice(f"map `{other.target}` in such lines, and then delete the line `{other.key}`")
+            advice = self._advice(
+                f"map `{other.target}` in such lines, and then delete the line `{other.key}`"
+            )
             chosen = f"the mapping reads every {other.target} that the log records"
             others = [replace(alternative, declare=advice)]
-            self.made.append(Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title))
+            self.made.append(
+                Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title)
+            )
 
     def _add_rivals(self) -> None:
         advice = "say what the log is about with --check or --model"
@@ -88,7 +150,14 @@ class Guesses:
         if others:
             facts = {"mapping": self.mapping.title, RIVALS: True}
             self.made.append(
-                Guess(Assumed.READER, "the log's subject is the drafted one", "drafted", advice, others, **facts)
+                Guess(
+                    Assumed.READER,
+                    "the log's subject is the drafted one",
+                    "drafted",
+                    advice,
+                    others,
+                    **facts,
+                )
             )
 
     def _alternative(self, other: OtherReading) -> Alternative:
@@ -98,20 +167,35 @@ class Guesses:
             field = other.target
             advice = self._advice(f"correct `{other.target}`, and {delete}")
             fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
-            return Alternative(other.reading, other.evidence, advice, reverses=(verdict,), fields=fields)
-        own = [source for source in self.mapping.sources if (source.target, source.only) == (other.target, other.only)]
+            return Alternative(
+                other.reading, other.evidence, advice, reverses=(verdict,), fields=fields
+            )
+        own = [
+            source
+            for source in self.mapping.sources
+            if (source.target, source.only) == (other.target, other.only)
+        ]
         changes = self._with_sources(
-            lambda source: list(other.sources) if source in own[:1] else [source] * (source not in own)
+            lambda source: (
+                list(other.sources) if source in own[:1] else [source] * (source not in own)
+            )
         )
         advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
-        return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice, reverses=reverses)
+        return replace(
+            self.other(other.reading, other.evidence, "", **changes),
+            declare=advice,
+            reverses=reverses,
+        )
 
     def _with_sources(self, change: Callable[[Source], list[Source]]) -> dict[str, Any]:
         def changed(table: tuple[Source, ...]) -> tuple[Source, ...]:
             return tuple(new for source in table for new in change(source))
 
-        return {"events": tuple(map(changed, self.mapping.events)), "operation": changed(self.mapping.operation)}
+        return {
+            "events": tuple(map(changed, self.mapping.events)),
+            "operation": changed(self.mapping.operation),
+        }
 
     def _advice(self, step: str) -> str:
         return f"in {self.mapping.title}, {step}"
@@ -125,7 +209,8 @@ def _is_omission(other: OtherReading) -> bool:
 def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
     """Turns the other readings of a mapping into questions, and returns these too.
 
-    A converted file stores questions. It cannot store readings, because trying one needs the original log.
+    A converted file stores questions. It cannot store readings, because trying one needs the
+    original log.
     """
     questions = {
         _as_question(guess, other): other
@@ -133,8 +218,13 @@ def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
         if "mapping" in guess.facts
         for other in guess.alternatives
     }
-    unsure, unread = ([text for text, other in questions.items() if v in other.reverses] for v in (VIOLATION, PASS))
-    run = replace(trace.run, unsure=(*trace.run.unsure, *unsure), unread=(*trace.run.unread, *unread))
+    unsure, unread = (
+        [text for text, other in questions.items() if v in other.reverses]
+        for v in (VIOLATION, PASS)
+    )
+    run = replace(
+        trace.run, unsure=(*trace.run.unsure, *unsure), unread=(*trace.run.unread, *unread)
+    )
     return replace(trace, run=run) if questions else trace, list(questions)
 
 

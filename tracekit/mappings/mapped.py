@@ -43,25 +43,37 @@ from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 
 SHOWN = 6
-WANTED = {"jsonl": "one JSON object per line", "csv": "a header and rows", "text": "lines that the pattern matches"}
+WANTED = {
+    "jsonl": "one JSON object per line",
+    "csv": "a header and rows",
+    "text": "lines that the pattern matches",
+}
 
 
 def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
     """Reads the file's execution with a mapping.
 
-    A row without a process or a kind is skipped. So is a single value that has the wrong type or no translation.
+    A row without a process or a kind is skipped. So is a single value that has the wrong type or no
+    translation.
 
     Raises
     ------
-    TracekitError: TK201 if no line is a row, TK203 or TK204 if the mapping is wrong or does not fit the file.
+    TracekitError: TK201 if no line is a row, TK203 or TK204 if the mapping is wrong or does not fit
+        the file.
     """
     return [read_with(path, load_mapping(mapping_path))]
 
 
 def read_with(
-    path: Path, mapping: MappingFile, data: bytes | pa.Table | None = None, excerpt: Excerpt | None = None
+    path: Path,
+    mapping: MappingFile,
+    data: bytes | pa.Table | None = None,
+    excerpt: Excerpt | None = None,
 ) -> Trace:
-    """Does what `read_mapped` does with a loaded mapping. `data` can replace the file's contents."""
+    """Does what `read_mapped` does with a loaded mapping.
+
+    `data` can replace the file's contents.
+    """
     if mapping.layout.kind == "spans":
         return read_spans_with([path], mapping)
     with collector_paused():
@@ -69,11 +81,21 @@ def read_with(
         plain = data if isinstance(data, bytes) else b""
         plain = plain if mapping.layout.keep_colours else strip_colours(plain)
         plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
-        rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt)
-        table = read_table(plain if isinstance(data, bytes) else data, mapping.layout, path, _needs(mapping), rejects)
+        rejects = Ledger(
+            path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt
+        )
+        table = read_table(
+            plain if isinstance(data, bytes) else data,
+            mapping.layout,
+            path,
+            _needs(mapping),
+            rejects,
+        )
         guesses = Guesses(mapping, partial(read_with, path, data=data), excerpt)
         if rejects.places is not None:
-            guesses.excerpt.require_whole("JSON that is not one object per line", "write one object per line")
+            guesses.excerpt.require_whole(
+                "JSON that is not one object per line", "write one object per line"
+            )
         if mapping.layout.kind == "csv" and guesses.excerpt.is_piece and len(table):
             headers = np.flatnonzero(rejects.status[: table.lines[0]] == USED) + 1
             guesses.excerpt.keep += headers[:1].tolist()
@@ -93,8 +115,12 @@ def read_with(
             require_events(path, mapping, table, plain)
             table = without_damaged(table, rejects, guesses.excerpt)
         if not len(table):
-            raise wrong_format(path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind])
-        return close_account(_apply(path, guesses, table, rejects, test_headers), table, mapping, rejects)
+            raise wrong_format(
+                path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind]
+            )
+        return close_account(
+            _apply(path, guesses, table, rejects, test_headers), table, mapping, rejects
+        )
 
 
 def _needs(mapping: MappingFile) -> Needs:
@@ -104,36 +130,56 @@ def _needs(mapping: MappingFile) -> Needs:
 
 
 def _is_data(source: Source) -> bool:
-    """Whether a source has what the system stored, and not a word or a number that describes the event."""
+    """Whether a source has what the system stored, and not a word or a number that describes the
+    event.
+    """
     return source.target in (*VALUE_TARGETS, "key") or source.target.endswith(("value", ".command"))
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
     """Returns the columns that are only parsed as times, or cut up by templates or into pairs."""
-    times = {path for source in mapping.sources if source.target in TIME_TARGETS for path in source.paths}
-    others = {path for source in mapping.sources if source.target not in TIME_TARGETS for path in source.paths}
+    times = {
+        path for source in mapping.sources if source.target in TIME_TARGETS for path in source.paths
+    }
+    others = {
+        path
+        for source in mapping.sources
+        if source.target not in TIME_TARGETS
+        for path in source.paths
+    }
     return set() if mapping.servers else {*times, *mapping.layout.templates, PAIRS} - others
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
-    """Reads files with a ``[spans]`` mapping. They are merged first, since any of them may have the writes."""
+    """Reads files with a ``[spans]`` mapping.
+
+    They are merged first, since any of them may have the writes.
+    """
     from tracekit.mappings.span_rows import with_span_rows
 
     path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
     guesses = Guesses(mapping, partial(read_spans_with, paths))
     with collector_paused():
-        trace = with_span_rows(paths, mapping, lambda table, ledger: _apply(path, guesses, table, ledger))
+        trace = with_span_rows(
+            paths, mapping, lambda table, ledger: _apply(path, guesses, table, ledger)
+        )
     assumed = ["the files record one run (if not, use --separate)"] * (len(paths) > 1)
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 
-def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers: Sequence[Header] = ()) -> Trace:
+def _apply(
+    path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers: Sequence[Header] = ()
+) -> Trace:
     mapping = guesses.mapping
     for source in mapping.sources:
         _require(path, mapping, source, table, guesses.excerpt)
     guesses.add_choices_of_draft()
     reader = ColumnReader(table, rejects, guesses)
-    tables = [reader.calls_or_events(sources) for sources in (*mapping.events, mapping.operation) if sources]
+    tables = [
+        reader.calls_or_events(sources)
+        for sources in (*mapping.events, mapping.operation)
+        if sources
+    ]
     Timeline(tables, reader.zones, rejects.line_of(table.lines), guesses).settle()
     events = [
         _events(columns, sources, alone=len(mapping.events) == 1 and not sources[0].only)
@@ -141,12 +187,16 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers:
     ]
     if events and not mapping.selects_rows and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
-    if mapping.operation and (not events or not mapping.operation[0].only or tables[-1]["f"].present.any()):
+    if mapping.operation and (
+        not events or not mapping.operation[0].only or tables[-1]["f"].present.any()
+    ):
         events.append(
             only_calls(
                 tables[-1],
                 table,
-                lambda columns, calls: operations_as_events(columns, reader.resolutions, calls, rejects, guesses),
+                lambda columns, calls: operations_as_events(
+                    columns, reader.resolutions, calls, rejects, guesses
+                ),
             )
         )
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
@@ -156,18 +206,27 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers:
 
         every = separate_tests(every, rejects.line_of(table.lines[every.rows]), headers, guesses)
     return build_trace(
-        path, guesses, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every
+        path,
+        guesses,
+        reader,
+        every.by_time() if len(events) > 1 and not mapping.one_recorder else every,
     )
 
 
 def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: bool) -> Events:
-    """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
+    """Returns the events of an [event] table.
+
+    Unless it is `alone`, rows without a process or kind are omitted.
+    """
     places = (
         np.arange(len(columns["kind"]))
         if alone
         else np.flatnonzero(columns["process"].present & columns["kind"].present)
     )
-    events = Events(places, {target: values if alone else values.take(places) for target, values in columns.items()})
+    events = Events(
+        places,
+        {target: values if alone else values.take(places) for target, values in columns.items()},
+    )
     return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
 
@@ -180,8 +239,12 @@ def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]
     return {target: values.spread(rows) for target, values in columns.items()}
 
 
-def _require(path: Path, mapping: MappingFile, source: Source, table: Table, excerpt: Excerpt) -> None:
-    """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as optional."""
+def _require(
+    path: Path, mapping: MappingFile, source: Source, table: Table, excerpt: Excerpt
+) -> None:
+    """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as
+    optional.
+    """
     seen = excerpt.memory.setdefault("columns", [])
     for name in source.paths:
         if source.optional or name in mapping.layout.slots or name in seen:
@@ -216,14 +279,17 @@ HINTS = {
 
 
 def _no_kinds(path: Path, mapping: MappingFile, table: Table) -> TracekitError:
-    """Returns the error for a log in which no row has a kind, with the column's values and a better candidate."""
+    """Returns the error for a log in which no row has a kind, with the column's values and a better
+    candidate.
+    """
     source = next(source for source in mapping.sources if source.target == "kind")
     name = next(source.paths, "")
     held = count_values(table.column(name)) if name else Counter([str(source.constant)])
     shown = ", ".join(f"{value} {count:,}" for value, count in held.most_common(SHOWN))
     return TracekitError(
         "TK204",
-        f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event kinds",
+        f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event "
+        "kinds",
         at=at(mapping.path, source.line, source.text),
         found=f'{path.name}, "{name}" in {len(table):,} rows: {shown}; 0 rows fit',
         want=" ".join(KINDS),
@@ -247,7 +313,9 @@ def _suggest_kind_column(table: Table, name: str) -> str | None:
     held = Counter[str]()
     for key in table.names():
         values = table.column(key)
-        words = count_values(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
+        words = (
+            count_values(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
+        )
         hits = sum(number for word, number in words.items() if kind_like(word))
         if hits > most:
             best = key
@@ -256,7 +324,9 @@ def _suggest_kind_column(table: Table, name: str) -> str | None:
     if not best:
         return None
     common = held.most_common(SHOWN)
-    fits = ", ".join(f'{json.dumps(word)} = "{kind_like(word)}"' for word, _ in common if kind_like(word))
+    fits = ", ".join(
+        f'{json.dumps(word)} = "{kind_like(word)}"' for word, _ in common if kind_like(word)
+    )
     return (
         f'did you mean the column "{best}"? Its values are '
         + ", ".join(f"{word} ({number:,})" for word, number in common)
@@ -266,4 +336,6 @@ def _suggest_kind_column(table: Table, name: str) -> str | None:
 
 def kind_like(word: str) -> str | None:
     """Returns the kind that a word in a log may stand for."""
-    return next((kind for kind, parts in HINTS.items() if any(part in word.lower() for part in parts)), None)
+    return next(
+        (kind for kind, parts in HINTS.items() if any(part in word.lower() for part in parts)), None
+    )

@@ -1,4 +1,5 @@
-"""Parses a mapping: a TOML file that says how the columns of a JSON Lines, CSV or text log become those of a trace.
+"""Parses a mapping: a TOML file that says how the columns of a JSON Lines, CSV or text log become
+those of a trace.
 
 ``tracekit explain mapping`` describes the language (docs/reference/mapping.md).
 """
@@ -37,7 +38,18 @@ if TYPE_CHECKING:
 TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "lines",
        "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers",
        "spans", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
-WITH_LINES = ("date", "drafted", "encoding", "in_order", "lines", "one_recorder", "run", "sequential", "unwrap", "zone")
+WITH_LINES = (
+    "date",
+    "drafted",
+    "encoding",
+    "in_order",
+    "lines",
+    "one_recorder",
+    "run",
+    "sequential",
+    "unwrap",
+    "zone",
+)
 """The keys that a mapping with [lines] can have."""
 MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")
 """The keys that say what lines mean. An [[otherwise]] table has its own, and shares the others."""
@@ -51,9 +63,11 @@ SPAN_OPERATION = {
     SPAN_ID: {"join": ["span.trace", "span.id"], "optional": True},
     "outcome": {"column": "span.status", "optional": True},
 }
-"""The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
+"""The defaults of [operation] for spans. An error does not prove that nothing happened, so its
+outcome is unknown."""
 ONE_CLIENT = (
-    'Is each file one client with one call at a time? If so, write process = "@file". If not, give a `duration`.'
+    'Is each file one client with one call at a time? If so, write process = "@file". '
+    "If not, give a `duration`."
 )
 OPTIONS = (
     "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "nil",
@@ -68,8 +82,20 @@ TABLE_KEYS = {
     "run": (*(entry.name for entry in fields(Run) if entry.name != "other"), "processes"),
 }
 RESERVED = ("source", "line", "txn")
-"""The columns that a mapping cannot fill, because the reader fills them or such a log cannot express them."""
-OPERATION = ("process", "f", "key", "argument", "answer", "outcome", "start", "end", "duration", "transaction")
+"""The columns that a mapping cannot fill, because the reader fills them or such a log cannot
+express them."""
+OPERATION = (
+    "process",
+    "f",
+    "key",
+    "argument",
+    "answer",
+    "outcome",
+    "start",
+    "end",
+    "duration",
+    "transaction",
+)
 """The keys that [operation] has in addition to the columns of a trace."""
 
 
@@ -80,13 +106,14 @@ class Source:
     Attributes
     ----------
     line, text: the line of the mapping, for errors.
-    columns: columns of the log, or strings with columns in braces. The first with a value in a row is used. If there
-        are none, `constant` is.
+    columns: columns of the log, or strings with columns in braces. The first with a value in a row
+        is used. If there are none, `constant` is.
     members: columns whose values form a list, as an alternative to `columns`.
     bits: the first and the last bit to keep.
     unit: of times. If it is empty, they are in ns.
     nil: whether a row without a value means nil, if the mapping says so.
-    only: the rows that the source's whole table applies to, by their values. If it is empty, all rows.
+    only: the rows that the source's whole table applies to, by their values. If it is empty, all
+        rows.
     """
 
     target: str
@@ -145,7 +172,9 @@ class OtherReading:
     @property
     def key(self) -> str:
         """The key of the line in the mapping."""
-        return f'{self.sort}."{self.target}"' if "." in self.target else f"{self.sort}.{self.target}"
+        return (
+            f'{self.sort}."{self.target}"' if "." in self.target else f"{self.sort}.{self.target}"
+        )
 
 
 @immutable_value
@@ -190,10 +219,13 @@ class Layout:
     encoding: if it is empty, the file is UTF-8 or has a byte-order mark.
     templates: by the column to which they apply.
     keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
-    pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean anything.
+    pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean
+        anything.
     notation: how times and durations are written, if the mapping says so.
-    logs_calls_first: whether each call has a line before it is made, so that half a last record hides nothing.
-    file_names: by the name of a file, its ``@file``, if another file of the run has the same `stem`.
+    logs_calls_first: whether each call has a line before it is made, so that half a last record
+        hides nothing.
+    file_names: by the name of a file, its ``@file``, if another file of the run has the same
+        `stem`.
     """
 
     kind: str
@@ -214,7 +246,12 @@ class Layout:
     @property
     def slots(self) -> set[str]:
         """The columns that the templates create."""
-        return {name for some in self.templates.values() for one in some for name in (MEANING, *one.expression.groups)}
+        return {
+            name
+            for some in self.templates.values()
+            for one in some
+            for name in (MEANING, *one.expression.groups)
+        }
 
 
 @immutable_value
@@ -243,17 +280,20 @@ class MappingFile:
 
     Attributes
     ----------
-    events: the sources of each [event] table. If a target has several, the first with a value in a row is used.
+    events: the sources of each [event] table. If a target has several, the first with a value in a
+        row is used.
     operation: the sources of [operation], or none if there is no such table.
     one_recorder: whether line order is event order, even if the lines have times.
     drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
     harmless: the shapes of lines that do not matter if they are not understood.
     date, zone: the day of the first line and the UTC offset in ns, for times that lack them.
-    in_order: whether the lines are in time order. sequential: whether a process makes one call at a time. Both are
-        None unless the mapping says.
-    unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None, both are tried.
+    in_order: whether the lines are in time order. sequential: whether a process makes one call at a
+        time. Both are None unless the mapping says.
+    unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None,
+        both are tried.
     rivals: other subjects that the log may be about.
-    tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do too, on trial.
+    tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do
+        too, on trial.
     lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
     """
 
@@ -280,7 +320,10 @@ class MappingFile:
 
     @property
     def name(self) -> str:
-        """What messages call the mapping. One that ships with tracekit has the name of its format."""
+        """What messages call the mapping.
+
+        One that ships with tracekit has the name of its format.
+        """
         return self.path.stem if self.path.parent == LIBRARY else self.path.name
 
     @property
@@ -304,31 +347,51 @@ def load_mapping(path: Path) -> MappingFile:
 
     Raises
     ------
-    TracekitError: TK101 if the file cannot be read, TK203 for an unusable pattern, TK204 for any other mistake.
+    TracekitError: TK101 if the file cannot be read, TK203 for an unusable pattern, TK204 for any
+        other mistake.
     """
     try:
         text = path.read_text("utf-8-sig")
     except OSError as error:
-        raise TracekitError("TK101", "cannot read the mapping", at=str(path), found=str(error.strerror)) from None
+        raise TracekitError(
+            "TK101", "cannot read the mapping", at=str(path), found=str(error.strerror)
+        ) from None
     except UnicodeDecodeError as error:
-        raise TracekitError("TK204", "the mapping is not valid TOML", at=str(path), found=str(error)) from None
+        raise TracekitError(
+            "TK204", "the mapping is not valid TOML", at=str(path), found=str(error)
+        ) from None
     return parse_mapping(text, path)
 
 
 def parse_mapping(text: str, path: Path) -> MappingFile:
-    """Parses a mapping's text. `path` is used in errors. Raises TracekitError like `load_mapping`."""
+    """Parses a mapping's text.
+
+    `path` is used in errors. Raises TracekitError like `load_mapping`.
+    """
     try:
         as_json = json.dumps(parse_shallow(tomllib.loads, text), default=str)
     except NestingError as error:
-        raise TracekitError("TK204", "the mapping is nested too deeply", at=str(path), found=str(error)) from None
+        raise TracekitError(
+            "TK204", "the mapping is nested too deeply", at=str(path), found=str(error)
+        ) from None
     except ValueError as error:
-        raise TracekitError("TK204", "the mapping is not valid TOML", at=str(path), found=str(error)) from None
+        raise TracekitError(
+            "TK204", "the mapping is not valid TOML", at=str(path), found=str(error)
+        ) from None
     return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
 
 
 def mapping_of_lines(texts: Sequence[str]) -> MappingFile:
     """Returns the mapping that some values of ``--line`` stand for. Raises TracekitError TK211."""
-    return MappingFile(Path(OPTION), Layout("text"), (), (), Run(), (), lines=_parse_lines(dict.fromkeys(texts, "")))
+    return MappingFile(
+        Path(OPTION),
+        Layout("text"),
+        (),
+        (),
+        Run(),
+        (),
+        lines=_parse_lines(dict.fromkeys(texts, "")),
+    )
 
 
 def _parse_lines(places: Mapping[str, str]) -> tuple[Line, ...]:
@@ -364,7 +427,10 @@ class _Parser:
         return compile_pattern(text, at, unnamed=unnamed)
 
     def place(self, key: str) -> tuple[int, str]:
-        """Returns the number and the text of the line that defines a key. The number is 0 if it is not found."""
+        """Returns the number and the text of the line that defines a key.
+
+        The number is 0 if it is not found.
+        """
         name = f"[\"']?{re.escape(key)}[\"']?"
         for number, line in enumerate(self.lines, 1):
             if key in line and re.match(rf"\s*{name}\s*=|\s*\[+\s*{name}\s*\]", line):
@@ -376,11 +442,21 @@ class _Parser:
 
     def invalid(self, key: str, found: Any, want: str) -> TracekitError:
         return TracekitError(
-            "TK204", f"invalid value for `{key}` in the mapping", at=self.at(key), found=repr(found)[:120], want=want
+            "TK204",
+            f"invalid value for `{key}` in the mapping",
+            at=self.at(key),
+            found=repr(found)[:120],
+            want=want,
         )
 
     def unknown(self, what: str, name: str, place: str, known: tuple[str, ...]) -> TracekitError:
-        return TracekitError("TK204", f"{what} `{name}`", at=place, want=", ".join(known), near=nearest(name, known, 1))
+        return TracekitError(
+            "TK204",
+            f"{what} `{name}`",
+            at=place,
+            want=", ".join(known),
+            near=nearest(name, known, 1),
+        )
 
     def mapping(self, raw: dict[str, Any]) -> MappingFile:
         harmless = tuple(_pop_harmless(raw))
@@ -392,7 +468,11 @@ class _Parser:
         tables = events if isinstance(events, list) else [events]
         run = raw.get("run", {})
         operation = raw.get("operation")
-        for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
+        for name, table in (
+            *(("event", table) for table in tables),
+            ("run", run),
+            ("operation", operation or {}),
+        ):
             if not isinstance(table, dict):
                 raise self.invalid(name, table, f"a [{name}] table")
         for table in tables:
@@ -408,7 +488,8 @@ class _Parser:
         self.check_spelling(raw)
         others = list[OtherReading]()
         asked = {
-            sort: self.questions(sort, [*tables, operation or {}, described], others) for sort in ("unsure", "unread")
+            sort: self.questions(sort, [*tables, operation or {}, described], others)
+            for sort in ("unsure", "unread")
         }
         run = run | asked
         if misspelled := self.misspelled(operation or {}):
@@ -417,9 +498,12 @@ class _Parser:
         layout = self.layout(raw)
         events = tuple(map(self.sources, tables))
         calls = self.sources(operation or {})
-        declared = replace(Run.from_json(json.dumps(run), f"{self.path}, [run]"), unsure=tuple(run["unsure"]))
+        declared = replace(
+            Run.from_json(json.dumps(run), f"{self.path}, [run]"), unsure=tuple(run["unsure"])
+        )
         is_draft = bool(self.flag("drafted", raw))
-        if is_draft and declared.claims and DEFAULTS not in declared.claims:  # Earlier releases did not write it.
+        # Earlier releases did not write it.
+        if is_draft and declared.claims and DEFAULTS not in declared.claims:
             declared = replace(declared, claims=(*declared.claims, DEFAULTS))
         layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
         return MappingFile(
@@ -445,10 +529,17 @@ class _Parser:
         )
 
     def table_of_lines(self, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Returns [lines], or an empty table. It replaces the other ways of saying what a line means."""
+        """Returns [lines], or an empty table.
+
+        It replaces the other ways of saying what a line means.
+        """
         table = raw.get("lines", {})
         if not isinstance(table, dict):
-            raise self.invalid("lines", table, '[lines] with entries such as "{process} leads term {term}" = "leader"')
+            raise self.invalid(
+                "lines",
+                table,
+                '[lines] with entries such as "{process} leads term {term}" = "leader"',
+            )
         for key in raw if "lines" in raw else ():
             if key not in WITH_LINES:
                 summary = f"a mapping with [lines] cannot have `{key}`"
@@ -462,11 +553,17 @@ class _Parser:
             if not isinstance(meaning, str):
                 raise self.invalid(template, meaning, 'a verb in quotes, such as "leader"')
             if meaning:
-                place = self.at(template) if self.place(template)[0] else f"{self.path}:  {template!r}"
+                place = (
+                    self.at(template) if self.place(template)[0] else f"{self.path}:  {template!r}"
+                )
                 places[f"{template} => {meaning}"] = place
         if not places:
-            advice = "write a verb for each template that matters; tracekit explain lines lists them"
-            raise TracekitError("TK211", "no entry of [lines] has a meaning", at=self.at("lines"), help=advice)
+            advice = (
+                "write a verb for each template that matters; tracekit explain lines lists them"
+            )
+            raise TracekitError(
+                "TK211", "no entry of [lines] has a meaning", at=self.at("lines"), help=advice
+            )
         return _parse_lines(places)
 
     def rivals(self, raw: Mapping[str, Any]) -> Iterator[Rival]:
@@ -475,7 +572,9 @@ class _Parser:
         shared = {key: value for key, value in raw.items() if key not in MEANINGS}
         for table in tables if isinstance(tables, list) else [None]:
             if not isinstance(table, dict) or not {"if", "because"} <= table.keys():
-                raise self.invalid("otherwise", tables, '[[otherwise]] with if = "..." and because = "..."')
+                raise self.invalid(
+                    "otherwise", tables, '[[otherwise]] with if = "..." and because = "..."'
+                )
             reading = str(table.pop("if"))
             evidence = str(table.pop("because"))
             yield Rival(reading, evidence, self.mapping(shared | table))
@@ -487,11 +586,17 @@ class _Parser:
         if not isinstance(table, dict) or table.keys() - {"own", "name", "once", "group"}:
             raise self.invalid("servers", table, "a table with own, name, once or group")
         if layout.kind != "text" or not layout.templates:
-            raise self.invalid("servers", table, "a mapping with [text], and with [templates] or [patterns]")
+            raise self.invalid(
+                "servers", table, "a mapping with [text], and with [templates] or [patterns]"
+            )
         once = {
-            meaning: columns[0] for meaning, columns in self.condition("once", table.get("once", {})).items() if columns
+            meaning: columns[0]
+            for meaning, columns in self.condition("once", table.get("once", {})).items()
+            if columns
         }
-        name, group = (self.sources({"name": table[key]} if key in table else {}) for key in ("name", "group"))
+        name, group = (
+            self.sources({"name": table[key]} if key in table else {}) for key in ("name", "group")
+        )
         own = self.pattern(str(table["own"]), self.at("own")) if "own" in table else None
         return ServerRules(own, name, once, group)
 
@@ -524,17 +629,25 @@ class _Parser:
                     raise self.unknown(f"[{name}] has no key", key, self.at(key), known)
 
     def misspelled(self, operation: Mapping[str, Any]) -> list[str]:
-        """Asks about each column of the user's own whose name is almost that of a missing part of an operation."""
+        """Asks about each column of the user's own whose name is almost that of a missing part of
+        an operation.
+        """
         missing = [
-            part for part in OPERATION if part not in operation or (part, operation[part]) == ("process", "@file")
+            part
+            for part in OPERATION
+            if part not in operation or (part, operation[part]) == ("process", "@file")
         ]
         return [
-            f"{self.at(key)}: operations have no field `{key}`. Write `{meant}`, or choose a less similar name."
+            f"{self.at(key)}: operations have no field `{key}`. "
+            f"Write `{meant}`, or choose a less similar name."
             for key in operation
-            if key not in (*OPERATION, *FIELD) and (meant := near_miss(key, missing) or _almost_key(key, missing))
+            if key not in (*OPERATION, *FIELD)
+            and (meant := near_miss(key, missing) or _almost_key(key, missing))
         ]
 
-    def questions(self, sort: str, tables: list[dict[str, Any]], others: list[OtherReading]) -> list[str]:
+    def questions(
+        self, sort: str, tables: list[dict[str, Any]], others: list[OtherReading]
+    ) -> list[str]:
         """Removes a draft's open questions from its tables, and returns them with their locations.
 
         others: receives the entries that name another reading in place of asking.
@@ -547,19 +660,32 @@ class _Parser:
             for target, entry in entries.items():
                 readings = entry if isinstance(entry, list) else [entry]
                 if all(isinstance(reading, dict) and "if" in reading for reading in readings):
-                    others += [self.other_reading(sort, target, reading, table) for reading in readings]
+                    others += [
+                        self.other_reading(sort, target, reading, table) for reading in readings
+                    ]
                 else:
-                    questions.append(_about_table(f"{_title(self.path)} ({sort}.{target}): {entry}", table))
+                    questions.append(
+                        _about_table(f"{_title(self.path)} ({sort}.{target}): {entry}", table)
+                    )
         return questions
 
-    def other_reading(self, sort: str, target: str, entry: Mapping[str, Any], table: Mapping[str, Any]) -> OtherReading:
+    def other_reading(
+        self, sort: str, target: str, entry: Mapping[str, Any], table: Mapping[str, Any]
+    ) -> OtherReading:
         if entry.keys() - {"then", "only_violations"} != {"if", "because"}:
-            raise self.invalid(f"{sort}.{target}", entry, '{ if = "...", because = "...", then = SOURCE }')
+            raise self.invalid(
+                f"{sort}.{target}", entry, '{ if = "...", because = "...", then = SOURCE }'
+            )
         only = {"only": table["only"]} if _selects_rows(table) else {}
         sources = self.sources({**only, target: entry["then"]}) if "then" in entry else ()
         only_violations = bool(self.flag("only_violations", entry))
         return OtherReading(
-            sort, target, str(entry["if"]), str(entry["because"]), sources, only_violations=only_violations
+            sort,
+            target,
+            str(entry["if"]),
+            str(entry["because"]),
+            sources,
+            only_violations=only_violations,
         )
 
     def require(self, table: dict[str, Any], name: str, *required: str) -> None:
@@ -570,7 +696,10 @@ class _Parser:
                     f"the mapping does not say where `{target}` comes from",
                     at=str(self.path),
                     want=f'under [{name}]:  {target} = "the log\'s column"',
-                    help="tracekit explain mapping has examples; convert LOG --infer drafts a mapping",
+                    help=(
+                        "tracekit explain mapping has examples; convert LOG --infer drafts a "
+                        "mapping"
+                    ),
                 )
 
     def texts(self, key: str, value: Any) -> tuple[str, ...]:
@@ -602,7 +731,9 @@ class _Parser:
         if "spans" in raw:
             if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
                 raise self.invalid(
-                    "spans", raw["spans"], "an empty table; to select spans, put `only` or `ignore` above it"
+                    "spans",
+                    raw["spans"],
+                    "an empty table; to select spans, put `only` or `ignore` above it",
                 )
             return Layout("spans", **shared)
         text = raw.get("text")
@@ -613,7 +744,9 @@ class _Parser:
             pattern = self.pattern(text["pattern"], self.at("pattern"))
             if not pattern.groups:
                 raise self.invalid(
-                    "pattern", text["pattern"], "named groups such as (?<name>...), which become the columns"
+                    "pattern",
+                    text["pattern"],
+                    "named groups such as (?<name>...), which become the columns",
                 )
             ignore = text.get("ignore")
             if not isinstance(ignore, str | None):
@@ -626,12 +759,22 @@ class _Parser:
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
         if not isinstance(delimiter, str) or len(delimiter) > 1 or delimiter in ("\r", "\n", '"'):
             raise self.invalid(
-                "csv", csv, "a [csv] table, optionally with a one-character `delimiter` and a list of `columns`"
+                "csv",
+                csv,
+                "a [csv] table, optionally with a one-character `delimiter` and a list of "
+                "`columns`",
             )
-        return Layout("csv", delimiter=delimiter, columns=self.texts("columns", csv.get("columns", [])), **shared)
+        return Layout(
+            "csv",
+            delimiter=delimiter,
+            columns=self.texts("columns", csv.get("columns", [])),
+            **shared,
+        )
 
     def templates(self, raw: Mapping[str, Any]) -> dict[str, tuple[Template, ...]]:
-        """Parses [templates] and [patterns], which are templates that are written as regular expressions."""
+        """Parses [templates] and [patterns], which are templates that are written as regular
+        expressions.
+        """
         by_column: dict[str, tuple[Template, ...]] = {}
         for key, example, compile_one in (
             ("templates", '"won term {term}"', compile_template),
@@ -643,25 +786,39 @@ class _Parser:
         ):
             columns = raw.get(key, {})
             tables = columns.values() if isinstance(columns, dict) else [None]
-            if not all(isinstance(table, dict) and set(map(type, table.values())) <= {str} for table in tables):
-                raise self.invalid(key, columns, f'[{key}.COLUMN] with lines such as {example} = "leader"')
+            if not all(
+                isinstance(table, dict) and set(map(type, table.values())) <= {str}
+                for table in tables
+            ):
+                raise self.invalid(
+                    key, columns, f'[{key}.COLUMN] with lines such as {example} = "leader"'
+                )
             for column, table in columns.items():
-                some = (compile_one(text, meaning, self.at(text)) for text, meaning in table.items())
+                some = (
+                    compile_one(text, meaning, self.at(text)) for text, meaning in table.items()
+                )
                 by_column[column] = (*by_column.get(column, ()), *some)
         return by_column
 
     def words(self, key: str, value: Any) -> tuple[str, ...]:
         """Returns column values as strings, so that 404 matches "404"."""
         entries = value if isinstance(value, list) else [value]
-        return self.texts(key, [json.dumps(word) if isinstance(word, int) else word for word in entries])
+        return self.texts(
+            key, [json.dumps(word) if isinstance(word, int) else word for word in entries]
+        )
 
     def condition(self, target: str, value: Any) -> dict[str, tuple[str, ...]]:
         if not isinstance(value, dict):
-            raise self.invalid(target, value, 'columns with their values, such as { status = ["404"] }')
+            raise self.invalid(
+                target, value, 'columns with their values, such as { status = ["404"] }'
+            )
         return {name: self.words(target, wanted) for name, wanted in value.items()}
 
     def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
-        """Parses `only` or `ignore`: a pattern for whole lines, or columns with values. `ignore` may list several."""
+        """Parses `only` or `ignore`: a pattern for whole lines, or columns with values.
+
+        `ignore` may list several.
+        """
         entries = raw.get(key, {})
         for entry in entries if isinstance(entries, list) and key == "ignore" else [entries]:
             if isinstance(entry, str):
@@ -670,7 +827,9 @@ class _Parser:
                 for column, wanted in entry.items():
                     yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
             else:
-                raise self.invalid(key, entry, 'a regular expression, or { column = ["text", ...] }')
+                raise self.invalid(
+                    key, entry, 'a regular expression, or { column = ["text", ...] }'
+                )
 
     def sources(self, table: Mapping[str, Any]) -> tuple[Source, ...]:
         only = self.condition("only", table["only"]) if _selects_rows(table) else {}
@@ -681,12 +840,18 @@ class _Parser:
             for choice in (value or [None] if isinstance(value, list) else [value])
         )
         # A log need not have any of the selected rows, nor their columns.
-        return tuple(replace(source, only=only, optional=True) for source in sources) if only else sources
+        return (
+            tuple(replace(source, only=only, optional=True) for source in sources)
+            if only
+            else sources
+        )
 
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
         if target in RESERVED or value is None:
-            want = "a trace column that can be mapped" if target in RESERVED else "at least one source"
+            want = (
+                "a trace column that can be mapped" if target in RESERVED else "at least one source"
+            )
             raise self.invalid(target, value, want)
         if isinstance(value, str):
             value = {"column": value}
@@ -694,10 +859,14 @@ class _Parser:
             raise self.invalid(target, value, 'the name of a column, or { column = "...", ... }')
         for option in value:
             if option not in OPTIONS:
-                raise self.unknown("mapped columns have no option", option, self.at(target), OPTIONS)
+                raise self.unknown(
+                    "mapped columns have no option", option, self.at(target), OPTIONS
+                )
         if sum(origin in value for origin in ORIGINS) != 1:
             raise self.invalid(target, value, f"one of {', '.join(ORIGINS)}")
-        columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
+        columns, members, joined = (
+            self.texts(target, value.get(name, [])) for name in ("column", "list", "join")
+        )
         if joined:
             columns = (":".join(f"{{{column}}}" for column in joined),)
         values = value.get("values")
@@ -709,11 +878,14 @@ class _Parser:
             raise self.invalid(
                 target,
                 value,
-                f"tables for `values` and `when`, and a `unit` that is {', '.join(UNITS)} or a format like %H:%M:%S",
+                f"tables for `values` and `when`, and a `unit` that is {', '.join(UNITS)} or a "
+                "format like %H:%M:%S",
             )
         if "per" in value and (target, value["per"]) not in PER:
             raise self.invalid(
-                target, value, 'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`'
+                target,
+                value,
+                'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`',
             )
         pattern = value.get("pattern")
         place = at(self.path, number, text)
@@ -765,28 +937,41 @@ def _about_table(question: str, table: Mapping[str, Any]) -> str:
     """A question about some of the rows concerns only the checks that read their fields."""
     if not _selects_rows(table):
         return question
-    subjects = {target.partition(".")[0] for target in table if "." in target or target in CORE_SUBJECTS}
+    subjects = {
+        target.partition(".")[0] for target in table if "." in target or target in CORE_SUBJECTS
+    }
     return about_subjects(question, subjects)
 
 
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:
     """Finds a slip in the word `key`, which is too short for `near_miss`."""
-    return "key" if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65) else None
+    return (
+        "key"
+        if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65)
+        else None
+    )
 
 
 def _has_invocations(sources: Sequence[Source]) -> bool:
     """Whether an [event] table reads calls whose lines say `invoke` and `ok` themselves."""
-    has_own_kinds = all(source.columns and source.values is None for source in sources if source.target == "kind")
+    has_own_kinds = all(
+        source.columns and source.values is None for source in sources if source.target == "kind"
+    )
     return has_own_kinds and any(source.target == "f" for source in sources)
 
 
 def _pop_harmless(value: Any) -> Iterator[str]:
-    """Removes the lines ``harmless.'shape' = true`` and yields their shapes. They may be in any table."""
+    """Removes the lines ``harmless.'shape' = true`` and yields their shapes.
+
+    They may be in any table.
+    """
     if isinstance(value, dict):
         shapes = value.get("harmless")
         if isinstance(shapes, dict) and all(isinstance(flag, bool) for flag in shapes.values()):
             yield from (shape for shape, flag in value.pop("harmless").items() if flag)
-    for inner in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
+    for inner in (
+        value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    ):
         yield from _pop_harmless(inner)
 
 

@@ -1,13 +1,14 @@
-r"""The regular expressions in a user's mapping: Python's syntax, matched by RE2 wherever that is possible.
+r"""The regular expressions in a user's mapping: Python's syntax, matched by RE2 wherever that is
+possible.
 
-RE2 takes linear time and works on whole columns, but it lacks some of Python's features and reads others differently:
-to RE2, ``a{,8}`` is five literal characters. So a pattern is parsed by Python's own parser, and written out again in a
-form that has only one meaning:
+RE2 takes linear time and works on whole columns, but it lacks some of Python's features and reads
+others differently: to RE2, ``a{,8}`` is five literal characters. So a pattern is parsed by Python's
+own parser, and written out again in a form that has only one meaning:
 
     (?x) (?<id> \d{,8} ) \Z        becomes        (?m)(?P<id>[\d]{0,8})\z
 
-If RE2 cannot match the result, as with look-around, a backtracking engine does, under a time limit. A pattern that
-only RE2 understands, such as ``\pL`` or ``[[:alpha:]]``, goes to RE2 unchanged.
+If RE2 cannot match the result, as with look-around, a backtracking engine does, under a time limit.
+A pattern that only RE2 understands, such as ``\pL`` or ``[[:alpha:]]``, goes to RE2 unchanged.
 """
 
 from __future__ import annotations
@@ -30,15 +31,24 @@ from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
-from tracekit.formats.expressions import MAX_LENGTH, NOT_IN_RE2, Expression, compile_expression, re2_problem, unusable
+from tracekit.formats.expressions import (
+    MAX_LENGTH,
+    NOT_IN_RE2,
+    Expression,
+    compile_expression,
+    re2_problem,
+    unusable,
+)
 
 TIME_LIMIT_S = 5.0
 """The processor time that backtracking may spend on one string."""
-# A whole column gets `TIME_LIMIT_S` plus these allowances, which are over ten times what a typical pattern needs.
+# A whole column gets `TIME_LIMIT_S` plus these allowances, which are over ten times what a typical
+# pattern needs.
 SECONDS_PER_STRING = 5e-5
 SECONDS_PER_CHARACTER = 1e-6
 MAX_UNROLLED = 100_000
-"""The backtracking engine compiles ``x{n}`` to n copies of x. This bounds the size of the result."""
+"""The backtracking engine compiles ``x{n}`` to n copies of x. This bounds the size of the
+result."""
 
 _CLASS = r"\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\\n])*\]"
 _SYNTAX = re.compile(
@@ -89,11 +99,18 @@ class Backtracking:
         return np.array([groups is not None for groups in self._search(texts)], np.bool_)
 
     def extract(self, texts: pa.Array) -> pa.StructArray:
-        """Returns the groups of each string's first match, or null. Raises TracekitError TK203 if time runs out."""
-        return pa.array(self._search(texts), pa.struct([(name, texts.type) for name in self.groups]))
+        """Returns the groups of each string's first match, or null.
+
+        Raises TracekitError TK203 if time runs out.
+        """
+        return pa.array(
+            self._search(texts), pa.struct([(name, texts.type) for name in self.groups])
+        )
 
     def _search(self, texts: pa.Array) -> list[tuple[str, ...] | None]:
-        budget = TIME_LIMIT_S + len(texts) * SECONDS_PER_STRING + texts.nbytes * SECONDS_PER_CHARACTER
+        budget = (
+            TIME_LIMIT_S + len(texts) * SECONDS_PER_STRING + texts.nbytes * SECONDS_PER_CHARACTER
+        )
         deadline = time.process_time() + budget
         results: list[tuple[str, ...] | None] = []
         for text in texts.to_pylist():
@@ -106,8 +123,11 @@ class Backtracking:
                     "the regular expression takes too long",
                     at=self.at,
                     found=shorten(text),
-                    help="the pattern needs backtracking, and timed out on this text. Anchor it with ^, and avoid "
-                    "nested repetitions such as (a+)+, or write it without look-around and back-references",
+                    help=(
+                        "the pattern needs backtracking, and timed out on this text. "
+                        "Anchor it with ^, and avoid nested repetitions such as (a+)+, "
+                        "or write it without look-around and back-references"
+                    ),
                 ) from None
             results.append(match and tuple([match[number] or "" for number in self.numbers]))
         return results
@@ -117,9 +137,12 @@ Pattern = Expression | Backtracking
 
 
 def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
-    """Compiles a pattern of a mapping. ``^`` and ``$`` match at line breaks, and ``(?<name>...)`` names a group.
+    """Compiles a pattern of a mapping.
 
-    unnamed: if no group has a name, return the unnamed groups, or the whole match if there are none.
+    ``^`` and ``$`` match at line breaks, and ``(?<name>...)`` names a group.
+
+    unnamed: if no group has a name, return the unnamed groups, or the whole match if there are
+        none.
 
     Raises
     ------
@@ -131,7 +154,8 @@ def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
         tree = _parse(text)
     except (re.error, ValueError, OverflowError, RecursionError) as error:
         if NOT_IN_RE2.search(text) and not re.search(r"\\[pPQz]|\\x\{", text):
-            raise unusable(text, at, f"valid syntax ({error})") from None  # RE2 would complain about the wrong part
+            # RE2 would complain about the wrong part
+            raise unusable(text, at, f"valid syntax ({error})") from None
         return compile_expression(text, (), at, unnamed=unnamed)
     names = {number: name for name, number in tree.state.groupdict.items()}
     if unnamed and not names:
@@ -158,7 +182,9 @@ class SecondMatch:
     again: Pattern
 
     def may_be_in(self, lines: pa.Array) -> Bool:
-        """Returns which lines can be split so that the pattern matches both parts, and perhaps others."""
+        """Returns which lines can be split so that the pattern matches both parts, and perhaps
+        others.
+        """
         return self.twice.found_in(lines) if self.twice else np.ones(len(lines), np.bool_)
 
     def found_in(self, lines: pa.Array) -> Bool:
@@ -168,18 +194,27 @@ class SecondMatch:
 
 
 def is_open(text: str) -> bool:
-    """Whether a pattern may pass over any text in a line, because it has a wildcard or lacks an anchor."""
+    """Whether a pattern may pass over any text in a line, because it has a wildcard or lacks an
+    anchor.
+    """
     tree = _tree_of(text)
     if not tree:
         return True
-    is_anchored = tree[0][0] is op.AT and tree[0][1] in _STARTS and tree[-1][0] is op.AT and tree[-1][1] in _ENDS
+    is_anchored = (
+        tree[0][0] is op.AT
+        and tree[0][1] in _STARTS
+        and tree[-1][0] is op.AT
+        and tree[-1][1] in _ENDS
+    )
     return not is_anchored or _has_wildcard(tree)
 
 
 def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMatch | None:
-    """Compiles the search for a second match of a valid pattern. used: the groups whose text is needed.
+    """Compiles the search for a second match of a valid pattern. used: the groups whose text is
+    needed.
 
-    Returns None if it ends in a used group that takes any text, so that nothing shows where a match ends.
+    Returns None if it ends in a used group that takes any text, so that nothing shows where a match
+    ends.
     """
     tree = _tree_of(text)
     if not tree:
@@ -191,7 +226,9 @@ def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMat
     again = _ShortWriter((*_STARTS, *_ENDS, op.AT_BOUNDARY)).pattern(tree)
     body = again.partition(")")[2]  # without the flags
     try:
-        search = SecondMatch(None, compile_pattern(f"{first}(?P<behind>.*)", at), compile_pattern(again, at))
+        search = SecondMatch(
+            None, compile_pattern(f"{first}(?P<behind>.*)", at), compile_pattern(again, at)
+        )
         if isinstance(search.first, Backtracking):
             return search
         twice = compile_pattern(f"{first}.*{body}", at)
@@ -204,7 +241,10 @@ def _ends_in_any_text(tree: Any, groups: Collection[int]) -> bool:
     """Whether one of some groups has a wildcard, and nothing needs to follow it."""
     for place in reversed(range(len(tree))):
         node = tree[place : place + 1]
-        if any(kind is op.SUBPATTERN and part[0] in groups and _has_wildcard(part[3]) for kind, part in _walk(node)):
+        if any(
+            kind is op.SUBPATTERN and part[0] in groups and _has_wildcard(part[3])
+            for kind, part in _walk(node)
+        ):
             return True
         if node.getwidth()[0]:
             break
@@ -235,30 +275,45 @@ def _has_wildcard(nodes: Any) -> bool:
 
 
 def _is_wildcard(most: int, body: Any) -> bool:
-    r"""Whether a repetition takes any number of words, as ``.*``, ``[^,]+`` and ``(?: \S+)*`` do."""
+    r"""Whether a repetition takes any number of words, as ``.*``, ``[^,]+`` and ``(?: \S+)*``
+    do.
+    """
     if most != op.MAXREPEAT:
         return False
     words = Expression(rf"^(?:{_Writer({}, other_groups='?:', end='$').sequence(body)})+$", ())
-    return not re2_problem(words) and bool(words.found_in(pa.array(["a 1", " a 1", "a 1 ", " a=1 b=1"])).any())
+    return not re2_problem(words) and bool(
+        words.found_in(pa.array(["a 1", " a 1", "a 1 ", " a=1 b=1"])).any()
+    )
 
 
 def mentions_escape(text: str) -> bool:
-    """Whether a pattern names the character ESC, and so expects a log's color codes to be left in place."""
+    """Whether a pattern names the character ESC, and so expects a log's color codes to be left in
+    place.
+    """
     return _ESCAPE_CHARACTER.search(text) is not None
 
 
 def _has_posix_class(text: str) -> bool:
-    """Python would read ``[[:alpha:]]`` as a set of six characters followed by a bracket, which nobody means."""
-    return any(re.search(r".\[:\^?\w+:\]", token["set"]) for token in _SYNTAX.finditer(text) if token["set"])
+    """Python would read ``[[:alpha:]]`` as a set of six characters followed by a bracket, which
+    nobody means.
+    """
+    return any(
+        re.search(r".\[:\^?\w+:\]", token["set"])
+        for token in _SYNTAX.finditer(text)
+        if token["set"]
+    )
 
 
 def _parse(text: str) -> Any:
-    with warnings.catch_warnings(action="ignore"):  # about sets such as [[a], which a later Python may read differently
+    # about sets such as [[a], which a later Python may read differently
+    with warnings.catch_warnings(action="ignore"):
         return _parser.parse(_SYNTAX.sub(_for_python, text), re.MULTILINE | re.ASCII)
 
 
 def _for_python(token: re.Match[str]) -> str:
-    """Rewrites the syntax of JavaScript's named groups, and of patterns that were written for UTF-8 bytes."""
+    """Rewrites the syntax of JavaScript's named groups, and of patterns that were written for UTF-8
+    bytes.
+    """
     if token["bytes"]:
         with suppress(UnicodeDecodeError):
             return bytes.fromhex(token[0].replace(r"\x", "")).decode()
@@ -270,9 +325,13 @@ def _for_python(token: re.Match[str]) -> str:
 
 
 def _for_re2(tree: Any, names: dict[int, str]) -> Expression | None:
-    writer = _Writer({number: f"?P<{name}>" for number, name in names.items()}, other_groups="?:", end=r"\z")
+    writer = _Writer(
+        {number: f"?P<{name}>" for number, name in names.items()}, other_groups="?:", end=r"\z"
+    )
     text = writer.pattern(tree)
-    expression = Expression(f"(?P<{names[0]}>{text})" if 0 in names else text, tuple(names.values()))
+    expression = Expression(
+        f"(?P<{names[0]}>{text})" if 0 in names else text, tuple(names.values())
+    )
     return None if re2_problem(expression) else expression
 
 
@@ -284,7 +343,9 @@ def _for_backtracking(tree: Any, names: dict[int, str], at: str) -> Backtracking
     if writer.unrolled > MAX_UNROLLED:
         raise ValueError("smaller counts in {...}")
     try:
-        return Backtracking(regex.compile(text, regex.ASCII), tuple(names.values()), tuple(names), at)
+        return Backtracking(
+            regex.compile(text, regex.ASCII), tuple(names.values()), tuple(names), at
+        )
     except regex.error as error:
         raise ValueError(f"valid syntax ({error})") from None
 
@@ -294,7 +355,8 @@ class _Writer:
 
     Parameters
     ----------
-    groups: what follows the opening parenthesis of a group, by its number. `other_groups` applies to the rest.
+    groups: what follows the opening parenthesis of a group, by its number. `other_groups` applies
+        to the rest.
     end: how the engine spells the end of the string.
     """
 
@@ -353,12 +415,21 @@ class _Writer:
         text = self.sequence(body)
         self.unrolled += (self.unrolled - before) * max(least - 1, 0)
         counts = f"{{{least},{'' if most == op.MAXREPEAT else most}}}"
-        is_atom = len(body) == 1 and body[0][0] in (op.LITERAL, op.NOT_LITERAL, op.IN, op.ANY, op.SUBPATTERN)
+        is_atom = len(body) == 1 and body[0][0] in (
+            op.LITERAL,
+            op.NOT_LITERAL,
+            op.IN,
+            op.ANY,
+            op.SUBPATTERN,
+        )
         return f"{text}{counts}" if is_atom else f"(?:{text}){counts}"
 
 
 class _ShortWriter(_Writer):
-    """Writes a pattern without some anchors and without names. Its wildcards take as little text as they can."""
+    """Writes a pattern without some anchors and without names.
+
+    Its wildcards take as little text as they can.
+    """
 
     def __init__(self, dropped: Collection[Any]) -> None:
         super().__init__({}, other_groups="", end=r"\Z")

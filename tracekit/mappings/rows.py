@@ -1,4 +1,6 @@
-"""Reads the table of a log as a mapping's layout describes it, and skips the lines that are not rows."""
+"""Reads the table of a log as a mapping's layout describes it, and skips the lines that are not
+rows.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +46,9 @@ JSON_VALUE = rf'^\s*(?:\[\s*(?:[\[\]{{"]|{NUMBER}\s*,|{NUMBER}\s*\]\s*$)|(?:"[^"
 """Matches a line that is JSON, but not an object."""
 
 
-def read_table(data: bytes | pa.Table, layout: Layout, file: Path, needs: Needs, rejects: Rejects) -> Table:
+def read_table(
+    data: bytes | pa.Table, layout: Layout, file: Path, needs: Needs, rejects: Rejects
+) -> Table:
     """Reads the rows of a log, except those that the mapping ignores."""
     filtered = (kept.column for kept in layout.filters if kept.column)
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
@@ -74,29 +78,51 @@ def _only(texts: pa.Array, rows: Bool) -> pa.Array:
 
 
 def add_templates(table: Table, path: str, templates: Sequence[Template]) -> list[str]:
-    """Adds the columns that templates extract, and returns their names. They take precedence over the log's own."""
+    """Adds the columns that templates extract, and returns their names.
+
+    They take precedence over the log's own.
+    """
     extracted = apply_templates(templates, table.column(path))
     table.columns[UNFITTED] = extracted.pop(UNFITTED)
     for name, values in extracted.items():
-        typed = values.map(partial(number_or_text, exact=name in table.needs.verbatim)) if table.typed else values
+        typed = (
+            values.map(partial(number_or_text, exact=name in table.needs.verbatim))
+            if table.typed
+            else values
+        )
         table.columns[name] = typed.or_else(table.column(name))
     return list(extracted)
 
 
 def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> Table:
-    """Adds the columns of templates, and removes the ignored rows and the values that mean "absent"."""
+    """Adds the columns of templates, and removes the ignored rows and the values that mean
+    "absent".
+    """
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:
-        table.columns = {path: values.only(~values.among(layout.absent)) for path, values in table.columns.items()}
+        table.columns = {
+            path: values.only(~values.among(layout.absent))
+            for path, values in table.columns.items()
+        }
     for kept in layout.filters:
         if kept.column and kept.keep:
-            table.comparisons.append((f"only.{kept.column}", kept.wanted, table.column(kept.column)))
+            table.comparisons.append(
+                (f"only.{kept.column}", kept.wanted, table.column(kept.column))
+            )
     for kept in layout.filters:
         if kept.column:
-            table = keep_rows(table, table.column(kept.column).matching(kept.wanted) == kept.keep, rejects, IGNORED)
+            table = keep_rows(
+                table,
+                table.column(kept.column).matching(kept.wanted) == kept.keep,
+                rejects,
+                IGNORED,
+            )
     name = layout.file_names.get(file.name) or stem(file)
-    table.columns |= {FILE: Values.constant(name, len(table)), PATH: Values.constant(str(file), len(table))}
+    table.columns |= {
+        FILE: Values.constant(name, len(table)),
+        PATH: Values.constant(str(file), len(table)),
+    }
     return table
 
 
@@ -118,7 +144,9 @@ def keep_rows(table: Table, kept: Bool, rejects: Rejects, reason: str) -> Table:
     return table.take(np.flatnonzero(kept))
 
 
-def skip_rows(table: Table, chosen: Bool, rejects: Rejects, reason: str, field: str | None = None) -> None:
+def skip_rows(
+    table: Table, chosen: Bool, rejects: Rejects, reason: str, field: str | None = None
+) -> None:
     """Records rows, or one field of them, as skipped."""
     rows = np.flatnonzero(chosen)
     rejects.add_many(table.lines[rows].tolist(), reason, lambda k: table.text(int(rows[k])), field)
@@ -126,7 +154,9 @@ def skip_rows(table: Table, chosen: Bool, rejects: Rejects, reason: str, field: 
 
 def _skip_lines(chosen: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: str) -> None:
     rows = np.flatnonzero(chosen)
-    rejects.add_many(lines[rows].tolist(), reason, lambda k: texts[int(rows[k])].as_py().rstrip("\n"))
+    rejects.add_many(
+        lines[rows].tolist(), reason, lambda k: texts[int(rows[k])].as_py().rstrip("\n")
+    )
 
 
 def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
@@ -135,7 +165,11 @@ def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) 
     table = ArrowTable(rows, rejects.source, needs)
     if isinstance(rejects, Ledger):
         rejects.in_rows(table.lines, table.texts_at)
-    return keep_rows(table, _pass_filters(table.texts, layout), rejects, IGNORED) if _filters_lines(layout) else table
+    return (
+        keep_rows(table, _pass_filters(table.texts, layout), rejects, IGNORED)
+        if _filters_lines(layout)
+        else table
+    )
 
 
 def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
@@ -154,7 +188,9 @@ def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Ta
 
 
 def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
-    """Reads one object per line or record, and skips those that give two values to a key that the mapping reads."""
+    """Reads one object per line or record, and skips those that give two values to a key that the
+    mapping reads.
+    """
     names = first_names(needs.paths)
     lines, texts = split_lines(data, keep_ends=not _filters_lines(layout))
     if records := split_documents(lines, texts, names, rejects.source):
@@ -167,7 +203,12 @@ def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
 
     others = np.flatnonzero(~extracted.is_object)
     if len(others):
-        is_unfinished = others[-1] == len(table) - 1 and kept[-1] and not records and not data.endswith((b"\n", b"\r"))
+        is_unfinished = (
+            others[-1] == len(table) - 1
+            and kept[-1]
+            and not records
+            and not data.endswith((b"\n", b"\r"))
+        )
         may_be_torn = layout.logs_calls_first and bool(is_unfinished)
         _skip_other_lines(table.lines[others], table.texts_at(others), may_be_torn, rejects)
     is_row = extracted.is_object
@@ -178,10 +219,14 @@ def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
 
 
 def _skip_other_lines(lines: Int64, texts: pa.Array, may_be_torn: bool, rejects: Rejects) -> None:
-    """Records the lines that are not JSON objects. may_be_torn: the last one hides nothing if it is half a record."""
+    """Records the lines that are not JSON objects.
+
+    may_be_torn: the last one hides nothing if it is half a record.
+    """
     is_torn = np.zeros(len(lines), np.bool_)
     last = texts[-1].as_py()
-    shows_response = re.search(r'(?i):\s*"(?:ok|fail)', last) is not None  # Its result may be the violation.
+    # Its result may be the violation.
+    shows_response = re.search(r'(?i):\s*"(?:ok|fail)', last) is not None
     is_torn[-1] = may_be_torn and is_start_of_object(last) and not shows_response
     is_value = matching(texts, JSON_VALUE)
     is_other = matching(texts, r"\S") & ~is_value & ~is_torn
@@ -220,21 +265,40 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
     captures = _only(captures, is_whole)
     groups = dict(zip(layout.pattern.groups, captures.flatten(), strict=True))
     table = Table(lines, texts, _columns_of_groups(groups, layout, needs, len(lines)), needs)
-    load_embedded(table, [path for path in needs.paths if "." in path and path not in table.columns])
+    load_embedded(
+        table, [path for path in needs.paths if "." in path and path not in table.columns]
+    )
     return table
 
 
-def _columns_of_groups(groups: dict[str, pa.Array], layout: Layout, needs: Needs, rows: int) -> dict[str, Values]:
-    """Returns a column for each group of the pattern, and for each needed key that some line has among its pairs."""
-    keys = (name for path in needs.paths for name in (path, path.partition(".")[0]) if name not in groups)
-    pairs = {key: values_of_key(groups[PAIRS], key) for key in dict.fromkeys(keys)} if PAIRS in groups else {}
+def _columns_of_groups(
+    groups: dict[str, pa.Array], layout: Layout, needs: Needs, rows: int
+) -> dict[str, Values]:
+    """Returns a column for each group of the pattern, and for each needed key that some line has
+    among its pairs.
+    """
+    keys = (
+        name
+        for path in needs.paths
+        for name in (path, path.partition(".")[0])
+        if name not in groups
+    )
+    pairs = (
+        {key: values_of_key(groups[PAIRS], key) for key in dict.fromkeys(keys)}
+        if PAIRS in groups
+        else {}
+    )
     quoted = {*pairs, *re.findall(r"""["']\(\?P?<(\w+)>""", layout.pattern_text)}
     cells = groups | pairs
 
     def build(name: str) -> Values:
         return column_of(
-            cells[name], is_bulk=name in needs.bulk, keeps_spaces=name in quoted and name in needs.verbatim
+            cells[name],
+            is_bulk=name in needs.bulk,
+            keeps_spaces=name in quoted and name in needs.verbatim,
         )
 
     columns = build_columns(build, cells, rows)
-    return {name: values for name, values in columns.items() if name in groups or values.present.any()}
+    return {
+        name: values for name, values in columns.items() if name in groups or values.present.any()
+    }

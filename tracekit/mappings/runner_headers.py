@@ -1,4 +1,5 @@
-"""Reads the lines with which test runners announce a test, and tells which test each other line belongs to.
+"""Reads the lines with which test runners announce a test, and tells which test each other line
+belongs to.
 
 The runners are go test, the tester of MIT 6.824, pytest, cargo test, Maven's Surefire and Gradle.
 """
@@ -29,7 +30,8 @@ HEADERS = {
     "gradle": rf"([\w.$]+ > .+) STANDARD_(?:OUT|ERROR){END}",
     "other": rf"(=== (?:PAUSE|NAME) .*|PASS(?:ED)?|FAIL(?:ED)?|(?:ok|FAIL) *\t\S+\t.*|-+ Captured \w+ \w+ -+){END}",
 }
-"""By sort, a pattern for the start of a line. pytest and cargo print a test's first output on the same line."""
+"""By sort, a pattern for the start of a line. pytest and cargo print a test's first output on the
+same line."""
 ENDINGS = ("go ends", "course ends", "cargo ends", "other")
 
 
@@ -48,7 +50,9 @@ def _any_header() -> re.Pattern[bytes]:
 
 
 def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
-    """Returns a text without what test runners wrote, but with the same line numbers, and their lines."""
+    """Returns a text without what test runners wrote, but with the same line numbers, and their
+    lines.
+    """
     lines = data if b"\n" in data else data.replace(b"\r", b"\n")
     text = b"\n" + lines
     sorts = list(HEADERS)
@@ -61,7 +65,11 @@ def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
         kept.append(text[done : match.start() + 1])
         line += kept[-1].count(b"\n")
         done = match.end()
-        headers.append(Header(line, sorts[match.lastindex - 1], match[match.lastindex].decode(errors="replace")))
+        headers.append(
+            Header(
+                line, sorts[match.lastindex - 1], match[match.lastindex].decode(errors="replace")
+            )
+        )
     return (b"".join([*kept, text[done:]])[1:] if headers else data), headers
 
 
@@ -76,8 +84,10 @@ class Progress:
 
     Attributes
     ----------
-    test: a unique name for the current test, which has its own servers. It is empty before the first one.
-    step: a subtest or parallel test, which may share its servers with others. It is empty if there is none.
+    test: a unique name for the current test, which has its own servers. It is empty before the
+        first one.
+    step: a subtest or parallel test, which may share its servers with others. It is empty if there
+        is none.
     is_mixed: whether several tests are writing at the same time.
     number: how many tests have begun.
     runs: how often each name has occurred.
@@ -105,7 +115,8 @@ class Progress:
             self._advance_go(sort, name)
         elif sort.startswith("course"):
             self._advance_course(sort)
-        elif sort.startswith("cargo begins"):  # Unless a header says otherwise, its threads write at once.
+        elif sort.startswith("cargo begins"):
+            # Unless a header says otherwise, its threads write at once.
             self._begin("parallel tests")
             self.in_cargo = True
             self.is_mixed = sort == "cargo begins"
@@ -138,14 +149,19 @@ class Progress:
             if "/" not in name and not self.test.startswith("parallel tests"):
                 self._begin("parallel tests")
                 self.in_go_test = True
-            self.running = [*(test for test in self.running if test != name.rpartition("/")[0]), name]
+            self.running = [
+                *(test for test in self.running if test != name.rpartition("/")[0]),
+                name,
+            ]
             self.step = name
         self.is_mixed = len(set(self.running)) > 1
 
     def _advance_course(self, sort: str) -> None:
-        """Its tests start their servers before they print the header, so the next one begins where the last one passed.
+        """Its tests start their servers before they print the header, so the next one begins where
+        the last one passed.
 
-        Several headers within one Go test, and those without a lab's number, often share their servers.
+        Several headers within one Go test, and those without a lab's number, often share their
+        servers.
         """
         is_whole_test = sort == "course" and not self.in_go_test
         if sort == "course ends":

@@ -1,6 +1,9 @@
-"""Finds lines of text that hold a second record, because a line feed was lost. A pattern would read only one of them.
+"""Finds lines of text that hold a second record, because a line feed was lost.
 
-There are two signs: the pattern matches again behind its match, or the start of a record is glued to other text.
+A pattern would read only one of them.
+
+There are two signs: the pattern matches again behind its match, or the start of a record is glued
+to other text.
 """
 
 from __future__ import annotations
@@ -22,7 +25,8 @@ SAMPLE = 200
 """How many records show how a record starts."""
 MAX_START = 60
 GLUE = r"""(?:[A-SU-Za-z\d)\]}>!%]|\DT|[A-Za-z]\.|\w["'])"""
-"""Matches how a line may end, but not what a message puts before a time or a record that it quotes."""
+"""Matches how a line may end, but not what a message puts before a time or a record that it
+quotes."""
 _UP_TO_TIME = re.compile(r".{0,40}?(?:\d\d:\d\d:\d\d|\b1\d{9})")
 _THREE_WORDS = re.compile(r"\s*\S+\s+\S+\s+\S+")
 
@@ -34,7 +38,9 @@ class SecondRecords:
     used: the columns that the mapping reads.
     """
 
-    def __init__(self, layout: Layout, used: Collection[str], records: pa.Array, excerpt: Excerpt) -> None:
+    def __init__(
+        self, layout: Layout, used: Collection[str], records: pa.Array, excerpt: Excerpt
+    ) -> None:
         self.layout = layout
         self.used = frozenset(used)
         self.records = records
@@ -59,11 +65,15 @@ class SecondRecords:
         return suspects
 
     def in_ignored(self, texts: pa.Array) -> Bool:
-        """Returns which of the lines that the mapping ignores end in a record that it does not ignore."""
+        """Returns which of the lines that the mapping ignores end in a record that it does not
+        ignore.
+        """
         return self._has_start(texts, GLUE)
 
     def _has_start(self, texts: pa.Array, before: str) -> Bool:
-        """Returns in which lines an expression is followed by a record that starts like those of the log."""
+        """Returns in which lines an expression is followed by a record that starts like those of
+        the log.
+        """
         starts = self._starts() if len(texts) else ""
         if not starts:
             return np.zeros(len(texts), np.bool_)
@@ -71,7 +81,9 @@ class SecondRecords:
         found = Expression(f"{before}(?:{starts})", ()).found_in(texts)
         if found.any():
             rest = Expression(f"{before}(?P<rest>(?:{starts}).*)", ("rest",))
-            found[found] = self._are_records(rest.extract(texts.filter(pa.array(found))).flatten()[0])
+            found[found] = self._are_records(
+                rest.extract(texts.filter(pa.array(found))).flatten()[0]
+            )
         return found
 
     def _starts(self) -> str:
@@ -98,9 +110,12 @@ def _second_match(pattern: str, used: frozenset[str]) -> SecondMatch | None:
 
 
 def _start_of(line: str) -> str:
-    """Returns an expression for a line up to its time, or else for its first three words, with any digits."""
+    """Returns an expression for a line up to its time, or else for its first three words, with any
+    digits.
+    """
     timed = _UP_TO_TIME.match(line)
-    if timed and timed[0][-10:].isdigit():  # A message may have other long numbers, but few that begin like the time.
+    # A message may have other long numbers, but few that begin like the time.
+    if timed and timed[0][-10:].isdigit():
         return _escape(timed[0][:-10], r"\d+") + timed[0][-10:-6] + r"\d{6}"
     if timed:
         return _escape(timed[0], "")
@@ -109,7 +124,10 @@ def _start_of(line: str) -> str:
 
 
 def _escape(text: str, number: str) -> str:
-    """Returns an RE2 expression for a text. number: what stands for a number; by default, as many digits."""
+    """Returns an RE2 expression for a text.
+
+    number: what stands for a number; by default, as many digits.
+    """
 
     def translate(part: re.Match[str]) -> str:
         if part["digits"]:

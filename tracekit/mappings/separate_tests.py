@@ -1,7 +1,9 @@
-"""Applies ``tests = true``: each test in a runner's output gets its own cluster, state machines, locks and so on.
+"""Applies ``tests = true``: each test in a runner's output gets its own cluster, state machines,
+locks and so on.
 
-Every family has a field that says which instance an event is about, so naming that after the test separates them all.
-A subtest or a parallel test is a weak sign. It separates nothing, but a violation must not depend on it.
+Every family has a field that says which instance an event is about, so naming that after the test
+separates them all. A subtest or a parallel test is a weak sign. It separates nothing, but a
+violation must not depend on it.
 """
 
 from __future__ import annotations
@@ -32,14 +34,18 @@ ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separat
 
 @immutable
 class Tests:
-    """For each event, its test and its step as in `Progress`, and whether other tests wrote at the same time."""
+    """For each event, its test and its step as in `Progress`, and whether other tests wrote at the
+    same time.
+    """
 
     test: Values
     step: Values
     is_mixed: Bool
 
 
-def separate_tests(events: Events, lines: Int64, headers: Sequence[Header], guesses: Guesses) -> Events:
+def separate_tests(
+    events: Events, lines: Int64, headers: Sequence[Header], guesses: Guesses
+) -> Events:
     """Returns the events with the instances of their tests. `lines` has the line of each."""
     excerpt = guesses.excerpt
     tests = _find_tests(lines, headers, excerpt)
@@ -47,16 +53,27 @@ def separate_tests(events: Events, lines: Int64, headers: Sequence[Header], gues
     if guesses.mapping.subtests:
         events = _name_after(events, tests.step, with_keys=True)
         rows = np.flatnonzero(~tests.is_mixed)
-        columns = {target: values.only(~tests.is_mixed).take(rows) for target, values in events.columns.items()}
+        columns = {
+            target: values.only(~tests.is_mixed).take(rows)
+            for target, values in events.columns.items()
+        }
         return replace(events, rows=events.rows[rows], columns=columns)
     if evidence := _find_weak_sign(tests, excerpt, has_calls=is_several and "f" in events.columns):
-        guesses.made.append(_guess_shared(evidence, guesses, can_try=excerpt.is_whole and not tests.is_mixed.all()))
+        guesses.made.append(
+            _guess_shared(evidence, guesses, can_try=excerpt.is_whole and not tests.is_mixed.all())
+        )
     if is_several:
         chosen = "each test has its own servers and locks"
         declare = f"if they share them, remove `tests` from {guesses.mapping.title}"
-        guesses.made.append(Guess(Assumed.READER, chosen, "inferred from the test runner's headers", declare))
+        guesses.made.append(
+            Guess(Assumed.READER, chosen, "inferred from the test runner's headers", declare)
+        )
     # A later piece may have another test.
-    return _name_after(events, tests.test, with_keys=False) if is_several or not excerpt.is_whole else events
+    return (
+        _name_after(events, tests.test, with_keys=False)
+        if is_several or not excerpt.is_whole
+        else events
+    )
 
 
 def _find_tests(lines: Int64, headers: Sequence[Header], excerpt: Excerpt) -> Tests:
@@ -69,7 +86,10 @@ def _find_tests(lines: Int64, headers: Sequence[Header], excerpt: Excerpt) -> Te
     excerpt.memory["tests"] = asdict(progress)
     state = np.searchsorted([header.line for header in own], lines, side="right")
     tests = [test or BEFORE_TESTS for test, _, _ in states]
-    steps = [f"{test} ({step})" if step else test for test, (_, step, _) in zip(tests, states, strict=True)]
+    steps = [
+        f"{test} ({step})" if step else test
+        for test, (_, step, _) in zip(tests, states, strict=True)
+    ]
     is_mixed = np.array([is_mixed for _, _, is_mixed in states])
     return Tests(_spread(tests, state), _spread(steps, state), is_mixed[state])
 
@@ -83,14 +103,18 @@ def _spread(names: list[str], state: Int64) -> Values:
 
 def _has_several(names: Values, excerpt: Excerpt, sort: str) -> bool:
     """Whether the log has had events of two tests or steps so far."""
-    seen = excerpt.memory[f"{sort} names"] = sorted({*excerpt.memory.get(f"{sort} names", ()), *names.labels})[:2]
+    seen = excerpt.memory[f"{sort} names"] = sorted(
+        {*excerpt.memory.get(f"{sort} names", ()), *names.labels}
+    )[:2]
     return len(seen) > 1
 
 
 def _find_weak_sign(tests: Tests, excerpt: Excerpt, *, has_calls: bool) -> str:
     if tests.is_mixed.any():
         return "some tests ran in parallel"
-    if _has_several(tests.step, excerpt, "step") and set(tests.step.labels) != set(tests.test.labels):
+    if _has_several(tests.step, excerpt, "step") and set(tests.step.labels) != set(
+        tests.test.labels
+    ):
         return "the log has subtests or parallel tests"
     return "the calls are from several tests" if has_calls else ""
 
@@ -98,12 +122,19 @@ def _find_weak_sign(tests: Tests, excerpt: Excerpt, *, has_calls: bool) -> str:
 def _guess_shared(evidence: str, guesses: Guesses, *, can_try: bool) -> Guess:
     reread = partial(guesses.read, replace(guesses.mapping, subtests=True)) if can_try else None
     other = Alternative("each has its own", evidence, ONE_AT_A_TIME, reread, reverses=(VIOLATION,))
-    shared = "all tests use one store" if "calls" in evidence else "subtests and parallel tests share their servers"
+    shared = (
+        "all tests use one store"
+        if "calls" in evidence
+        else "subtests and parallel tests share their servers"
+    )
     return Guess(Assumed.READER, shared, "assumed", ONE_AT_A_TIME, [other])
 
 
 def _name_after(events: Events, test: Values, *, with_keys: bool) -> Events:
-    """Names the instances after the tests. A store may well outlive a test, so its keys are only separated on trial."""
+    """Names the instances after the tests.
+
+    A store may well outlive a test, so its keys are only separated on trial.
+    """
     columns = dict(events.columns)
     is_of_raft = _of_domain(columns, "raft")
     if is_of_raft.any() and CLUSTER not in columns:
@@ -113,7 +144,11 @@ def _name_after(events: Events, test: Values, *, with_keys: bool) -> Events:
         rows["key"] = columns["f"].present
     for field in (field for field, chosen in rows.items() if chosen.any()):
         own = columns.get(field)
-        columns[field] = test.only(rows[field]) if own is None else Values.joined([own.texts(), " in ", test.texts()])
+        columns[field] = (
+            test.only(rows[field])
+            if own is None
+            else Values.joined([own.texts(), " in ", test.texts()])
+        )
     return replace(events, columns=columns)
 
 

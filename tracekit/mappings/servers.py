@@ -1,4 +1,6 @@
-"""Applies the table [servers] of a mapping: gives each row of a server's log its time and the server that wrote it."""
+"""Applies the table [servers] of a mapping: gives each row of a server's log its time and the
+server that wrote it.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +33,15 @@ SERVER = "@server"
 TIME = "@time"
 PAUSE = "@pause"
 LONG_PAUSE_NS = 60 * authors.SECOND
-# The meanings that [servers] acts on. A line may only show that its server was running, or that it is starting up. At
-# `START` it stands for election afresh. `UNKNOWN` is like a line that fits no pattern.
+# The meanings that [servers] acts on. A line may only show that its server was running, or that it
+# is starting up. At `START` it stands for election afresh. `UNKNOWN` is like a line that fits no
+# pattern.
 RUNS = "runs"
 BOOT = "boot"
 START = "start"
 UNKNOWN = "unknown"
-# A server that wins a term has saved it. At `RESTART`, it comes back with the term that it had saved.
+# A server that wins a term has saved it. At `RESTART`, it comes back with the term that it had
+# saved.
 WON = "won"
 RESTART = "restart"
 UNSAVED = "a term that a restart undid; it may never have reached the disk or another server"
@@ -46,9 +50,11 @@ BOOT_NS = 10 * authors.SECOND
 """Lines this shortly before a start may be those of the new process."""
 UNKNOWN_LINE = "a line about leadership that is damaged or has an unknown form"
 DISORDER_NS = 50_000_000
-"""How far the lines about elections may go back in time within one log. Other lines may go back by a second."""
+"""How far the lines about elections may go back in time within one log. Other lines may go back by
+a second."""
 HANDOVER_NS = 500_000_000
-"""The clocks of hosts differ, and a leader logs a moment after it acts. A shorter overlap proves nothing."""
+"""The clocks of hosts differ, and a leader logs a moment after it acts. A shorter overlap proves
+nothing."""
 
 
 class Servers:
@@ -69,18 +75,29 @@ class Servers:
         self.mapping = guesses.mapping
         self.of_locks = "lock.mutual-exclusion" in (guesses.mapping.run.claims or ())
         prose = _is_prose(table)
-        unknown = (table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))) & ~prose
+        unknown = (
+            table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))
+        ) & ~prose
         for row in np.flatnonzero(unknown).tolist():
             ledger.add(int(table.lines[row]), UNKNOWN_LINE, table.texts[row].as_py())
-        is_timed = self.rules.own.found_in(ledger.texts) if self.rules.own else np.zeros(len(ledger.texts), np.bool_)
+        is_timed = (
+            self.rules.own.found_in(ledger.texts)
+            if self.rules.own
+            else np.zeros(len(ledger.texts), np.bool_)
+        )
         slots = (table.column(name).present for name in guesses.mapping.layout.slots)
         says = np.logical_or.reduce(list(slots)) & ~unknown & ~prose
         is_timed[table.lines[says] - 1] = True
         lines = np.flatnonzero(is_timed)
         self.stamps = find_stamps(ledger.texts.take(lines))
         others = np.flatnonzero(~is_timed)
-        self.captions = {int(others[k]) + 1: n for k, n in authors.captions_in(ledger.texts.take(others)).items()}
-        self.breaks = others[numbers_of(pc.match_substring_regex(ledger.texts.take(others), authors.BREAK))] + 1
+        self.captions = {
+            int(others[k]) + 1: n for k, n in authors.captions_in(ledger.texts.take(others)).items()
+        }
+        self.breaks = (
+            others[numbers_of(pc.match_substring_regex(ledger.texts.take(others), authors.BREAK))]
+            + 1
+        )
         ledger.ignore(table.lines[~unknown])
         self.table = table.take(np.flatnonzero(says))
         self.stamp = np.searchsorted(lines, self.table.lines - 1)
@@ -117,7 +134,9 @@ class Servers:
     def _no_events(self) -> TracekitError:
         name = self.guesses.mapping.name
         unknown = self.ledger.counts.get(UNKNOWN_LINE)
-        sentence = f"no line of this {name} log names a leader" + (" in a known form" if unknown else "")
+        sentence = f"no line of this {name} log names a leader" + (
+            " in a known form" if unknown else ""
+        )
         return TracekitError(
             "TK201",
             sentence,
@@ -141,22 +160,32 @@ class Servers:
         """Starts a piece at each caption, where the time goes back, and for each process id."""
         steps = np.diff(self.stamps.ns)
         direction = 1
-        if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:  # The newest line comes first, as in a search's results.
+        # The newest line comes first, as in a search's results.
+        if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:
             direction = -1
-        by_time = np.cumsum(authors.goes_back(self.stamps.ns[::direction], authors.SECOND))[::direction]
-        self.piece = by_time[self.stamp] + direction * np.searchsorted(list(self.captions), self.table.lines)
+        by_time = np.cumsum(authors.goes_back(self.stamps.ns[::direction], authors.SECOND))[
+            ::direction
+        ]
+        self.piece = by_time[self.stamp] + direction * np.searchsorted(
+            list(self.captions), self.table.lines
+        )
         self._keep(np.arange(len(self.table))[::direction])
         meaning = self.table.column(MEANING)
         steady = np.flatnonzero(meaning.present & ~meaning.among((RUNS, BOOT)))
         back = np.zeros(len(self.table), np.bool_)
-        back[steady[1:]] = authors.goes_back(self.time[steady], DISORDER_NS)[1:] & (np.diff(self.piece[steady]) == 0)
+        back[steady[1:]] = authors.goes_back(self.time[steady], DISORDER_NS)[1:] & (
+            np.diff(self.piece[steady]) == 0
+        )
         self.piece += np.cumsum(back)
         pid = self.table.column("pid").codes
         self.piece = factorize((self.piece - self.piece.min()) * (int(pid.max()) + 2) + pid)[1]
         self._keep(order_by(self.piece))
 
     def _keep_last_signs_of_life(self) -> None:
-        """Keeps only the last `RUNS` after each event. Before a start, it must precede the longest pause."""
+        """Keeps only the last `RUNS` after each event.
+
+        Before a start, it must precede the longest pause.
+        """
         meaning = self.table.column(MEANING)
         time = self.time
         runs = meaning.among((RUNS,))
@@ -165,21 +194,28 @@ class Servers:
         above, below = authors.neighbours(meaning.present & ~runs, self.piece)
         alive = runs & (above >= 0) & ~boots[above]
         restarts = (below >= 0) & starts[below]
-        for first, last in set(zip(above[alive & restarts].tolist(), below[alive & restarts].tolist(), strict=True)):
+        for first, last in set(
+            zip(above[alive & restarts].tolist(), below[alive & restarts].tolist(), strict=True)
+        ):
             alive[first + 1 + np.diff(time[first : last + 1]).argmax() : last] = False
         alive &= ~restarts | (time[below] - time > BOOT_NS)
         self._keep((~runs & ~boots) | (alive & ~np.append(alive[1:], False)))
 
     def _reread(self, reading: int) -> Trace:
-        return self.guesses.read(replace(self.mapping, servers=replace(self.rules, reading=reading)))
+        return self.guesses.read(
+            replace(self.mapping, servers=replace(self.rules, reading=reading))
+        )
 
     def _place(self, row: int) -> str:
         return f"{self.path.name}:{self.table.lines[row]}"
 
     def _cut_at_starts(self, stated: Values) -> None:
-        """A second `START` in a piece without names is a restart, or else the log of another server."""
+        """A second `START` in a piece without names is a restart, or else the log of another
+        server.
+        """
         starts = np.flatnonzero(
-            self.table.column(MEANING).among((START,)) & ~isin(self.piece, self.piece[stated.present])
+            self.table.column(MEANING).among((START,))
+            & ~isin(self.piece, self.piece[stated.present])
         )
         _, first, piece = np.unique(self.piece[starts], return_index=True, return_inverse=True)
         lock = _codes(self.table.column("lock"))[starts]  # A process may stand for several locks.
@@ -192,26 +228,34 @@ class Servers:
     def _cut_at_repeats(self, stated: Values) -> tuple[Bool, Bool]:
         """Cuts a piece at its longest pause between two lines of which one server writes only one.
 
-        Returns the rows that may be from either side, because the logs may have been sorted together, and the rows that
-        follow a cut. A lock's holder may still write long after its rival took over, so no pause rules that out.
+        Returns the rows that may be from either side, because the logs may have been sorted
+        together, and the rows that follow a cut. A lock's holder may still write long after its
+        rival took over, so no pause rules that out.
         """
         whole = self.piece
         is_once = np.zeros(len(self.piece), np.bool_)
         is_merged = np.zeros(len(self.piece), np.bool_)
         meaning = self.table.column(MEANING)
         texts = Values.of_texts(self.table.texts).codes
-        time = self.time * (not self.of_locks)  # A lock is with its first holder up to the second line.
+        # A lock is with its first holder up to the second line.
+        time = self.time * (not self.of_locks)
         run = self.piece + np.cumsum(meaning.among((START,)))
         for name, column in self.rules.once.items():
             key = _codes(self.table.column(column))
             rows = np.flatnonzero(meaning.among((name,)) & (key >= 0))
-            rows = np.sort(rows[np.unique(texts[rows], return_index=True)[1]])  # A line may be shipped twice.
-            cuts = authors.cut_at_repeats(rows, run[rows] * len(run) + factorize(key[rows])[1], time)
+            # A line may be shipped twice.
+            rows = np.sort(rows[np.unique(texts[rows], return_index=True)[1]])
+            cuts = authors.cut_at_repeats(
+                rows, run[rows] * len(run) + factorize(key[rows])[1], time
+            )
             is_once[rows] = True
-            is_merged |= (cuts > 0) & (self.of_locks | (np.diff(self.time, prepend=0) < authors.SECOND))
+            is_merged |= (cuts > 0) & (
+                self.of_locks | (np.diff(self.time, prepend=0) < authors.SECOND)
+            )
             self.piece = self.piece + np.cumsum(cuts)
         has_names = _rows_around("@several", _codes(stated), whole) >= 0
-        has_names &= isin(self.piece, self.piece[stated.present])  # A cut may leave all the names on one side.
+        # A cut may leave all the names on one side.
+        has_names &= isin(self.piece, self.piece[stated.present])
         mixed = isin(whole, whole[is_merged]) & ~is_once & ~stated.present & ~has_names
         return mixed, self.piece != self.piece[np.searchsorted(whole, whole)]
 
@@ -219,33 +263,51 @@ class Servers:
         """Adds `SERVER`. A piece that names no server is called after its caption or its file."""
         names = list(dict.fromkeys(stated.labels))
         follows_break = np.diff(np.searchsorted(self.breaks, self.table.lines), prepend=0) != 0
-        time = self.time + np.minimum(np.cumsum(follows_break), MAX_BREAKS) * DAY  # A break outweighs any pause.
+        # A break outweighs any pause.
+        time = self.time + np.minimum(np.cumsum(follows_break), MAX_BREAKS) * DAY
         found = authors.find_authors(_codes(stated), self.piece, time)
         doubtful = (found.doubtful | mixed) & self.table.column(MEANING).present
         server = found.under(self.rules.reading)
         unnamed = list(self._unnamed_pieces(server))
         for number, rows in enumerate(unnamed, 1):
             line = int(self.table.lines[rows.start])
-            name = self.mapping.layout.file_names.get(self.path.name) or authors.name_of_file(self.path)
-            caption = next((text for at, text in reversed(self.captions.items()) if at < line), name)
-            name = caption if caption not in names and (caption != name or len(unnamed) == 1) else f"{caption}#{number}"
+            name = self.mapping.layout.file_names.get(self.path.name) or authors.name_of_file(
+                self.path
+            )
+            caption = next(
+                (text for at, text in reversed(self.captions.items()) if at < line), name
+            )
+            name = (
+                caption
+                if caption not in names and (caption != name or len(unnamed) == 1)
+                else f"{caption}#{number}"
+            )
             server[rows] = len(names)
             names = [*names, name]
         if unnamed and len(unique(server[server >= 0])) > 1:
             self.guesses.made.append(authors.guess_pieces())
         if doubtful.any():
-            self.guesses.made.append(authors.guess_authors(self._place(int(doubtful.argmax())), self._reread))
+            self.guesses.made.append(
+                authors.guess_authors(self._place(int(doubtful.argmax())), self._reread)
+            )
         if self.rules.reading == authors.ABOVE and self.of_locks:
             moved = np.flatnonzero(mixed & follows_cut)
             above = np.searchsorted(self.piece, self.piece[moved]) - 1
             server[moved] = server[above]
             self.piece[moved] = self.piece[above]
         found = replace(found, doubtful=found.doubtful | mixed)
-        self.table.columns[SERVER] = Values(server.astype(np.int32), pa.array(names, pa.string()), unique=True)
-        self._keep((server >= 0) & found.kept(self.rules.reading, self.table.column(MEANING).present & (server >= 0)))
+        self.table.columns[SERVER] = Values(
+            server.astype(np.int32), pa.array(names, pa.string()), unique=True
+        )
+        self._keep(
+            (server >= 0)
+            & found.kept(self.rules.reading, self.table.column(MEANING).present & (server >= 0))
+        )
 
     def _unnamed_pieces(self, server: Int64) -> Iterator[slice]:
-        """The pieces that name no server, except those that say nothing, or only quote lines of another piece."""
+        """The pieces that name no server, except those that say nothing, or only quote lines of
+        another piece.
+        """
         meaning = self.table.column(MEANING)
         texts = Values.of_texts(self.table.texts).codes
         says = meaning.present & ~meaning.among((RUNS,))
@@ -260,20 +322,31 @@ class Servers:
 
     def _put_in_order(self) -> None:
         """Sorts each server's pieces by time, and drops the lines that a later piece repeats."""
-        self._keep(authors.in_time_order(self.table.columns[SERVER].codes.astype(np.int64), self.piece, self.time))
+        self._keep(
+            authors.in_time_order(
+                self.table.columns[SERVER].codes.astype(np.int64), self.piece, self.time
+            )
+        )
         server = self.table.columns[SERVER].codes.astype(np.int64)
         texts = Values.of_texts(self.table.texts).codes
-        _, first, line = np.unique(server * len(texts) + texts, return_index=True, return_inverse=True)
+        _, first, line = np.unique(
+            server * len(texts) + texts, return_index=True, return_inverse=True
+        )
         self._keep((self.piece[first][line] == self.piece) | ~self.stamps.present[self.stamp])
 
     def _look_around(self, owner: Int64, suffix: str = "") -> None:
-        """Adds ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` by owner, with `suffix` before the dot."""
+        """Adds ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` by owner, with `suffix`
+        before the dot.
+        """
         prefixes = {where + suffix: where for where in ("@before", "@after", "@only", "@several")}
         sources = (*self.guesses.mapping.sources, *self.rules.name, *self.rules.group)
         order = order_by(owner)
         owner = owner[order]
         back = np.argsort(order)
-        for path in {*(path for source in sources for path in source.paths), *self.rules.once.values()}:
+        for path in {
+            *(path for source in sources for path in source.paths),
+            *self.rules.once.values(),
+        }:
             where, _, name = path.partition(".")
             if where in prefixes:
                 values = self.table.column(name).take(order)
@@ -281,7 +354,9 @@ class Servers:
                 self.table.columns[path] = values.take(rows).only(rows >= 0).take(back)
 
     def _look_around_in_groups(self, groups: Values) -> None:
-        """Adds ``@before_in_group.X`` and the like, since a server has a role in each Raft group."""
+        """Adds ``@before_in_group.X`` and the like, since a server has a role in each Raft
+        group.
+        """
         server = self.table.columns[SERVER].codes.astype(np.int64)
         group = _codes(groups) + 1
         self._look_around(server * (len(groups.labels) + 1) + group, "_in_group")
@@ -289,7 +364,8 @@ class Servers:
     def _skip_unsaved_terms(self) -> None:
         """Skips a server's last term before a `RESTART` in an earlier one, unless it won that term.
 
-        Some libraries log a term, then save it, and only then tell others. A crash in between rightly loses it.
+        Some libraries log a term, then save it, and only then tell others. A crash in between
+        rightly loses it.
         """
         meaning = self.table.column(MEANING)
         server = self.table.columns[SERVER].codes.astype(np.int64)
@@ -297,7 +373,15 @@ class Servers:
             return
         order = order_by(server)
         terms = self.table.column("term")
-        term = np.array([*(int(text) if text.isdecimal() and len(text) < 19 else -1 for text in terms.labels), -1])
+        term = np.array(
+            [
+                *(
+                    int(text) if text.isdecimal() and len(text) < 19 else -1
+                    for text in terms.labels
+                ),
+                -1,
+            ]
+        )
         term = term[terms.codes][order]
         restarts = meaning.among((RESTART,))[order]
         won = meaning.among((WON,))[order]
@@ -305,7 +389,9 @@ class Servers:
         last, last_won = np.full((2, len(order) + 1), -1)
         np.maximum.at(last, below, term)
         np.maximum.at(last_won, below[won], term[won])
-        unsaved = order[(below >= 0) & (term == last[below]) & (term > term[below]) & (term > last_won[below])]
+        unsaved = order[
+            (below >= 0) & (term == last[below]) & (term > term[below]) & (term > last_won[below])
+        ]
         for row in unsaved.tolist():
             self.ledger.add(int(self.table.lines[row]), UNSAVED, self.table.texts[row].as_py())
         self._keep(~isin(np.arange(len(order)), unsaved))
@@ -318,7 +404,9 @@ class Servers:
         self.guesses.made.append(Guess(Assumed.READER, chosen, "assumed", advice, [other]))
 
     def _mark_pauses(self) -> None:
-        """Adds `PAUSE`, which has a value where the server's previous row is old, as when lines were left out."""
+        """Adds `PAUSE`, which has a value where the server's previous row is old, as when lines
+        were left out.
+        """
         order = order_by(self.table.columns[SERVER].codes)
         is_long = np.zeros(len(self.table), np.bool_)
         is_long[order[1:]] = np.diff(self.time[order]) > LONG_PAUSE_NS
@@ -340,8 +428,14 @@ class Servers:
 
 
 def _is_prose(table: Table) -> Bool:
-    """The rows that are sentences of the report in which the log was pasted. One that quotes a term still counts."""
-    prose = numbers_of(pc.match_substring_regex(table.texts, authors.PROSE)) & ~table.column("term").present
+    """The rows that are sentences of the report in which the log was pasted.
+
+    One that quotes a term still counts.
+    """
+    prose = (
+        numbers_of(pc.match_substring_regex(table.texts, authors.PROSE))
+        & ~table.column("term").present
+    )
     rows = np.flatnonzero(prose)
     if len(rows):
         prose[rows] = ~find_stamps(table.texts.take(rows)).present
@@ -355,7 +449,9 @@ def _is_prose(table: Table) -> Bool:
 def _codes(values: Values) -> Int64:
     """One code for each distinct string, in the order of the labels; -1 where absent."""
     numbers = {label: number for number, label in enumerate(dict.fromkeys(values.labels))}
-    codes: Int64 = np.array([*(numbers[label] for label in values.labels), -1], np.int64)[values.codes]
+    codes: Int64 = np.array([*(numbers[label] for label in values.labels), -1], np.int64)[
+        values.codes
+    ]
     return codes
 
 
@@ -368,4 +464,6 @@ def _rows_around(where: str, codes: Int64, owner: Int64) -> Int64:
         return np.where(np.diff(owner, append=-1) == 0, np.roll(below, -1), -1)
     known = np.flatnonzero(codes >= 0)
     several = owner[known[1:]][(np.diff(owner[known]) == 0) & (np.diff(codes[known]) != 0)]
-    return np.where(isin(owner, several) == (where == "@several"), np.where(above >= 0, above, below), -1)
+    return np.where(
+        isin(owner, several) == (where == "@several"), np.where(above >= 0, above, below), -1
+    )

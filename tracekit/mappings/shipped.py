@@ -10,7 +10,8 @@ from tracekit.formats.format import Format
 from tracekit.trace.trace import Trace
 
 FOLDER = Path(__file__).parent / "library"
-# How many lines with a signature's phrase are tried, and how much of each on either side of the phrase.
+# How many lines with a signature's phrase are tried, and how much of each on either side of the
+# phrase.
 MAX_TRIES = 200
 MAX_LINE = 4000
 
@@ -18,7 +19,8 @@ MAX_LINE = 4000
 def signatures(mapping: str) -> list[tuple[str, str]]:
     """Returns the entries of the table [recognise], each a phrase and a pattern for its line.
 
-    Every start of tracekit asks for these, so they are cut out of the text without parsing the rest.
+    Every start of tracekit asks for these, so they are cut out of the text without parsing the
+    rest.
     """
     table = mapping.partition("\n[recognise]\n")[2].partition("\n\n")[0]
     entries = (line.partition(" = ") for line in table.splitlines())
@@ -55,7 +57,9 @@ def _format(mapping: Path) -> Format:
     return Format(
         name=mapping.stem,
         summary=text.partition("\n")[0].lstrip("# "),
-        can_read=partial(_recognises, [(phrase.encode(), pattern.encode()) for phrase, pattern in lines]),
+        can_read=partial(
+            _recognises, [(phrase.encode(), pattern.encode()) for phrase, pattern in lines]
+        ),
         read=partial(_read, mapping),
         example=text,
         refines="jepsen-edn",

@@ -1,4 +1,6 @@
-"""Presents spans as the rows for a mapping with ``[spans]``, so that calls to a store can become a history."""
+"""Presents spans as the rows for a mapping with ``[spans]``, so that calls to a store can become a
+history.
+"""
 
 from __future__ import annotations
 
@@ -33,27 +35,35 @@ READERS = (otlp_json.FORMAT, otlp_protobuf.FORMAT, jaeger_json.FORMAT, zipkin.FO
 MILLISECOND = 10**6
 
 
-def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[[Table, Ledger], Trace]) -> Trace:
-    """Applies a mapping to a row for each span that it selects. All values are strings, since Zipkin has no other type.
+def with_span_rows(
+    paths: Sequence[Path], mapping: MappingFile, apply: Callable[[Table, Ledger], Trace]
+) -> Trace:
+    """Applies a mapping to a row for each span that it selects.
+
+    All values are strings, since Zipkin has no other type.
 
     The trace has the accounts of the files, and then one of their spans.
 
     Raises
     ------
-    TracekitError: TK101 or TK202 if a file cannot be read, TK201 if it has no spans, TK204 if none is selected,
-        TK117 if they have too many attributes to keep one that the mapping reads.
+    TracekitError: TK101 or TK202 if a file cannot be read, TK201 if it has no spans, TK204 if none
+        is selected, TK117 if they have too many attributes to keep one that the mapping reads.
     """
     spans = read_spans(paths, _needed(mapping))
     path = Path(spans.trace.path or paths[0])
     columns = spans.attributes() | {name: spans.text(name) for name in FIELDS}
     columns["span.start"], columns["span.end"] = _intervals(*spans.times())
     columns["span.source"] = spans.text("source")
-    columns["span.session"] = _sessions(columns["span.service"], columns["span.trace"].fill_null(""))
+    columns["span.session"] = _sessions(
+        columns["span.service"], columns["span.trace"].fill_null("")
+    )
     lines = np.where(spans.lines() > 0, spans.lines(), np.arange(len(spans)) + 1)
     values = {name: Values.of_texts(column.cast(pa.string())) for name, column in columns.items()}
     ledger = Ledger(path.name, mapping.name, b"")
     names = columns["span.name"].fill_null("")
-    table = select_rows(Table(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger)
+    table = select_rows(
+        Table(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger
+    )
     ledger.unit = "span"
     if not len(table):
         raise TracekitError(
@@ -69,7 +79,9 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
     else:
         trace = replace(trace, inferred=(*trace.inferred, "no span was dropped by sampling"))
     return replace(
-        trace, accounts=(*spans.trace.accounts, *trace.accounts), set_aside=spans.trace.set_aside + trace.set_aside
+        trace,
+        accounts=(*spans.trace.accounts, *trace.accounts),
+        set_aside=spans.trace.set_aside + trace.set_aside,
     )
 
 
@@ -96,19 +108,29 @@ def read_spans(paths: Sequence[Path], needed: Collection[str] = ()) -> SpanTable
 def _needed(mapping: MappingFile) -> set[str]:
     """Returns the columns that a mapping reads."""
     filtered = (kept.column for kept in mapping.layout.filters if kept.column)
-    return {*filtered, *mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
+    return {
+        *filtered,
+        *mapping.layout.templates,
+        *(path for source in mapping.sources for path in source.paths),
+    }
 
 
 def _intervals(start: pa.Array, end: pa.Array) -> tuple[pa.Array, pa.Array]:
-    """Extends ends that may be early. JavaScript's SDK rounds a start down to ms and adds the exact duration."""
-    whole_start, whole_end = (numbers_of(times.fill_null(0)) % MILLISECOND == 0 for times in (start, end))
+    """Extends ends that may be early.
+
+    JavaScript's SDK rounds a start down to ms and adds the exact duration.
+    """
+    whole_start, whole_end = (
+        numbers_of(times.fill_null(0)) % MILLISECOND == 0 for times in (start, end)
+    )
     return start, pc.add(end, (whole_start & ~whole_end) * MILLISECOND)
 
 
 def _sessions(services: pa.Array, requests: pa.Array) -> pa.Array:
     """Names a session for each request: ``shop/813fc60c``.
 
-    A lane would be wrong, because it serves many users in turn, and none was promised the others' writes.
+    A lane would be wrong, because it serves many users in turn, and none was promised the others'
+    writes.
     """
     short = pc.utf8_slice_codeunits(requests, -8)
     unique = len(pc.unique(short)) == len(pc.unique(requests))

@@ -1,4 +1,6 @@
-"""Groups a database's log, which has a row per statement, into a history with an operation per transaction."""
+"""Groups a database's log, which has a row per statement, into a history with an operation per
+transaction.
+"""
 
 from __future__ import annotations
 
@@ -33,12 +35,22 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
     committed = commits & np.logical_and.reduceat(ok, first)
     steps = _steps(of, ~f.among(BOUNDS) & (ok | (~f.among(["read"]) & (alone | ~failed))), first)
     operation = {
-        name: of[name].take(first if name == "start" else last) for name in {"process", "start", "end"} & {*of}
+        name: of[name].take(first if name == "start" else last)
+        for name in {"process", "start", "end"} & {*of}
     }
-    outcome = Values.of(np.select([aborted, committed], [0, 1], 2).astype(np.int32), ["fail", "ok", "info"])
-    operation |= {"f": Values.constant("txn", len(first)), "argument": steps, "answer": steps, "outcome": outcome}
+    outcome = Values.of(
+        np.select([aborted, committed], [0, 1], 2).astype(np.int32), ["fail", "ok", "info"]
+    )
+    operation |= {
+        "f": Values.constant("txn", len(first)),
+        "argument": steps,
+        "answer": steps,
+        "outcome": outcome,
+    }
     in_turn = np.argsort(order[last])
-    return order[last][in_turn], {name: values.take(in_turn) for name, values in sorted(operation.items())}
+    return order[last][in_turn], {
+        name: values.take(in_turn) for name, values in sorted(operation.items())
+    }
 
 
 def _identities(values: Values) -> NDArray[np.int32]:
@@ -47,7 +59,9 @@ def _identities(values: Values) -> NDArray[np.int32]:
 
 
 def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
-    """Returns where each transaction starts, and which statements are outside any and so commit automatically."""
+    """Returns where each transaction starts, and which statements are outside any and so commit
+    automatically.
+    """
     begins = of["f"].among(["begin"])
     ends = of["f"].among(["commit", "abort"])
     another = np.diff([_identities(of["process"]), _identities(of["transaction"])]).any(axis=0)
@@ -59,9 +73,13 @@ def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
 
 def _steps(of: Mapping[str, Values], kept: Bool, first: Int64) -> Values:
     """Returns each transaction's kept statements as a list of [f, key, value]."""
-    key, given, got = (of.get(name, Values.absent(len(kept))) for name in ("key", "argument", "answer"))
+    key, given, got = (
+        of.get(name, Values.absent(len(kept))) for name in ("key", "argument", "answer")
+    )
     reads = of["f"].among(["read"])
     parts = of["f"].map(lambda f: STEPS.get(f, f)), key, got.only(reads).or_else(given.only(~reads))
-    steps = np.stack([np.fromiter([*part.items, None], object)[part.codes[kept]] for part in parts], axis=1)
+    steps = np.stack(
+        [np.fromiter([*part.items, None], object)[part.codes[kept]] for part in parts], axis=1
+    )
     lists = np.split(steps, (np.cumsum(kept) - kept)[first[1:]])
     return Values.of(np.arange(len(first), dtype=np.int32), [some.tolist() for some in lists])

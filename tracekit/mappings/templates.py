@@ -1,4 +1,7 @@
-"""Templates for log messages, such as ``became leader at term {term}``. Their meanings and slots become columns."""
+"""Templates for log messages, such as ``became leader at term {term}``.
+
+Their meanings and slots become columns.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,10 @@ QUOTED = r""""[^"]*"|'[^']*'"""
 MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
 WORD = rf"[^{MARKS}]*[^{MARKS}.:!?-]"
 _VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}"
-_PART = re.compile(r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.", re.DOTALL)
+_PART = re.compile(
+    r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.",
+    re.DOTALL,
+)
 
 
 @immutable_value
@@ -42,8 +48,8 @@ class Template:
 def compile_template(text: str, meaning: str, at: str = "") -> Template:
     """Compiles a template.
 
-    ``{name}`` captures a value, ``{name,...}`` a list of values, and ``{name...}`` any text. ``{}`` skips a value, and
-    ``...`` skips any text.
+    ``{name}`` captures a value, ``{name,...}`` a list of values, and ``{name...}`` any text. ``{}``
+    skips a value, and ``...`` skips any text.
 
     Raises
     ------
@@ -62,11 +68,16 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
             return r"(?:.*?\W)?"
         return r"\s+" if part["space"] else re.escape(part[0])
 
-    return Template(text, meaning, compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), at))
+    return Template(
+        text, meaning, compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), at)
+    )
 
 
 def _extract(expression: Pattern, texts: pa.Array) -> list[pa.Array]:
-    """Returns each group's captures without their quotes. A group that takes no part in a match has no value."""
+    """Returns each group's captures without their quotes.
+
+    A group that takes no part in a match has no value.
+    """
     if not len(texts):
         return [texts] * len(expression.groups)
     groups = expression.extract(texts).flatten()
@@ -82,7 +93,10 @@ def _unquoted(group: pa.Array) -> pa.Array:
 
 
 def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
-    """Returns `MEANING`, `UNFITTED` and the slots of the first matching template. O(templates × distinct messages)."""
+    """Returns `MEANING`, `UNFITTED` and the slots of the first matching template.
+
+    O(templates × distinct messages).
+    """
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
     left = np.arange(len(texts))
     unfitted = texts
@@ -104,12 +118,17 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
             left = left[~fits]
             unfitted = unfitted.filter(pa.array(~fits))
     parts[UNFITTED] = [(left, unfitted)]
-    columns = (parallel_map if len(texts) > SLICE else map)(partial(_spread, messages), list(parts.values()))
+    columns = (parallel_map if len(texts) > SLICE else map)(
+        partial(_spread, messages), list(parts.values())
+    )
     return dict(zip(parts, columns, strict=True))
 
 
 def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:
-    """Builds a column from strings that each belong to a distinct message. Later parts replace earlier ones."""
+    """Builds a column from strings that each belong to a distinct message.
+
+    Later parts replace earlier ones.
+    """
     position = np.full(len(messages.distinct) + 1, -1)
     count = 0
     for owners, strings in parts:

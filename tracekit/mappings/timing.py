@@ -1,4 +1,6 @@
-"""Puts the times of a mapped log on one axis, and records what that takes for granted: unit, day, year and zone."""
+"""Puts the times of a mapped log on one axis, and records what that takes for granted: unit, day,
+year and zone.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,9 @@ from tracekit.trace.columns import matching
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 
 INSTANTS = ("start", "end", "time_ns")
-UNIT_IN_NAME = re.compile(r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$")
+UNIT_IN_NAME = re.compile(
+    r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$"
+)
 REPEATS = {
     YEAR: "times without a year enter a new year when they go from December to January",
     DAY: "times without a date enter a new day when they pass midnight",
@@ -54,7 +58,10 @@ def as_values(times: Int64, present: Bool) -> Values:
 
 
 def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
-    """Records the default unit, if a source of times has no other. A column's name may point to the right one."""
+    """Records the default unit, if a source of times has no other.
+
+    A column's name may point to the right one.
+    """
     if source.unit or not source.columns or not len(written.distinct):
         return
     if written.is_text and not re.fullmatch(r"[-+\d.eE]+", written.distinct[0].as_py()):
@@ -66,14 +73,30 @@ def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
         unit = {"micros": "us", "millis": "ms"}.get(word, "s" if word[0] == "s" else word)
         line = _with_unit(source, unit)
         changes = guesses.with_options(source.target, unit=unit)
-        if len({other.unit for other in guesses.mapping.sources if other.target in (*INSTANTS, "duration")}) > 1:
-            others.append(guesses.other(f"`{column}` is in {unit}", "its name says otherwise", line, **changes))
+        if (
+            len(
+                {
+                    other.unit
+                    for other in guesses.mapping.sources
+                    if other.target in (*INSTANTS, "duration")
+                }
+            )
+            > 1
+        ):
+            others.append(
+                guesses.other(
+                    f"`{column}` is in {unit}", "its name says otherwise", line, **changes
+                )
+            )
     if others or guesses.mapping.drafted or not source.target.endswith("_ns"):
         guesses.add(f"`{column}` is in ns", "the default unit", _with_unit(source, "ns"), *others)
 
 
 def written_times(times: Values, table: Table, guesses: Guesses | None = None) -> Values:
-    """Returns a column of times in plain notation. Only a guess can tell whether ``1,500`` is 1500 or 1.5."""
+    """Returns a column of times in plain notation.
+
+    Only a guess can tell whether ``1,500`` is 1500 or 1.5.
+    """
     if guesses and guesses.mapping.layout.notation:
         return as_typed(times, guesses.mapping.layout.notation)
     usual = table.notation
@@ -82,7 +105,12 @@ def written_times(times: Values, table: Table, guesses: Guesses | None = None) -
     notation = notation_of(times.distinct, usual)
     if guesses and notation in (None, EITHER_MARK):
         # A call's end may have a separator in every row, where its start has not.
-        paths = [path for source in guesses.mapping.sources if source.target in INSTANTS for path in source.paths]
+        paths = [
+            path
+            for source in guesses.mapping.sources
+            if source.target in INSTANTS
+            for path in source.paths
+        ]
         instants = [column.distinct for column in map(table.column, paths) if column.is_text]
         if any(times.distinct is other for other in instants):
             notation = notation_of(pa.concat_arrays(instants), usual)
@@ -90,7 +118,10 @@ def written_times(times: Values, table: Table, guesses: Guesses | None = None) -
         example = times.distinct[int(is_ambiguous.argmax())].as_py()
         layout = replace(guesses.mapping.layout, notation=DECIMAL_COMMA)
         other = guesses.other(
-            "it starts a fraction", f"{example} can be read both ways", 'decimal = ","', layout=layout
+            "it starts a fraction",
+            f"{example} can be read both ways",
+            'decimal = ","',
+            layout=layout,
         )
         guesses.add("a comma in a number separates thousands", "assumed", 'decimal = "."', other)
     return as_typed(times, notation or DECIMAL_POINT)
@@ -102,11 +133,16 @@ def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None
         evidence = f"`{source.target}` has times such as {times.labels[0]}"
         advice = "use the original log, or save the times with all their digits"
         other = Alternative("a spreadsheet has rounded them", evidence, advice)
-        guesses.made.append(Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other]))
+        guesses.made.append(
+            Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other])
+        )
 
 
 def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Guesses) -> Values:
-    """Leaves the calls open whose end a spreadsheet could not compute. That can hide a violation, but not cause one."""
+    """Leaves the calls open whose end a spreadsheet could not compute.
+
+    That can hide a violation, but not cause one.
+    """
     if (
         not ends.is_text
         or not has_words(ends.distinct)
@@ -118,7 +154,9 @@ def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Gue
         evidence = f"{source}:{lines[row]} has {ends.distinct[ends.codes[row]]} in place of a time"
         advice = "correct the cell, or empty it if the call never ended"
         other = Alternative("it did end", evidence, advice, reverses=(PASS,))
-        guesses.made.append(Guess(Assumed.READER, "a call without an end is still open", "assumed", advice, [other]))
+        guesses.made.append(
+            Guess(Assumed.READER, "a call without an end is still open", "assumed", advice, [other])
+        )
     return ends.only(~rows)
 
 
@@ -134,7 +172,11 @@ class Timeline:
     """
 
     def __init__(
-        self, tables: Sequence[dict[str, Values]], zones: set[int | None], lines: Int64, guesses: Guesses
+        self,
+        tables: Sequence[dict[str, Values]],
+        zones: set[int | None],
+        lines: Int64,
+        guesses: Guesses,
     ) -> None:
         self.tables = tables
         self.zones = zones
@@ -145,21 +187,33 @@ class Timeline:
         has_time = np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present])
         self.rows = slice(None) if has_time.all() else np.flatnonzero(has_time)
         self.lines = lines[self.rows]
-        columns = [(table[name].integers()[self.rows], table[name].present[self.rows]) for table, name in self.places]
+        columns = [
+            (table[name].integers()[self.rows], table[name].present[self.rows])
+            for table, name in self.places
+        ]
         any_time = np.zeros(len(self.lines), np.int64)
         for times, present in reversed(columns):
             any_time = times if present.all() else np.where(present, times, any_time)
-        self.times = [times if present.all() else np.where(present, times, any_time) for times, present in columns]
+        self.times = [
+            times if present.all() else np.where(present, times, any_time)
+            for times, present in columns
+        ]
         self.process = tables[-1]["process"].codes[self.rows]
         for table in tables[:-1]:
-            self.process = np.where(self.process < 0, table["process"].codes[self.rows], self.process)
+            self.process = np.where(
+                self.process < 0, table["process"].codes[self.rows], self.process
+            )
         self.has_moved = False
 
     def settle(self) -> None:
         """Unwraps the times where that is unambiguous, and offers both readings where it is not."""
         if not len(self.lines):
             return
-        sources = (source for source in self.mapping.sources if source.target in INSTANTS and source.columns)
+        sources = (
+            source
+            for source in self.mapping.sources
+            if source.target in INSTANTS and source.columns
+        )
         periods = {rollovers.period_of(source.unit) for source in sources}
         period = periods.pop() if len(periods) == 1 else 0
         written = self.times[0]
@@ -175,13 +229,17 @@ class Timeline:
             excerpt.shifts = self.lines, self.times[0] - written
             excerpt.keep += self.lines[self.lines < excerpt.own.stop][-1:].tolist()
         if self.has_moved:
-            for (table, name), times, present in zip(self.places, self.times, self.present, strict=True):
+            for (table, name), times, present in zip(
+                self.places, self.times, self.present, strict=True
+            ):
                 spread = np.zeros(len(present), np.int64)
                 spread[self.rows] = times
                 table[name] = as_values(spread, present)
 
     def _continue(self, written: Int64, period: int) -> None:
-        """Moves the earlier lines of an excerpt to the times that they had, and the new lines with the last of them."""
+        """Moves the earlier lines of an excerpt to the times that they had, and the new lines with
+        the last of them.
+        """
         excerpt = self.guesses.excerpt
         earlier = int(np.searchsorted(self.lines, excerpt.own.start))
         if earlier:
@@ -233,8 +291,15 @@ class Timeline:
         first = int(self.times[0][0])
         day = self.mapping.date
         if day is None:
-            chosen = REPEATS.get(period, "times without an hour keep increasing when they wrap around")
-            self.guesses.add(chosen, "assumed", 'date = "YYYY-MM-DD", the day of the first line', period_ns=period)
+            chosen = REPEATS.get(
+                period, "times without an hour keep increasing when they wrap around"
+            )
+            self.guesses.add(
+                chosen,
+                "assumed",
+                'date = "YYYY-MM-DD", the day of the first line',
+                period_ns=period,
+            )
         elif period == YEAR:
             self._move(rollovers.moved_to_year(first, day.year) - first)
         else:
@@ -250,27 +315,42 @@ class Timeline:
             )
             for zone in sorted(zone for zone in self.zones if zone)
         ]
-        self.guesses.add("times without a zone are UTC", "assumed", 'zone = "+00:00"', *others, local_times=True)
+        self.guesses.add(
+            "times without a zone are UTC", "assumed", 'zone = "+00:00"', *others, local_times=True
+        )
         if self.zones != {None} or self.mapping.in_order is False:
             return
-        hour = rollovers.repeated_hour(self._readings(), has_year=not period) if period in (0, YEAR) else None
+        hour = (
+            rollovers.repeated_hour(self._readings(), has_year=not period)
+            if period in (0, YEAR)
+            else None
+        )
         earliest = np.minimum.reduce(self.times)
-        self._unwrap_within_rows(HOUR, (earliest < self.times[0]) & (earliest // HOUR == self.times[0] // HOUR))
+        self._unwrap_within_rows(
+            HOUR, (earliest < self.times[0]) & (earliest // HOUR == self.times[0] // HOUR)
+        )
         if hour is not None:
             self._move(rollovers.in_winter_time(self.times[0], self.process, hour) * HOUR)
             evidence = "the times go back an hour on a night when clocks are set back"
             self.guesses.add(
-                "daylight saving time ends during the run", evidence, "in_order = true", repeated_hour=hour
+                "daylight saving time ends during the run",
+                evidence,
+                "in_order = true",
+                repeated_hour=hour,
             )
 
     def _follow_lines(self, period: int) -> None:
-        """Deals with times that still go back: either the clock was set back, or the lines are out of order."""
+        """Deals with times that still go back: either the clock was set back, or the lines are out
+        of order.
+        """
         in_order = self.mapping.in_order
         if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
             return
         first, last = self._extents()
         steps = self._steps_back(first, last)
-        restarts = [restart for restart in self._restarts(first, last, period) if restart.row not in steps]
+        restarts = [
+            restart for restart in self._restarts(first, last, period) if restart.row not in steps
+        ]
         if in_order:
             steps = np.union1d(steps, [restart.row for restart in restarts]).astype(np.int64)
         elif restarts:
@@ -278,7 +358,8 @@ class Timeline:
         if not len(steps):
             return
         if in_order is None:
-            # The times of events stay as they are for the checks of clocks. Their order is that of the lines anyway.
+            # The times of events stay as they are for the checks of clocks. Their order is that of
+            # the lines anyway.
             in_order = bool(self.mapping.operation) and None in self.zones
             evidence = self._describe_step(first, int(steps[0]))
             readings = {
@@ -287,7 +368,10 @@ class Timeline:
             }
             line = {order: f"in_order = {str(order).lower()}" for order in readings}
             other = self.guesses.other(
-                readings[not in_order].partition(", ")[2], evidence, line[not in_order], in_order=not in_order
+                readings[not in_order].partition(", ")[2],
+                evidence,
+                line[not in_order],
+                in_order=not in_order,
             )
             self.guesses.add(readings[in_order], "assumed", line[in_order], other)
         if in_order:
@@ -306,20 +390,33 @@ class Timeline:
         if excerpt.is_whole:
             return restarts
         new = [restart for restart in restarts if self.lines[restart.row] >= excerpt.own.start]
-        # No other reading of a piece can be tried, so an unlikely one would take away every violation.
+        # No other reading of a piece can be tried, so an unlikely one would take away every
+        # violation.
         return [restart for restart in new if restart.is_likely or self.mapping.in_order]
 
     def _guess_no_restart(self, restarts: Sequence[rollovers.Restart], times: Int64) -> None:
-        """Offers the other reading. Concatenated logs look alike, so only a likely restart can take away a pass."""
+        """Offers the other reading.
+
+        Concatenated logs look alike, so only a likely restart can take away a pass.
+        """
         likely = [restart for restart in restarts if restart.is_likely]
-        evidence = f"{self._describe_step(times, (likely or restarts)[0].row)}, where a new client appears"
-        other = self.guesses.other("the clock started again there", evidence, "in_order = true", in_order=True)
+        evidence = (
+            f"{self._describe_step(times, (likely or restarts)[0].row)}, where a new client appears"
+        )
+        other = self.guesses.other(
+            "the clock started again there", evidence, "in_order = true", in_order=True
+        )
         if not likely:
             other = replace(other, reverses=(VIOLATION,))
-        self.guesses.add("new clients use the same clock as earlier ones", "assumed", "in_order = false", other)
+        self.guesses.add(
+            "new clients use the same clock as earlier ones", "assumed", "in_order = false", other
+        )
 
     def _describe_step(self, times: Int64, row: int) -> str:
-        return f"the time goes back by {duration(int(abs(times[row - 1] - times[row])))} at line {self.lines[row]}"
+        return (
+            f"the time goes back by {duration(int(abs(times[row - 1] - times[row])))} at line "
+            f"{self.lines[row]}"
+        )
 
     def _extents(self) -> tuple[Int64, Int64]:
         """Returns the earliest and the latest time in each row."""
@@ -333,4 +430,6 @@ class Timeline:
 
 def _needs_real_time(table: Mapping[str, Values]) -> bool:
     """Whether a table has operations or locks, whose verdicts depend on which came first."""
-    return "f" in table or ("name" in table and bool(table["name"].among(("lock.grant", "lock.keep")).any()))
+    return "f" in table or (
+        "name" in table and bool(table["name"].among(("lock.grant", "lock.keep")).any())
+    )

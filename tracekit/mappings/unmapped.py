@@ -1,4 +1,6 @@
-"""Accounts for the rows of a mapped log: which became events, and which the mapping did not understand."""
+"""Accounts for the rows of a mapped log: which became events, and which the mapping did not
+understand.
+"""
 
 from __future__ import annotations
 
@@ -30,14 +32,19 @@ from tracekit.trace.trace import IGNORED, Trace
 ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
 
 CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "lamport", "vclock")
-"""Apart from the fields of domains, the targets that make a row more than a line with a time and a writer."""
+"""Apart from the fields of domains, the targets that make a row more than a line with a time and a
+writer."""
 NO_CALL = "the row has no operation name (f)"
 
 
 def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledger) -> Trace:
-    """Adds the account of a mapped log to its trace. Unmatched values are noted if the user wrote the mapping."""
+    """Adds the account of a mapped log to its trace.
+
+    Unmatched values are noted if the user wrote the mapping.
+    """
     suspect = BROKEN_JSON if mapping.layout.kind == "jsonl" else ""
-    is_fixed = mapping.servers is not None and mapping.path.parent == LIBRARY  # the user has no mapping to add to
+    # the user has no mapping to add to
+    is_fixed = mapping.servers is not None and mapping.path.parent == LIBRARY
     dismissed = None if is_fixed else mapping.harmless
     trace = ledger.close(trace, Clues(suspect=suspect, by_words=True, dismissed=dismissed), rows=())
     is_users = not mapping.drafted and mapping.path.parent != LIBRARY
@@ -45,22 +52,33 @@ def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledg
 
 
 def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) -> None:
-    """Raises TracekitError TK201 if a draft finds no event in a log. One with nothing but chatter may be skipped."""
+    """Raises TracekitError TK201 if a draft finds no event in a log.
+
+    One with nothing but chatter may be skipped.
+    """
     calls = [name for source in mapping.sources if source.target == "f" for name in source.paths]
-    if len(table) and (not calls or mapping.selects_rows or any(table.column(name).present.any() for name in calls)):
+    if len(table) and (
+        not calls or mapping.selects_rows or any(table.column(name).present.any() for name in calls)
+    ):
         return
     from tracekit.formats.words import WORDS, split_words
 
-    verbs = {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
+    verbs = (
+        {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
+    )
     ledger = Ledger("", "", data if table.has_lines else joined_lines(table.texts))
     for rule in mapping.layout.filters:
         if rule.expression is not None and not rule.keep:
             ledger.ignore(np.flatnonzero(rule.expression.found_in(ledger.texts)) + 1)
     account, _ = ledger.settle(Clues(by_words=True))
-    suspect = next((s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None)
+    suspect = next(
+        (s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None
+    )
     raise TracekitError(
         "TK201",
-        "the drafted mapping matches no line of the file" if suspect else "no line of the file looks like an event",
+        "the drafted mapping matches no line of the file"
+        if suspect
+        else "no line of the file looks like an event",
         at=str(path),
         found=suspect.example if suspect else first_line(data),
         help="draft a mapping for this file alone, and give --from once for each mapping",
@@ -69,18 +87,25 @@ def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) 
 
 
 def only_calls(
-    columns: dict[str, Values], table: Table, to_events: Callable[[dict[str, Values], Table], Events]
+    columns: dict[str, Values],
+    table: Table,
+    to_events: Callable[[dict[str, Values], Table], Events],
 ) -> Events:
     """Makes events of the rows that name an operation, and leaves out the others."""
     is_call = columns["f"].present
     if is_call.all() or not is_call.any():
         return to_events(columns, table)
     rows = np.flatnonzero(is_call)
-    events = to_events({name: values.only(is_call).take(rows) for name, values in columns.items()}, table.take(rows))
+    events = to_events(
+        {name: values.only(is_call).take(rows) for name, values in columns.items()},
+        table.take(rows),
+    )
     return replace(events, rows=rows[events.rows])
 
 
-def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources) -> Events:
+def keep_understood(
+    events: Events, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources
+) -> Events:
     """Returns the events that belong in the trace, and enters every row in the ledger. O(rows)."""
     columns = events.columns
     size = len(table)
@@ -90,13 +115,18 @@ def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: 
     if content.all() and UNFITTED not in table.columns and _rows_with(events.rows, size).all():
         ledger.use(table.lines)
         return events
-    unfitted = table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
+    unfitted = (
+        table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
+    )
     has_event = _rows_with(events.rows[valid], size)
     has_content = _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
-        has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])["f"].present
+        has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])[
+            "f"
+        ].present
         has_content |= has_event
-    blank = has_event & unfitted & ~has_content  # such an event says only that its process wrote something
+    # such an event says only that its process wrote something
+    blank = has_event & unfitted & ~has_content
     ledger.use(table.lines[has_event & ~blank])
     _judge(blank, table, mapping, ledger, None)
     if not has_event.all():
@@ -137,15 +167,39 @@ def with_content(columns: Mapping[str, Values]) -> Bool:
 
 
 def _enter_unused(
-    rows: Int64, reasons: Int64, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources
+    rows: Int64,
+    reasons: Int64,
+    table: Table,
+    mapping: MappingFile,
+    ledger: Ledger,
+    apply: ApplySources,
 ) -> None:
-    """Enters the rows without an event. One that has a meaning, or a value that a check reads, is unreadable."""
+    """Enters the rows without an event.
+
+    One that has a meaning, or a value that a check reads, is unreadable.
+    """
     part = table.take(rows)
-    unfitted, meaning = (part.columns.get(name, Values.absent(len(rows))).present for name in (UNFITTED, MEANING))
-    fitted = np.any([unfitted, *(part.column(name).present for name in mapping.layout.templates)], axis=0) & ~unfitted
-    own = [source for source in mapping.sources if _is_content(source.target) and _reads_own_value(source)]
-    if not mapping.drafted:  # its author chose these columns, so an unknown word in them is an unknown event
-        verbs = [source for source in mapping.sources if source.target in ("kind", "f") and _reads_own_value(source)]
+    unfitted, meaning = (
+        part.columns.get(name, Values.absent(len(rows))).present for name in (UNFITTED, MEANING)
+    )
+    fitted = (
+        np.any(
+            [unfitted, *(part.column(name).present for name in mapping.layout.templates)], axis=0
+        )
+        & ~unfitted
+    )
+    own = [
+        source
+        for source in mapping.sources
+        if _is_content(source.target) and _reads_own_value(source)
+    ]
+    # its author chose these columns, so an unknown word in them is an unknown event
+    if not mapping.drafted:
+        verbs = [
+            source
+            for source in mapping.sources
+            if source.target in ("kind", "f") and _reads_own_value(source)
+        ]
         own += [replace(source, values=None) for source in verbs]
     by_table = (list(alike) for _, alike in groupby(own, key=lambda source: source.only))
     given = [values.present for sources in by_table for values in apply(part, sources).values()]
@@ -162,11 +216,21 @@ def _enter_unused(
 
 def _reads_own_value(source: Source) -> bool:
     """Whether a source has a value only in the rows that give one."""
-    return source.constant is None and source.absent is None and source.default is None and not source.carry
+    return (
+        source.constant is None
+        and source.absent is None
+        and source.default is None
+        and not source.carry
+    )
 
 
-def _enter_vague(vague: Bool, events: Events, table: Table, mapping: MappingFile, ledger: Ledger) -> None:
-    """Enters the rows that gave an event although their message was not understood. They may say more than that."""
+def _enter_vague(
+    vague: Bool, events: Events, table: Table, mapping: MappingFile, ledger: Ledger
+) -> None:
+    """Enters the rows that gave an event although their message was not understood.
+
+    They may say more than that.
+    """
     if not vague.any():
         return
     from tracekit.formats.leftovers import fields_with_signs
@@ -175,21 +239,39 @@ def _enter_vague(vague: Bool, events: Events, table: Table, mapping: MappingFile
     recorded = {name: columns[name].present for name in fields_with_signs() if name in columns}
     if "name" in columns:  # the name says what happened to a lock, or in a snapshot
         for name in ("lock.name", "snapshot.id"):
-            ours = [text for text in columns["name"].labels if text.startswith(name.partition(".")[0] + ".")]
+            ours = [
+                text
+                for text in columns["name"].labels
+                if text.startswith(name.partition(".")[0] + ".")
+            ]
             recorded |= {name: columns["name"].among(ours)} if ours else {}
     for name, present in recorded.items():
         if present.any():
-            _judge(vague & ~_rows_with(events.rows[present], len(table)), table, mapping, ledger, (name,))
+            _judge(
+                vague & ~_rows_with(events.rows[present], len(table)),
+                table,
+                mapping,
+                ledger,
+                (name,),
+            )
 
 
-def _judge(chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lacking: Sequence[str] | None) -> None:
+def _judge(
+    chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lacking: Sequence[str] | None
+) -> None:
     """Has rows judged by their messages if templates exist for those, and otherwise as a whole."""
     unfitted = table.columns.get(UNFITTED, Values.absent(len(table)))
     rows = np.flatnonzero(chosen & unfitted.present)
     if len(rows):
         messages = table.column(list(mapping.layout.templates)[-1])
-        models = messages.take(sample(np.flatnonzero(table.column(MEANING).present & messages.present))).texts()
-        ledger.messages.append(Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking))
+        models = messages.take(
+            sample(np.flatnonzero(table.column(MEANING).present & messages.present))
+        ).texts()
+        ledger.messages.append(
+            Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking)
+        )
     rows = np.flatnonzero(chosen & ~unfitted.present)
     if len(rows):
-        ledger.messages.append(Messages(table.lines[rows], table.texts_at(rows), pa.array([], pa.string()), lacking))
+        ledger.messages.append(
+            Messages(table.lines[rows], table.texts_at(rows), pa.array([], pa.string()), lacking)
+        )

@@ -30,8 +30,10 @@ class Pattern:
 
     Attributes
     ----------
-    names: names or globs, one of which must match. An operation also matches by its `f`. Empty matches any event.
-    where: required field values. ``...`` matches any recorded value, and None matches an absent one.
+    names: names or globs, one of which must match. An operation also matches by its `f`. Empty
+        matches any event.
+    where: required field values. ``...`` matches any recorded value, and None matches an absent
+        one.
     """
 
     names: tuple[str, ...]
@@ -39,10 +41,16 @@ class Pattern:
 
     def __post_init__(self) -> None:
         if not all(isinstance(name, str) for name in self.names):
-            raise TypeError('the decorator takes the names of events, as in @rule("name") or @action("name", "other")')
+            raise TypeError(
+                'the decorator takes the names of events, as in @rule("name") or @action("name", '
+                '"other")'
+            )
 
     def __str__(self) -> str:
-        fields = (f"{field}={'...' if value is ... else repr(value)}" for field, value in self.where.items())
+        fields = (
+            f"{field}={'...' if value is ... else repr(value)}"
+            for field, value in self.where.items()
+        )
         return " ".join([" or ".join(self.names) or "*", *fields])
 
     def named(self, trace: Trace) -> Bool:
@@ -50,17 +58,23 @@ class Pattern:
         matches = np.full(len(trace), not self.names)
         for column in (trace.get("name"), trace.get("f")):
             if column is not None and column.texts is not None:
-                fits = [any(text == n or fnmatchcase(text, n) for n in self.names) for text in texts_of(column)]
+                fits = [
+                    any(text == n or fnmatchcase(text, n) for n in self.names)
+                    for text in texts_of(column)
+                ]
                 matches |= np.array([*fits, False])[column.values] & column.present
         return matches
 
 
 class Table:
-    """The events whose names match some patterns. A column is converted to Python values when it is first read.
+    """The events whose names match some patterns.
+
+    A column is converted to Python values when it is first read.
 
     Attributes
     ----------
-    first, last: shape (k,): the rows at which each event begins and ends. They differ for operations.
+    first, last: shape (k,): the rows at which each event begins and ends. They differ for
+        operations.
     kind: shape (k,): each event's `Kind`; for an operation, how it ended.
     """
 
@@ -70,8 +84,12 @@ class Table:
         operations = execution.operations
         points = np.flatnonzero(~self.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO))
         first = np.append(points, operations.row)
-        last = np.append(points, np.where(operations.completion >= 0, operations.completion, operations.row))
-        kind = np.append(self.trace.kind[points], np.array([Kind[o.name] for o in Outcome])[operations.outcome])
+        last = np.append(
+            points, np.where(operations.completion >= 0, operations.completion, operations.row)
+        )
+        kind = np.append(
+            self.trace.kind[points], np.array([Kind[o.name] for o in Outcome])[operations.outcome]
+        )
         named = np.logical_or.reduce([pattern.named(self.trace) for pattern in patterns])
         kept = named[first] | named[last]
         self.first = first[kept]
@@ -86,7 +104,11 @@ class Table:
         for field, wanted in pattern.where.items():
             values = self.column(field)
             wanted = frozen(wanted)
-            numbers = [i for i in numbers if (values[i] is not None if wanted is ... else values[i] == wanted)]
+            numbers = [
+                i
+                for i in numbers
+                if (values[i] is not None if wanted is ... else values[i] == wanted)
+            ]
         return numbers
 
     def events(self, numbers: Sequence[int]) -> list[Event]:
@@ -100,7 +122,10 @@ class Table:
         receive = order.last_receive[first]
         receive = np.where(receive < order.ordered[process], receive, -1)
         end = np.where(self.kind[at] == Kind.INFO, len(self.trace), index[self.last[at]])
-        return [Event(self, *values) for values in np.column_stack([at, process, index[first], end, receive]).tolist()]
+        return [
+            Event(self, *values)
+            for values in np.column_stack([at, process, index[first], end, receive]).tolist()
+        ]
 
     def column(self, field: str) -> list[Any]:
         """Every event's value of a field; None where it has none."""
@@ -123,7 +148,9 @@ class Table:
         if field in ("argument", "answer"):
             recorded = self._values("value", self.first if field == "argument" else self.last)
             for i in np.flatnonzero(isin(self.kind, (Kind.OK, Kind.FAIL, Kind.INFO))).tolist():
-                values[i] = UNKNOWN if field == "answer" and self.kind[i] == Kind.INFO else recorded[i]
+                values[i] = (
+                    UNKNOWN if field == "answer" and self.kind[i] == Kind.INFO else recorded[i]
+                )
         return values
 
     def _full_name(self, field: str) -> str:
@@ -137,7 +164,10 @@ class Table:
         if field in names or not names:
             return field
         if len(names) > 1:
-            raise NotRecorded(f'{field} may mean {" or ".join(names)}; write it in full, as in event["{names[0]}"]')
+            raise NotRecorded(
+                f"{field} may mean {' or '.join(names)}; write it in full, "
+                f'as in event["{names[0]}"]'
+            )
         return names[0]
 
     def _values(self, name: str, rows: Int64) -> list[Any]:
@@ -160,16 +190,19 @@ def _either(values: list[Any], others: list[Any]) -> list[Any]:
 class Event:
     """One recorded event, or one operation from its invocation to its completion.
 
-    Its fields are attributes: ``event.process``, ``event.name``, ``event.kind``, and ``event.term``, which is short for
-        ``event["raft.term"]``. Reading a field that is not recorded makes the verdict unknown, unless you use `get`. An
-        operation has an ``argument`` and an ``answer``, and its kind is ok, fail or info. ``str(event)`` is the event's
-        name, such as ``n1:40``.
+    Its fields are attributes: ``event.process``, ``event.name``, ``event.kind``, and
+        ``event.term``, which is short for ``event["raft.term"]``. Reading a field that is not
+        recorded makes the verdict unknown, unless you use `get`. An operation has an ``argument``
+        and an ``answer``, and its kind is ok, fail or info. ``str(event)`` is the event's name,
+        such as ``n1:40``.
     """
 
     # Every name without an underscore is left free for the user's fields.
     __slots__ = ("_end", "_number", "_process", "_receive", "_start", "_table")
 
-    def __init__(self, table: Table, number: int, process: int, start: int, end: int, receive: int) -> None:
+    def __init__(
+        self, table: Table, number: int, process: int, start: int, end: int, receive: int
+    ) -> None:
         self._table = table
         self._number = number
         self._process = process
@@ -187,13 +220,20 @@ class Event:
         if self._process == other._process:
             return self._end < other._start
         order = self._table.execution.happens_before
-        return other._receive >= 0 and bool(order.vectors.item(other._receive, self._process) > self._end)
+        return other._receive >= 0 and bool(
+            order.vectors.item(other._receive, self._process) > self._end
+        )
 
     def __getitem__(self, field: str) -> Any:
         value = self._table.column(field)[self._number]
-        if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):  # nil is a value.
-            recorded = {name.rpartition(".")[2]: name for name in self._table.trace.fields(rows_of(self)[1])}
-            near = "".join(f" (did you mean {recorded[name]}?)" for name in nearest(field, recorded, 1))
+        # nil is a value.
+        if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):
+            recorded = {
+                name.rpartition(".")[2]: name for name in self._table.trace.fields(rows_of(self)[1])
+            }
+            near = "".join(
+                f" (did you mean {recorded[name]}?)" for name in nearest(field, recorded, 1)
+            )
             raise NotRecorded(f"{field} is not recorded at {self}{near}")
         return value
 
@@ -220,7 +260,9 @@ def is_operation(event: Event) -> bool:
 
 
 def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, list[int]]:
-    """Maps each event that matches a pattern to the numbers of its patterns, in an order that respects causality."""
+    """Maps each event that matches a pattern to the numbers of its patterns, in an order that
+    respects causality.
+    """
     table = Table(execution, patterns)
     fitting: dict[int, list[int]] = {}
     for which, pattern in enumerate(patterns):
@@ -235,4 +277,6 @@ def partition(events: Sequence[Event], per: str | Sequence[str]) -> dict[str, li
     parts: dict[tuple[Hashable, ...], list[Event]] = {}
     for event in events:
         parts.setdefault(tuple(event[field] for field in fields), []).append(event)
-    return {", ".join(map("{} {!r}".format, fields, values)): part for values, part in parts.items()}
+    return {
+        ", ".join(map("{} {!r}".format, fields, values)): part for values, part in parts.items()
+    }

@@ -1,4 +1,6 @@
-"""Describes what a monitor found: a broken rule, or the longest explained prefix and the states after it."""
+"""Describes what a monitor found: a broken rule, or the longest explained prefix and the states
+after it.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,8 @@ from tracekit.monitors.rules import Broken
 from tracekit.monitors.search import Refusal, Search, Trail
 from tracekit.results import Edge, Violation
 
-# How much is shown: the last events of a prefix, states, the last members of a collection, and characters.
+# How much is shown: the last events of a prefix, states, the last members of a collection, and
+# characters.
 MAX_EVENTS = 6
 MAX_STATES = 4
 MAX_MEMBERS = 6
@@ -30,8 +33,12 @@ def describe_broken(execution: Execution, statement: str, broken: Broken) -> Vio
 
 
 def describe_dead_end(execution: Execution, part: str, search: Search) -> Violation:
-    """Describes the first event that cannot follow a longest explained prefix. `part` labels the group of events."""
-    number, cut = next(iter(search.refusals))  # The first one tried is closest to the recorded order.
+    """Describes the first event that cannot follow a longest explained prefix.
+
+    `part` labels the group of events.
+    """
+    # The first one tried is closest to the recorded order.
+    number, cut = next(iter(search.refusals))
     event = search.schedule.events[number]
     # The state in which the action got furthest has the most natural reason.
     refusals = sorted(search.refusals[number, cut], key=lambda refusal: -refusal.progress)
@@ -39,25 +46,51 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
     rows = _rows(execution, [event for event, _ in steps[-MAX_EVENTS:]])
     for at, (_, hidden) in enumerate(steps[-MAX_EVENTS:]):
         if hidden:
-            taken = [action if times == 1 else f"{times} × {action}" for action, times in Counter(hidden).items()]
-            rows[at] = (rows[at][0], f"{rows[at][1]} (preceded by hidden actions: {', '.join(taken)})")
-    extent = f"{search.longest:,} of {count(search.schedule.certain, 'event')}{f' of {part}' if part else ''}"
-    summary = f"{_sentence(refusals[0].reason)} The specification explains {extent}, but cannot explain {event}."
+            taken = [
+                action if times == 1 else f"{times} × {action}"
+                for action, times in Counter(hidden).items()
+            ]
+            rows[at] = (
+                rows[at][0],
+                f"{rows[at][1]} (preceded by hidden actions: {', '.join(taken)})",
+            )
+    extent = (
+        f"{search.longest:,} of "
+        f"{count(search.schedule.certain, 'event')}{f' of {part}' if part else ''}"
+    )
+    summary = (
+        f"{_sentence(refusals[0].reason)} The specification explains {extent}, "
+        f"but cannot explain {event}."
+    )
     facts = {
         "part": part,
         "explained": search.longest,
         "prefix_ends": list({done.process: str(done) for done, _ in steps[:-1]}.values()),
         "states_total": len(refusals),
-        "states": [{n: _show(value) for n, value in vars(r.state).items()} for r in refusals[:MAX_STATES]],
+        "states": [
+            {n: _show(value) for n, value in vars(r.state).items()} for r in refusals[:MAX_STATES]
+        ],
     }
-    dead_end = violation(execution, "no-behaviour", summary, rows, facts=facts, ties=(), moment=_table(event, refusals))
+    dead_end = violation(
+        execution,
+        "no-behaviour",
+        summary,
+        rows,
+        facts=facts,
+        ties=(),
+        moment=_table(event, refusals),
+    )
     before = dead_end.events[-2:][0].event
     argument = (Statement(Link.ARGUMENT, sentence) for sentence in _states(event, refusals))
-    return replace(dead_end, edges=tuple(Edge(before, str(event), sentence) for sentence in argument))
+    return replace(
+        dead_end, edges=tuple(Edge(before, str(event), sentence) for sentence in argument)
+    )
 
 
 def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
-    """The events of a behavior that ends in an event, each with the hidden actions just before it."""
+    """The events of a behavior that ends in an event, each with the hidden actions just before
+    it.
+    """
     steps: list[tuple[Event, list[str]]] = []
     while trail:
         trail, step = trail
@@ -69,10 +102,16 @@ def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
 
 
 def _states(event: Event, refusals: Sequence[Refusal]) -> list[str]:
-    """Sentences that say what all possible states share, how each differs, and why the event cannot follow it."""
+    """Sentences that say what all possible states share, how each differs, and why the event cannot
+    follow it.
+    """
     first = vars(refusals[0].state)
-    differing = [name for name in first if any(vars(r.state)[name] != first[name] for r in refusals)]
-    lines = [f"{count(len(refusals), 'state')} {'are' if differing else 'is'} possible before {event}."]
+    differing = [
+        name for name in first if any(vars(r.state)[name] != first[name] for r in refusals)
+    ]
+    lines = [
+        f"{count(len(refusals), 'state')} {'are' if differing else 'is'} possible before {event}."
+    ]
     lines += [f"{name} = {_show(value)}." for name, value in first.items() if name not in differing]
     one_reason = len({refusal.reason for refusal in refusals}) == 1
     for at, refusal in enumerate(refusals[:MAX_STATES] if differing else ()):
@@ -87,18 +126,28 @@ def _states(event: Event, refusals: Sequence[Refusal]) -> list[str]:
 def _table(event: Event, refusals: Sequence[Refusal]) -> dict[str, Any]:
     """The picture for the report: a column for each possible state, a row for each variable."""
     rows: dict[str, dict[str, Any]] = {}
-    columns = {f"state {number}": refusal for number, refusal in enumerate(refusals[:MAX_STATES], 1)}
+    columns = {
+        f"state {number}": refusal for number, refusal in enumerate(refusals[:MAX_STATES], 1)
+    }
     for column, refusal in columns.items():
-        texts = {name: _show(value) for name, value in vars(refusal.state).items()} | {"why not": refusal.reason}
+        texts = {name: _show(value) for name, value in vars(refusal.state).items()} | {
+            "why not": refusal.reason
+        }
         for row, text in texts.items():
-            rows.setdefault(row, {})[column] = {"text": text, "event": str(event), "wrong": row == "why not"}
+            rows.setdefault(row, {})[column] = {
+                "text": text,
+                "event": str(event),
+                "wrong": row == "why not",
+            }
     title = f"{count(len(refusals), 'state')} possible before {event}"
     return {"picture": "table", "title": title, "columns": list(columns), "rows": rows}
 
 
 def _show(value: Any) -> str:
     if isinstance(value, dict):
-        return f"{{{_members([f'{_show(key)}: {_show(member)}' for key, member in value.items()])}}}"
+        return (
+            f"{{{_members([f'{_show(key)}: {_show(member)}' for key, member in value.items()])}}}"
+        )
     if isinstance(value, frozenset):
         return f"{{{_members(sorted(map(_show, value)))}}}"
     if type(value) is tuple:

@@ -1,4 +1,6 @@
-"""Turns the monitors that a caller names into checks: ``file.py``, ``file.py:NAME``, or the objects themselves."""
+"""Turns the monitors that a caller names into checks: ``file.py``, ``file.py:NAME``, or the objects
+themselves.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,9 @@ WANTED = "a function with @rule, or a subclass of Specification with an @action"
 
 
 def load(sources: Sequence[object]) -> dict[str, Check]:
-    """Required checks by name: ``monitor.one-leader`` for ``one_leader`` or ``OneLeader``. Files are run as programs.
+    """Required checks by name: ``monitor.one-leader`` for ``one_leader`` or ``OneLeader``.
+
+    Files are run as programs.
 
     Raises
     ------
@@ -29,7 +33,9 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
     """
     found: dict[str, Monitor] = {}
     for source in sources:
-        for monitor in _in_file(os.fspath(source)) if isinstance(source, str | os.PathLike) else [source]:
+        for monitor in (
+            _in_file(os.fspath(source)) if isinstance(source, str | os.PathLike) else [source]
+        ):
             if not is_monitor(monitor):
                 raise _unusable("this is not a monitor", "monitors", repr(monitor), WANTED)
             own = (monitor.function if isinstance(monitor, Rule) else monitor).__name__
@@ -37,9 +43,14 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
                 raise _unusable(f"{own} has no @action", str(source), None, WANTED)
             name = "monitor." + re.sub(r"_|(?<=[a-z0-9])(?=[A-Z])", "-", own.strip("_")).lower()
             if found.setdefault(name, monitor) is not monitor:
-                raise _unusable("two monitors have the same name", name, own, "a unique name for each")
+                raise _unusable(
+                    "two monitors have the same name", name, own, "a unique name for each"
+                )
     # A monitor that matches no event is unknown, so that a mistyped name cannot pass.
-    return {n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True) for n, m in found.items()}
+    return {
+        n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True)
+        for n, m in found.items()
+    }
 
 
 def is_monitor(value: object) -> TypeGuard[Monitor]:
@@ -54,15 +65,30 @@ def _in_file(text: str) -> list[Monitor]:
     try:
         monitors = {n: value for n, value in load_file(file).items() if is_monitor(value)}
     except OSError as error:
-        raise _unusable("the monitor's file cannot be read", file, error.strerror, "FILE.py or FILE.py:NAME") from None
+        raise _unusable(
+            "the monitor's file cannot be read", file, error.strerror, "FILE.py or FILE.py:NAME"
+        ) from None
     except LoadError as failure:
-        raise _unusable("the monitor's file cannot be run", file, describe_failure(failure.error)) from failure.error
-    bases = {base for monitor in monitors.values() if isinstance(monitor, type) for base in monitor.__mro__[1:]}
-    chosen = [monitor for n, monitor in monitors.items() if (n == name if name else monitor not in bases)]
+        raise _unusable(
+            "the monitor's file cannot be run", file, describe_failure(failure.error)
+        ) from failure.error
+    bases = {
+        base
+        for monitor in monitors.values()
+        if isinstance(monitor, type)
+        for base in monitor.__mro__[1:]
+    }
+    chosen = [
+        monitor for n, monitor in monitors.items() if (n == name if name else monitor not in bases)
+    ]
     if not chosen:
-        raise _unusable(f"the file has no monitor {name}".rstrip(), file, None, ", ".join(monitors) or WANTED)
+        raise _unusable(
+            f"the file has no monitor {name}".rstrip(), file, None, ", ".join(monitors) or WANTED
+        )
     return chosen
 
 
 def _unusable(summary: str, at: str, found: str | None, want: str | None = None) -> TracekitError:
-    return TracekitError("TK331", summary, at=at, found=found, want=want, help="tracekit explain monitor")
+    return TracekitError(
+        "TK331", summary, at=at, found=found, want=want, help="tracekit explain monitor"
+    )

@@ -21,8 +21,12 @@ class Broken:
     """
 
     def __init__(self, reason: str, *events: Event, certain: bool = False) -> None:
-        if not (isinstance(reason, str) and events and all(isinstance(event, Event) for event in events)):
-            raise TypeError('Broken takes a reason and at least one event: Broken("why", earlier, event)')
+        if not (
+            isinstance(reason, str) and events and all(isinstance(event, Event) for event in events)
+        ):
+            raise TypeError(
+                'Broken takes a reason and at least one event: Broken("why", earlier, event)'
+            )
         self.reason = reason
         self.events = events
         self.certain = certain
@@ -40,22 +44,32 @@ class Rule:
     per: str | Sequence[str]
 
 
-def rule(*names: str, per: str | Sequence[str] = (), **where: Any) -> Callable[[RuleFunction], Rule]:
-    """Turns a function that takes a list of events and yields `Broken` into a rule. Its docstring states the rule.
+def rule(
+    *names: str, per: str | Sequence[str] = (), **where: Any
+) -> Callable[[RuleFunction], Rule]:
+    """Turns a function that takes a list of events and yields `Broken` into a rule.
 
-    The events arrive in one order in which they may have happened. Only `Event.precedes` tells what is certain.
+    Its docstring states the rule.
+
+    The events arrive in one order in which they may have happened. Only `Event.precedes` tells what
+    is certain.
 
     Parameters
     ----------
     names: the names of the events, or globs. Without any, all events match.
-    per: one or more fields. The function is called once for each value, with the events that have it.
-    where: required field values, such as ``kind="send"``. ``...`` matches any value, and None an absent one.
+    per: one or more fields. The function is called once for each value, with the events that have
+        it.
+    where: required field values, such as ``kind="send"``. ``...`` matches any value, and None an
+        absent one.
     """
     pattern = Pattern(names, where)
 
     def declare(function: RuleFunction) -> Rule:
-        if not inspect.isgeneratorfunction(inspect.unwrap(function)):  # Otherwise `return False` could pass.
-            raise TypeError(f'{function.__name__} must yield its violations: yield Broken("why", event)')
+        # Otherwise `return False` could pass.
+        if not inspect.isgeneratorfunction(inspect.unwrap(function)):
+            raise TypeError(
+                f'{function.__name__} must yield its violations: yield Broken("why", event)'
+            )
         return Rule(function, pattern, per)
 
     return declare

@@ -1,4 +1,6 @@
-"""The orders in which events may have taken effect: those that respect happens-before and the events' time windows."""
+"""The orders in which events may have taken effect: those that respect happens-before and the
+events' time windows.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +22,9 @@ Cut = tuple[int, ...]
 """How far a run has progressed: the next event of every unfinished chain, in ascending order."""
 
 
-def recorded_windows(execution: Execution, events: Sequence[Event]) -> tuple[dict[Event, Window], str]:
+def recorded_windows(
+    execution: Execution, events: Sequence[Event]
+) -> tuple[dict[Event, Window], str]:
     """Each event's window by the recording's best clock, and a description of that clock."""
     timeline = execution.derive(Timeline)
     at = timeline.positions[np.array([rows_of(event) for event in events], np.int64)]
@@ -29,7 +33,9 @@ def recorded_windows(execution: Execution, events: Sequence[Event]) -> tuple[dic
     if times is None:
         return dict.fromkeys(events, ANY_TIME), "happens-before only"
     moments, skew = times
-    return {e: (start, end + skew) for e, (start, end) in zip(events, moments.tolist(), strict=True)}, time.text
+    return {
+        e: (start, end + skew) for e, (start, end) in zip(events, moments.tolist(), strict=True)
+    }, time.text
 
 
 class Schedule:
@@ -41,13 +47,17 @@ class Schedule:
 
     Attributes
     ----------
-    events: sorted by the ends of their windows, which is the order to try first. An event's number is its index here.
-    certain: how many events certainly took effect. The rest, operations without a response, come after them.
+    events: sorted by the ends of their windows, which is the order to try first. An event's number
+        is its index here.
+    certain: how many events certainly took effect. The rest, operations without a response, come
+        after them.
     start: the cut before all events.
     """
 
     def __init__(self, events: Sequence[Event], windows: Mapping[Event, Window]) -> None:
-        self.events = sorted((e for e in events if e["kind"] != "info"), key=lambda e: windows[e][1])
+        self.events = sorted(
+            (e for e in events if e["kind"] != "info"), key=lambda e: windows[e][1]
+        )
         self.certain = len(self.events)
         self._deadline = [windows[e][1] for e in self.events] + [inf] * (len(events) - self.certain)
         self.events += [e for e in events if e["kind"] == "info"]
@@ -58,7 +68,9 @@ class Schedule:
         for event in reversed(events):
             number = numbers[event]
             own = heads.setdefault(event["process"], [])
-            later = next((h for h in own if h < self.certain and event.precedes(self.events[h])), None)
+            later = next(
+                (h for h in own if h < self.certain and event.precedes(self.events[h])), None
+            )
             if later is not None:
                 own.remove(later)
                 self._next[number] = (later,)
@@ -86,7 +98,10 @@ class Schedule:
         return not cut or cut[0] >= self.certain
 
     def order(self) -> tuple[list[Event], Event | None]:
-        """One possible order, earliest first. If the windows allow none, also the event at which it gets stuck."""
+        """One possible order, earliest first.
+
+        If the windows allow none, also the event at which it gets stuck.
+        """
         ordered: list[Event] = []
         cut = self.start
         while cut:

@@ -1,8 +1,9 @@
 """Trace validation: the search for a behavior of a specification that explains the recorded events.
 
-The problem is that of Cirstea, Kuppe, Loillier & Merz 2024. A configuration is a cut of the run together with a state.
-The search is depth-first over events, so a correct run costs about one action per event. Between two events it is
-breadth-first over hidden actions, so it assumes as few as it can. No configuration is visited twice (Lowe 2017).
+The problem is that of Cirstea, Kuppe, Loillier & Merz 2024. A configuration is a cut of the run
+together with a state. The search is depth-first over events, so a correct run costs about one
+action per event. Between two events it is breadth-first over hidden actions, so it assumes as few
+as it can. No configuration is visited twice (Lowe 2017).
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ from tracekit.monitors.events import Event
 from tracekit.monitors.schedule import Cut, Schedule
 from tracekit.monitors.specification import Disabled, Specification
 
-# Budget steps for calling an action or receiving one of its states, and for examining one chain of a cut.
+# Budget steps for calling an action or receiving one of its states, and for examining one chain of
+# a cut.
 STEPS_PER_CALL = 150
 STEPS_PER_CHAIN = 5
 HIDDEN = -1
@@ -33,7 +35,10 @@ Trail = tuple["Trail", Event | str] | None
 
 
 class Refusal(NamedTuple):
-    """Why an event is impossible in a state. `progress` is how many lines into its action that became clear."""
+    """Why an event is impossible in a state.
+
+    `progress` is how many lines into its action that became clear.
+    """
 
     progress: float
     reason: str
@@ -50,16 +55,21 @@ class Level:
 
 
 class Search:
-    """One search. At worst it is exponential in the number of concurrent events, times the states per cut.
+    """One search.
+
+    At worst it is exponential in the number of concurrent events, times the states per cut.
 
     Attributes
     ----------
     longest: the length of the longest explained prefix, not counting operations without a response.
-    refusals: for each event that could follow such a prefix, and its cut, why it does not in each state.
+    refusals: for each event that could follow such a prefix, and its cut, why it does not in each
+        state.
     compared: for each field that `Specification.recorded` named, whether any event had it.
     """
 
-    def __init__(self, schedule: Schedule, actions: Mapping[Event, Sequence[Action]], budget: Budget) -> None:
+    def __init__(
+        self, schedule: Schedule, actions: Mapping[Event, Sequence[Action]], budget: Budget
+    ) -> None:
         self.schedule = schedule
         self.actions = actions
         self.budget = budget
@@ -70,7 +80,9 @@ class Search:
         self._waiting = 0
 
     def run(self, specification: type[Specification]) -> bool | None:
-        """Whether some behavior explains all events; None if the budget is spent before that is known."""
+        """Whether some behavior explains all events; None if the budget is spent before that is
+        known.
+        """
         if self.schedule.finished(self.schedule.start):
             return True
         for state in self._states(specification.initial, specification()):
@@ -86,7 +98,9 @@ class Search:
             self.budget.take(STEPS_PER_CHAIN * len(cut))
             if number == HIDDEN:
                 self._take_hidden(depth, cut, state, trail)
-            elif self.schedule.ready(cut, number) and (states := self._take(depth, number, cut, state, trail)):
+            elif self.schedule.ready(cut, number) and (
+                states := self._take(depth, number, cut, state, trail)
+            ):
                 cut = self.schedule.after(cut, number)
                 if self.schedule.finished(cut):
                     return True
@@ -99,7 +113,9 @@ class Search:
         return False if self.budget.left > 0 else None
 
     def _reach(self, depth: int, cut: Cut, state: Specification, trail: Trail) -> None:
-        """Queues the moves from a configuration: events that certainly happened first, uncertain moves last."""
+        """Queues the moves from a configuration: events that certainly happened first, uncertain
+        moves last.
+        """
         level = self._levels.get(depth) or self._levels.setdefault(depth, Level())
         known = len(level.seen)
         level.seen.add((cut, state))
@@ -112,7 +128,11 @@ class Search:
         self._waiting += len(moves)
         self.budget.take(STEPS_PER_CHAIN * len(cut))
         for number in reversed(moves):
-            add = level.moves.appendleft if 0 <= number < self.schedule.certain else level.moves.append
+            add = (
+                level.moves.appendleft
+                if 0 <= number < self.schedule.certain
+                else level.moves.append
+            )
             add((number, cut, state, trail))
 
     def _take_hidden(self, depth: int, cut: Cut, state: Specification, trail: Trail) -> None:
@@ -123,7 +143,9 @@ class Search:
             except Disabled:
                 continue
 
-    def _take(self, depth: int, number: int, cut: Cut, state: Specification, trail: Trail) -> list[Specification]:
+    def _take(
+        self, depth: int, number: int, cut: Cut, state: Specification, trail: Trail
+    ) -> list[Specification]:
         """The states to which an event may lead."""
         event = self.schedule.events[number]
         states: list[Specification] = []
@@ -141,18 +163,23 @@ class Search:
                 error.add_note(f"in {action.__name__}, at the event {event}")
                 raise
         if not states and depth == self.longest and number < self.schedule.certain:
-            progress, why = max(reasons or [(0, f"{action.__name__} yields no state")], key=lambda reason: reason[0])
+            progress, why = max(
+                reasons or [(0, f"{action.__name__} yields no state")], key=lambda reason: reason[0]
+            )
             self.refusals.setdefault((number, cut), []).append(Refusal(progress, why, state, trail))
         return states
 
-    def _states(self, action: Action, state: Specification, *event: Event) -> Iterator[Specification]:
+    def _states(
+        self, action: Action, state: Specification, *event: Event
+    ) -> Iterator[Specification]:
         """The states that an action returns or yields, for as long as the budget lasts."""
         self.budget.take(STEPS_PER_CALL)
         given = action(state, *event)
         for after in given if isinstance(given, Iterable) else (given,):
             if not isinstance(after, Specification):
                 raise TypeError(
-                    f"{action.__name__} returned {after!r}, which is not a state; return self, or self.but(...)"
+                    f"{action.__name__} returned {after!r}, which is not a state; "
+                    "return self, or self.but(...)"
                 )
             yield after
             self.budget.take(STEPS_PER_CALL)
@@ -164,12 +191,18 @@ class Search:
             recorded = event.get(name)
             self.compared[name] = recorded is not None or self.compared.get(name, False)
             if recorded is not None and not _agree(recorded, expected):
-                return f"{event.process} recorded {name} {recorded!r}, but the specification has {expected!r}"
+                return (
+                    f"{event.process} recorded {name} {recorded!r}, but the specification has "
+                    f"{expected!r}"
+                )
         return ""
 
 
 def _agree(recorded: Any, expected: Any) -> bool:
-    """Compares a recorded value with the specification's. Logs have no sets, so a list may stand for one."""
+    """Compares a recorded value with the specification's.
+
+    Logs have no sets, so a list may stand for one.
+    """
     if isinstance(recorded, tuple) and isinstance(expected, set | frozenset):
         return set(recorded) == expected
     return bool(recorded == frozen(expected))
@@ -180,4 +213,6 @@ def _locate(disabled: Disabled, action: Action) -> tuple[float, str]:
     code = inspect.unwrap(action).__code__
     lines = (line for frame, line in walk_tb(disabled.__traceback__) if frame.f_code is code)
     line = next(lines, code.co_firstlineno)
-    return line - code.co_firstlineno, str(disabled) or f"{action.__name__} is not possible (line {line})"
+    return line - code.co_firstlineno, str(
+        disabled
+    ) or f"{action.__name__} is not possible (line {line})"

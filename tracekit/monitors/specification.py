@@ -1,4 +1,6 @@
-"""A user's specification of a protocol: variables, initial states and actions (Lamport, Specifying Systems, 2002)."""
+"""A user's specification of a protocol: variables, initial states and actions (Lamport, Specifying
+Systems, 2002).
+"""
 
 from __future__ import annotations
 
@@ -24,9 +26,12 @@ def require(condition: object, reason: str = "") -> None:
 
 
 def action(*names: str, **where: Any) -> Callable[[Method], Method]:
-    """Marks a method ``(self, event)`` as the action for some events. It returns the next state, or yields several.
+    """Marks a method ``(self, event)`` as the action for some events.
 
-    The arguments select events, like those of `rule`. If several actions match an event, any of them may explain it.
+    It returns the next state, or yields several.
+
+    The arguments select events, like those of `rule`. If several actions match an event, any of
+    them may explain it.
     """
     pattern = Pattern(names, where)
 
@@ -38,7 +43,10 @@ def action(*names: str, **where: Any) -> Callable[[Method], Method]:
 
 
 def hidden(method: Method) -> Method:
-    """Marks a method ``(self)`` as an action that leaves no event. It may happen at any time, any number of times."""
+    """Marks a method ``(self)`` as an action that leaves no event.
+
+    It may happen at any time, any number of times.
+    """
     vars(method)["_hidden"] = True
     return method
 
@@ -46,9 +54,10 @@ def hidden(method: Method) -> Method:
 class Specification:
     """What a protocol may do. A subclass is the specification, and its instances are the states.
 
-    The annotated attributes are the variables, with their initial values. States never change: lists become tuples,
-    sets become frozensets, and dicts become read-only. ``class Commit(Specification, per="txn")`` checks the events of
-    each value of a field, or of several fields, separately.
+    The annotated attributes are the variables, with their initial values. States never change:
+    lists become tuples, sets become frozensets, and dicts become read-only.
+    ``class Commit(Specification, per="txn")`` checks the events of each value of a field, or of
+    several fields, separately.
     """
 
     _per: ClassVar[str | Sequence[str]] = ()
@@ -58,12 +67,21 @@ class Specification:
 
     def __init_subclass__(cls, per: str | Sequence[str] | None = None) -> None:
         cls._per = cls._per if per is None else per
-        members = {name: value for base in reversed(cls.__mro__) for name, value in vars(base).items()}
+        members = {
+            name: value for base in reversed(cls.__mro__) for name, value in vars(base).items()
+        }
         methods = [member for member in members.values() if inspect.isfunction(member)]
-        cls._actions = [(pattern, method) for method in methods for pattern in vars(method).get("_patterns", ())]
+        cls._actions = [
+            (pattern, method) for method in methods for pattern in vars(method).get("_patterns", ())
+        ]
         cls._hidden_actions = [method for method in methods if "_hidden" in vars(method)]
         cls._variables = {}
-        for name in (n for base in reversed(cls.__mro__) for n in inspect.get_annotations(base) if n[0] != "_"):
+        for name in (
+            n
+            for base in reversed(cls.__mro__)
+            for n in inspect.get_annotations(base)
+            if n[0] != "_"
+        ):
             if name not in members:
                 raise TypeError(f"the variable {name} has no initial value")
             if inspect.isfunction(members[name]) or hasattr(Specification, name):
@@ -80,7 +98,9 @@ class Specification:
         values.update(vars(self))
         for name, value in changes.items():
             if name not in values:
-                raise TypeError(f"{name} is not a variable; declare it with a type, as in `{name}: int = 0`")
+                raise TypeError(
+                    f"{name} is not a variable; declare it with a type, as in `{name}: int = 0`"
+                )
             values[name] = _freeze(value)
         return state
 
@@ -89,14 +109,18 @@ class Specification:
         yield self
 
     def recorded(self, event: Event) -> Mapping[str, Any]:
-        """The values that an event's fields must have if it leads to this state. Fields that it lacks are skipped."""
+        """The values that an event's fields must have if it leads to this state.
+
+        Fields that it lacks are skipped.
+        """
         return {}
 
     def window(self, event: Event) -> tuple[float, float] | None:
-        """Override this to give the interval in which an event took effect, in any one unit, or None for any time.
+        """Override this to give the interval in which an event took effect, in any one unit, or
+        None for any time.
 
-        By default the recording's clocks decide. The window cannot depend on the state, and happens-before always
-        applies.
+        By default the recording's clocks decide. The window cannot depend on the state, and
+        happens-before always applies.
         """
         raise NotImplementedError
 
@@ -110,7 +134,9 @@ class Specification:
         try:
             return hash(tuple(vars(self).values()))
         except TypeError as error:
-            raise TypeError(f"a state holds an {error}; inside a tuple, use tuples and frozensets") from None
+            raise TypeError(
+                f"a state holds an {error}; inside a tuple, use tuples and frozensets"
+            ) from None
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in vars(self).items())})"
@@ -130,7 +156,9 @@ class _Map(Record):
         return _Map({**self, **_freeze(other)})
 
     def _frozen(self, *arguments: Any, **named: Any) -> NoReturn:
-        raise TypeError("states are immutable; return self.but(variable=self.variable | {key: value})")
+        raise TypeError(
+            "states are immutable; return self.but(variable=self.variable | {key: value})"
+        )
 
     __ior__ = __or__
     __setitem__ = __delitem__ = update = pop = popitem = setdefault = clear = _frozen
@@ -144,5 +172,7 @@ def _freeze(value: Any) -> Any:
     if isinstance(value, list):
         return tuple(map(_freeze, value))
     if compared_by_identity(value):
-        raise TypeError(f"a {type(value).__name__} is mutable; make it a NamedTuple or a frozen dataclass")
+        raise TypeError(
+            f"a {type(value).__name__} is mutable; make it a NamedTuple or a frozen dataclass"
+        )
     return frozenset(value) if isinstance(value, set) else value

@@ -28,14 +28,18 @@ from tracekit.trace.columns import texts_of
 
 Monitor = Rule | type[Specification]
 
-# A user's code may never end, so it is stopped after this multiple of the budget plus this many seconds.
+# A user's code may never end, so it is stopped after this multiple of the budget plus this many
+# seconds.
 BUDGET_FACTOR = 5
 GRACE_S = 30.0
 
 
 @dataclass
 class Findings:
-    """What a monitor has found so far. `missing` says why events that would explain a violation may be missing."""
+    """What a monitor has found so far.
+
+    `missing` says why events that would explain a violation may be missing.
+    """
 
     missing: Statement | None
     result: CheckResult = field(default_factory=CheckResult)
@@ -43,24 +47,38 @@ class Findings:
 
     def note(self, **more: Sequence[object]) -> None:
         """Appends to the result's tuples, such as `reasons`, `tried` and `rests_on`."""
-        longer: dict[str, Any] = {name: (*getattr(self.result, name), *values) for name, values in more.items()}
+        longer: dict[str, Any] = {
+            name: (*getattr(self.result, name), *values) for name, values in more.items()
+        }
         self.result = replace(self.result, **longer)
 
     def add_violation(self, describe: Callable[[], Violation], certain: bool = False) -> None:
-        """Counts a violation, or only suspects it if events may be missing. Only the first few are described."""
+        """Counts a violation, or only suspects it if events may be missing.
+
+        Only the first few are described.
+        """
         if certain or not self.missing:
             self.result = replace(self.result, violations_total=self.result.violations_total + 1)
             if len(self.result.violations) < self.listed:
                 self.note(violations=[describe()])
         elif not self.result.suspected:
             violation = describe()
-            why = self.missing.reworded(f"But {self.missing}, which may explain it.").after_finding(violation.summary)
+            why = self.missing.reworded(f"But {self.missing}, which may explain it.").after_finding(
+                violation.summary
+            )
             self.note(suspected=[violation], reasons=[why])
 
 
 def as_check(name: str, monitor: Monitor) -> Check:
-    """A check that applies wherever an event matches the monitor. It raises TK332 if the user's code fails."""
-    patterns = [monitor.pattern] if isinstance(monitor, Rule) else [pattern for pattern, _ in monitor._actions]
+    """A check that applies wherever an event matches the monitor.
+
+    It raises TK332 if the user's code fails.
+    """
+    patterns = (
+        [monitor.pattern]
+        if isinstance(monitor, Rule)
+        else [pattern for pattern, _ in monitor._actions]
+    )
     if not patterns:
         raise TypeError(f"{name} has no @action")
 
@@ -69,7 +87,9 @@ def as_check(name: str, monitor: Monitor) -> Check:
 
     def applies(execution: Execution) -> bool:
         try:
-            return any(p.named(execution.trace).any() for p in patterns) and bool(execution.derive(chosen))
+            return any(p.named(execution.trace).any() for p in patterns) and bool(
+                execution.derive(chosen)
+            )
         except NotRecorded:
             return True
 
@@ -79,7 +99,11 @@ def as_check(name: str, monitor: Monitor) -> Check:
         try:
             events = execution.derive(chosen)
             if not events:
-                return CheckResult(reasons=(Statement(Why.NOTHING_EXAMINED, _describe_no_match(execution, patterns)),))
+                return CheckResult(
+                    reasons=(
+                        Statement(Why.NOTHING_EXAMINED, _describe_no_match(execution, patterns)),
+                    )
+                )
             findings = _begin(execution, list(events))
             with time_limit(seconds):
                 if isinstance(monitor, Rule):
@@ -91,7 +115,11 @@ def as_check(name: str, monitor: Monitor) -> Check:
         except OutOfTime:
             findings.note(
                 reasons=[
-                    Statement(Why.BUDGET, f"it was stopped after {seconds:g} s, so its code may have an infinite loop")
+                    Statement(
+                        Why.BUDGET,
+                        f"it was stopped after {seconds:g} s, so its code may have an infinite "
+                        "loop",
+                    )
                 ]
             )
         except MemoryError:
@@ -118,7 +146,9 @@ def _apply(execution: Execution, rule: Rule, events: list[Event], findings: Find
         for broken in rule.function(timed if contradiction is None else part):
             if not isinstance(broken, Broken):
                 raise TypeError(f'it yields {broken!r}: yield Broken("why", event)')
-            findings.add_violation(partial(describe_broken, execution, _statement(rule), broken), broken.certain)
+            findings.add_violation(
+                partial(describe_broken, execution, _statement(rule), broken), broken.certain
+            )
 
 
 def _validate(
@@ -130,7 +160,11 @@ def _validate(
     budget: Budget,
 ) -> None:
     declared = [method for _, method in specification._actions]
-    actions = {event: [declared[i] for i in which] for event, which in fitting.items() if event["kind"] != "fail"}
+    actions = {
+        event: [declared[i] for i in which]
+        for event, which in fitting.items()
+        if event["kind"] != "fail"
+    }
     if all(event["kind"] == "info" for event in actions):
         findings.note(reasons=[Statement(Why.NOTHING_EXAMINED, "none of its operations succeeded")])
         return
@@ -141,7 +175,11 @@ def _validate(
     findings.note(rests_on=[Statement(Assumed.REAL_TIME, f"time windows: {clock}")])
     if idle:
         findings.note(
-            rests_on=[Statement(Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event matches)")]
+            rests_on=[
+                Statement(
+                    Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event matches)"
+                )
+            ]
         )
     compared: dict[str, bool] = {}
     for label, part in partition(list(actions), specification._per).items():
@@ -150,12 +188,15 @@ def _validate(
         if contradiction is not None:
             why = Statement(
                 Why.CONTRADICTORY,
-                f"the time windows contradict the order of processes and messages near {contradiction}",
+                "the time windows contradict the order of processes and messages near "
+                f"{contradiction}",
             )
             findings.note(reasons=[why], tried=["--skew, or wider windows"])
             return
         conforms = search.run(specification)
-        compared |= {field: seen or compared.get(field, False) for field, seen in search.compared.items()}
+        compared |= {
+            field: seen or compared.get(field, False) for field, seen in search.compared.items()
+        }
         if conforms is None:
             _give_up(execution, label, search, findings)
             return
@@ -165,20 +206,29 @@ def _validate(
     if absent and findings.result:
         findings.note(
             reasons=[
-                Statement(Why.FIELD_MISSING, f"recorded() names {listed(absent)}, which none of its events records")
+                Statement(
+                    Why.FIELD_MISSING,
+                    f"recorded() names {listed(absent)}, which none of its events records",
+                )
             ]
         )
 
 
 def _give_up(execution: Execution, part: str, search: Search, findings: Findings) -> None:
-    why = f"{search.budget.spent} after {search.longest:,} of {count(search.schedule.certain, 'event')}"
+    why = (
+        f"{search.budget.spent} after {search.longest:,} of "
+        f"{count(search.schedule.certain, 'event')}"
+    )
     why += f" of {part}" if part else ""
     if search.refusals:
         violation = describe_dead_end(execution, part, search)
         why = f"{search.budget.spent}. The best attempt so far: {violation.summary}"
         findings.note(suspected=[violation])
     reason = Statement(Why.INTERRUPTED if search.budget.interrupted else Why.BUDGET, why)
-    findings.note(reasons=[reason], tried=["a larger --budget; narrower windows; per=FIELD; bounds on hidden actions"])
+    findings.note(
+        reasons=[reason],
+        tried=["a larger --budget; narrower windows; per=FIELD; bounds on hidden actions"],
+    )
 
 
 def _windows(
@@ -187,13 +237,19 @@ def _windows(
     if specification.window is Specification.window:
         return recorded_windows(execution, events)
     window = specification().window
-    return {event: window(event) or ANY_TIME for event in events}, f"{specification.__name__}.window"
+    return {
+        event: window(event) or ANY_TIME for event in events
+    }, f"{specification.__name__}.window"
 
 
 def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
     """Starts the findings with the flaws of the recording."""
     unreadable = execution.derive(Gaps).skipped(lambda field: True)
-    if not unreadable and any(map(is_operation, events)) and (flaws := execution.operations.problems):
+    if (
+        not unreadable
+        and any(map(is_operation, events))
+        and (flaws := execution.operations.problems)
+    ):
         unreadable = Statement(Why.CONTRADICTORY, f"the history is malformed ({next(iter(flaws))})")
     result = CheckResult({"events": len(events)}, reasons=(unreadable,) if unreadable else ())
     return Findings(visible_gap(execution, unreadable), result, execution.options.listed)
@@ -201,8 +257,15 @@ def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
 
 def _describe_no_match(execution: Execution, patterns: Sequence[Pattern]) -> str:
     columns = (execution.trace.get("name"), execution.trace.get("f"))
-    names = [text for c in columns if c is not None and c.texts is not None for text in islice(texts_of(c), 1000)]
-    near = dict.fromkeys(n for pattern in patterns for name in pattern.names for n in nearest(name, names, 1))
+    names = [
+        text
+        for c in columns
+        if c is not None and c.texts is not None
+        for text in islice(texts_of(c), 1000)
+    ]
+    near = dict.fromkeys(
+        n for pattern in patterns for name in pattern.names for n in nearest(name, names, 1)
+    )
     return f"no event matches {'; '.join(map(str, patterns))}" + (
         f" (the run has {listed(list(near))})" if near else ""
     )

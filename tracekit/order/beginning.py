@@ -22,7 +22,8 @@ INCIDENTAL = frozenset({
 })  # fmt: skip
 """Columns that only number or timestamp events, and do not say what happened."""
 
-# Events are compared this many at a time, to save memory. Those after a difference that is known are skipped.
+# Events are compared this many at a time, to save memory. Those after a difference that is known
+# are skipped.
 BATCH = 1 << 16
 BATCHES_AT_ONCE = 8
 
@@ -31,7 +32,9 @@ Differs = Callable[[Rows, Rows], Bool]
 
 
 def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, int]:
-    """For each process, the number of events in the largest consistent cut that both runs share. O(n log n).
+    """For each process, the number of events in the largest consistent cut that both runs share.
+
+    O(n log n).
 
     Events are equal if their contents are, regardless of when they happened.
     """
@@ -49,7 +52,9 @@ def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, i
 
 
 def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) -> dict[str, int]:
-    """For each of the processes, the number of its events before the first one that differs between the runs."""
+    """For each of the processes, the number of its events before the first one that differs between
+    the runs.
+    """
     ours = one.trace
     theirs = other.trace
     codes = [{name: code for code, name in enumerate(trace.processes)} for trace in (ours, theirs)]
@@ -82,7 +87,10 @@ def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) 
 
 
 def _comparison(one: AnyColumn | None, other: AnyColumn | None) -> Differs:
-    """Compares a column of one run with that of the other. A missing column is like one without values."""
+    """Compares a column of one run with that of the other.
+
+    A missing column is like one without values.
+    """
     if isinstance(one, Column) and isinstance(other, Column):
         values_differ = _value_comparison(one, other)
     elif isinstance(one, ListColumn) and isinstance(other, ListColumn):
@@ -107,11 +115,18 @@ def _has(column: AnyColumn | None, rows: Rows) -> Bool:
 
 
 def _value_comparison(one: Column, other: Column) -> Differs:
-    """Compares rows that have values. Values of different types are compared as strings, so 1 equals "1"."""
+    """Compares rows that have values.
+
+    Values of different types are compared as strings, so 1 equals "1".
+    """
     if one.texts is not None and other.texts is not None:
         our_code = numbers_of(pc.index_in(other.texts, one.texts).fill_null(-1))
         return lambda here, there: one.values[here] != our_code[other.values[there]]
-    if one.texts is None and other.texts is None and one.values.dtype.kind == other.values.dtype.kind:
+    if (
+        one.texts is None
+        and other.texts is None
+        and one.values.dtype.kind == other.values.dtype.kind
+    ):
         return lambda here, there: _numbers_differ(one.values[here], other.values[there])
     return lambda here, there: numbers_of(pc.not_equal(_strings(one, here), _strings(other, there)))
 
@@ -130,7 +145,9 @@ def _strings(column: Column, rows: Rows) -> pa.Array:
 def _list_comparison(one: ListColumn, other: ListColumn) -> Differs:
     """Compares rows that have lists, member by member."""
     ours, theirs = ({"": c.items} if isinstance(c.items, Column) else c.items for c in (one, other))
-    comparisons = [_comparison(ours.get(name), theirs.get(name)) for name in ours.keys() | theirs.keys()]
+    comparisons = [
+        _comparison(ours.get(name), theirs.get(name)) for name in ours.keys() | theirs.keys()
+    ]
 
     def differs(here: Rows, there: Rows) -> Bool:
         sizes = one.offsets[here + 1] - one.offsets[here]

@@ -44,7 +44,10 @@ NEGATED = {"==": "!=", "!=": "==", "<": ">=", "<=": ">", ">": "<=", ">=": "<"}
 
 
 class Binder:
-    """Turns expressions into conditions on one execution. Raises TK304 for names and types that the trace lacks."""
+    """Turns expressions into conditions on one execution.
+
+    Raises TK304 for names and types that the trace lacks.
+    """
 
     def __init__(self, order: HappensBefore, text: str) -> None:
         self.order = order
@@ -63,11 +66,15 @@ class Binder:
             parts = tuple(self._bind(part, negated) for part in expression.parts)
             return _combine(parts, every=(expression.operator == "and") != negated)
         if isinstance(expression.left, Count):
-            assert isinstance(expression.right, Literal) and isinstance(expression.right.value, int), "as parsed"
+            assert isinstance(expression.right, Literal) and isinstance(
+                expression.right.value, int
+            ), "as parsed"
             operator = NEGATED[expression.operator] if negated else expression.operator
             return Number(self._bind_count(expression.left), operator, expression.right.value)
         if isinstance(expression.left, Total):
-            assert isinstance(expression.right, Literal) and isinstance(expression.right.value, int), "as parsed"
+            assert isinstance(expression.right, Literal) and isinstance(
+                expression.right.value, int
+            ), "as parsed"
             operator = NEGATED[expression.operator] if negated else expression.operator
             levels, reason = self.total(expression.left)
             return Sum(levels, operator, expression.right.value - expression.left.constant, reason)
@@ -85,8 +92,13 @@ class Binder:
         return Never(pair) if negated else pair
 
     def total(self, total: Total) -> tuple[Levels, str]:
-        """Each process's contribution to a total, without its constant, and the reason if that may be wrong."""
-        levels = {p: np.zeros(int(size) + 1, np.int64) for p, size in enumerate(np.diff(self.order.program.starts))}
+        """Each process's contribution to a total, without its constant, and the reason if that may
+        be wrong.
+        """
+        levels = {
+            p: np.zeros(int(size) + 1, np.int64)
+            for p, size in enumerate(np.diff(self.order.program.starts))
+        }
         reason = ""
         largest = 0
         for term in total.terms:
@@ -98,7 +110,12 @@ class Binder:
             for p, level in added.items():
                 largest += abs(term.factor) * max(int(level.max()), -int(level.min()))
                 if largest >= 2**62:
-                    raise_error(self.text, term.at, "the total may become too large", want="numbers below 2^62")
+                    raise_error(
+                        self.text,
+                        term.at,
+                        "the total may become too large",
+                        want="numbers below 2^62",
+                    )
                 levels[p] += term.factor * level
         return {p: level for p, level in levels.items() if level.any()}, reason
 
@@ -107,7 +124,11 @@ class Binder:
         at = FieldOf(term.field or "", term.process, term.at)
         column = self._numeric(at)
         chosen = [name for name in self.trace.processes if name != NEMESIS]
-        codes = [self.process(at)] if term.process is not None else [self.trace.process_code(name) for name in chosen]
+        codes = (
+            [self.process(at)]
+            if term.process is not None
+            else [self.trace.process_code(name) for name in chosen]
+        )
         levels = {}
         for p in codes:
             if bool(column.present[self.order.program.of_process(p)].any()):
@@ -116,7 +137,9 @@ class Binder:
         return levels
 
     def _in_flight(self, term: Term) -> tuple[Levels, str]:
-        """The contributions of messages in flight, which are added at the send and subtracted at the receive."""
+        """The contributions of messages in flight, which are added at the send and subtracted at
+        the receive.
+        """
         known = flights(self.order)
         chosen = np.ones(len(known.sends), np.bool_)
         reason = known.doubt
@@ -124,7 +147,10 @@ class Binder:
             sender, receiver = (self.process(FieldOf("", name, term.at)) for name in term.channel)
             chosen = self.trace.process[known.sends] == sender
             if bool((chosen & (known.receivers < 0)).any()):
-                why = f"some messages of {term.channel[0]} never arrived, and do not name their receiver (peer)"
+                why = (
+                    f"some messages of {term.channel[0]} never arrived, and do not name their "
+                    "receiver (peer)"
+                )
                 reason = reason or Statement(Why.FIELD_MISSING, why)
             chosen &= known.receivers == receiver
         amount = np.ones(len(known.sends), np.int64)
@@ -135,7 +161,9 @@ class Binder:
         receives = known.receives[chosen]
         amount = amount[chosen]
         if float(np.abs(amount.astype(float)).sum()) >= 2**62:
-            raise_error(self.text, term.at, "the total may become too large", want="numbers below 2^62")
+            raise_error(
+                self.text, term.at, "the total may become too large", want="numbers below 2^62"
+            )
         weights = np.zeros(len(self.trace), np.int64)
         np.add.at(weights, sends, amount)
         np.subtract.at(weights, receives[receives >= 0], amount[receives >= 0])
@@ -151,12 +179,19 @@ class Binder:
         column = self.column(field)
         if _kind(column) != "number":
             raise_error(
-                self.text, field.at, f"{field.name} is {_WORDS[_kind(column)]} and cannot be added", want="a number"
+                self.text,
+                field.at,
+                f"{field.name} is {_WORDS[_kind(column)]} and cannot be added",
+                want="a number",
             )
         if column.values.dtype != np.int64:
             used = column.values[column.present]
-            if not bool((np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)).all()):
-                raise_error(self.text, field.at, f"{field.name} is not always an integer", want="integers")
+            if not bool(
+                (np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)).all()
+            ):
+                raise_error(
+                    self.text, field.at, f"{field.name} is not always an integer", want="integers"
+                )
         return column
 
     def _bind_count(self, count: Count) -> tuple[Local, ...]:
@@ -180,7 +215,13 @@ class Binder:
         if code < 0:
             near = nearest(field.process or "", self.trace.processes)
             some = ", ".join(self.trace.processes[:5])
-            raise_error(self.text, field.at, f"the trace has no process {field.process}", want=some, near=near)
+            raise_error(
+                self.text,
+                field.at,
+                f"the trace has no process {field.process}",
+                want=some,
+                near=near,
+            )
         return code
 
     def column(self, field: FieldOf) -> Column:
@@ -193,8 +234,19 @@ class Binder:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
             near = nearest(field.name, names)
             some = ", ".join(sorted(names)[:8])
-            quotes = "" if "." in field.name else f'if this is a string, put it in quotes: "{field.name}"'
-            raise_error(self.text, field.at, f"the trace has no field {field.name}", want=some, near=near, help=quotes)
+            quotes = (
+                ""
+                if "." in field.name
+                else f'if this is a string, put it in quotes: "{field.name}"'
+            )
+            raise_error(
+                self.text,
+                field.at,
+                f"the trace has no field {field.name}",
+                want=some,
+                near=near,
+                help=quotes,
+            )
         return column
 
     def states(self, field: FieldOf, process: int) -> States:
@@ -202,16 +254,24 @@ class Binder:
         column = self.column(field)
         rows = self.order.program.of_process(process)
         present = column.present[rows]
-        latest = np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1)) if len(rows) else rows
+        latest = (
+            np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
+            if len(rows)
+            else rows
+        )
         known = np.concatenate([[False], latest >= 0])
-        values = np.concatenate([column.values[:0], [0], column.values[rows[np.maximum(latest, 0)]]])
+        values = np.concatenate(
+            [column.values[:0], [0], column.values[rows[np.maximum(latest, 0)]]]
+        )
         if field.name == UP:
             values = values.astype(np.bool_) | ~known
             known = np.ones(len(known), np.bool_)
         return States(values.astype(column.values.dtype), known)
 
     def _against_literal(self, comparison: Comparison, process: int) -> Truth:
-        assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, Literal), "as asked"
+        assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, Literal), (
+            "as asked"
+        )
         value = comparison.right.value
         operator = comparison.operator
         column = self.column(comparison.left)
@@ -242,17 +302,23 @@ class Binder:
 
     def _both(self, comparison: Comparison, first: int, second: int) -> tuple[States, States]:
         """The states of two fields, encoded so that they can be compared."""
-        assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, FieldOf), "as asked"
+        assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, FieldOf), (
+            "as asked"
+        )
         a = self.column(comparison.left)
         b = self.column(comparison.right)
         left = self.states(comparison.left, first)
         right = self.states(comparison.right, second)
-        if _kind(a) != _kind(b) or (_kind(a) != "number" and comparison.operator not in ("==", "!=")):
+        if _kind(a) != _kind(b) or (
+            _kind(a) != "number" and comparison.operator not in ("==", "!=")
+        ):
             summary = (
-                f"{comparison.left.name} is {_WORDS[_kind(a)]}, {comparison.right.name} is {_WORDS[_kind(b)]}: "
-                f"they cannot be compared with {comparison.operator}"
+                f"{comparison.left.name} is {_WORDS[_kind(a)]}, {comparison.right.name} is "
+                f"{_WORDS[_kind(b)]}: they cannot be compared with {comparison.operator}"
             )
-            raise_error(self.text, comparison.at, summary, want="two numbers, or two strings with == or !=")
+            raise_error(
+                self.text, comparison.at, summary, want="two numbers, or two strings with == or !="
+            )
         if a is not b and a.texts is not None and b.texts is not None:
             codes = {text: code for code, text in enumerate(a.texts.to_pylist())}
             table = np.array([codes.get(text, -2) for text in b.texts.to_pylist()] + [-1])
@@ -282,7 +348,9 @@ def _fields(expression: Expression) -> list[FieldOf]:
 def _at(expression: Expression, process: str) -> Expression:
     """The body of a count, with its fields bound to one process."""
     if isinstance(expression, Combination):
-        return Combination(expression.operator, tuple(_at(part, process) for part in expression.parts))
+        return Combination(
+            expression.operator, tuple(_at(part, process) for part in expression.parts)
+        )
     left, right = (
         FieldOf(side.name, process, side.at) if isinstance(side, FieldOf) else side
         for side in (expression.left, expression.right)
@@ -292,7 +360,10 @@ def _at(expression: Expression, process: str) -> Expression:
 
 
 def _combine(parts: Sequence[Condition], every: bool) -> Condition:
-    """Combines conditions, merging those on the same process. A single part is returned as it is."""
+    """Combines conditions, merging those on the same process.
+
+    A single part is returned as it is.
+    """
     merged: dict[int, Truth] = {}
     rest: list[Condition] = []
     for part in parts:

@@ -1,7 +1,8 @@
 """Counts the sends that each receive could belong to, judging by Lamport timestamps alone.
 
-A send has a smaller timestamp than its receive (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed
-System", CACM 1978, rule IR2). That can exclude a send but never identifies one, so no edge is derived from it.
+A send has a smaller timestamp than its receive (Lamport, "Time, Clocks, and the Ordering of Events
+in a Distributed System", CACM 1978, rule IR2). That can exclude a send but never identifies one, so
+no edge is derived from it.
 """
 
 from __future__ import annotations
@@ -27,9 +28,10 @@ class Candidates:
     Attributes
     ----------
     receives: int64, shape (r,): the rows of the receives with a timestamp, in file order.
-    addressed: int64, shape (r,): the number of sends with matching endpoints, as far as peers are recorded. A process
-        may send to itself.
-    earlier: int64, shape (r,): how many of those have a smaller timestamp than the receive, or none.
+    addressed: int64, shape (r,): the number of sends with matching endpoints, as far as peers are
+        recorded. A process may send to itself.
+    earlier: int64, shape (r,): how many of those have a smaller timestamp than the receive, or
+        none.
     exact: int64, shape (r,): how many of those have a timestamp smaller by exactly one, or none.
     """
 
@@ -60,7 +62,9 @@ class Candidates:
             mine = np.flatnonzero((sender != NOBODY) == named)
             if not len(mine):
                 continue
-            ends = Ends(len(trace.processes), trace.process[sends] if named else None, codes[sends], stamps)
+            ends = Ends(
+                len(trace.processes), trace.process[sends] if named else None, codes[sends], stamps
+            )
             who = sender[mine] if named else None
             for receiver in (at[mine], np.full(len(mine), NOBODY)):
                 counts[:, mine] += ends.counts(who, receiver, clock[receives[mine]])
@@ -68,16 +72,21 @@ class Candidates:
 
 
 class Ends:
-    """An index of sends by endpoints and timestamp. It takes O(m log m) to build and O(log m) per query.
+    """An index of sends by endpoints and timestamp.
+
+    It takes O(m log m) to build and O(log m) per query.
 
     Parameters
     ----------
-    processes: the number of processes. An endpoint may also be `NOBODY`, or -2 for a process that the trace lacks.
+    processes: the number of processes. An endpoint may also be `NOBODY`, or -2 for a process that
+        the trace lacks.
     sender, receiver: shape (m,): the processes. The sender is None if it does not matter.
     stamps: shape (m,): the timestamps, or `UNSTAMPED`.
     """
 
-    def __init__(self, processes: int, sender: NDArray[np.int32] | None, receiver: Int64, stamps: Int64) -> None:
+    def __init__(
+        self, processes: int, sender: NDArray[np.int32] | None, receiver: Int64, stamps: Int64
+    ) -> None:
         self.processes = processes
         self.stamps, rank = factorize(stamps)
         self.groups, group = factorize(self._group(sender, receiver))
@@ -85,7 +94,9 @@ class Ends:
         self.places = np.sort(group * self.wide + rank)
 
     def counts(self, sender: Int64 | None, receiver: Int64, limit: Int64) -> Int64:
-        """Shape (3, k): the sends with these endpoints, those stamped below the limit, and those exactly one below."""
+        """Shape (3, k): the sends with these endpoints, those stamped below the limit, and those
+        exactly one below.
+        """
         wanted = self._group(sender, receiver)
         group = np.searchsorted(self.groups, wanted)
         known = group < len(self.groups)
@@ -97,9 +108,15 @@ class Ends:
         end = np.searchsorted(self.places, start + self.wide)
         below = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit))
         one_less = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit - 1))
-        unstamped = np.searchsorted(self.places, start + np.searchsorted(self.stamps, UNSTAMPED, side="right"))
+        unstamped = np.searchsorted(
+            self.places, start + np.searchsorted(self.stamps, UNSTAMPED, side="right")
+        )
         out[:, known] = end - begin, below - begin, below - one_less + unstamped - begin
         return out
 
     def _group(self, sender: NDArray[Any] | None, receiver: Int64) -> Int64:
-        return receiver if sender is None else sender.astype(np.int64) * (self.processes + 2) + receiver
+        return (
+            receiver
+            if sender is None
+            else sender.astype(np.int64) * (self.processes + 2) + receiver
+        )

@@ -1,4 +1,6 @@
-"""Finds the send of a receive by the timestamp that its message carried, in logs without message ids."""
+"""Finds the send of a receive by the timestamp that its message carried, in logs without message
+ids.
+"""
 
 from __future__ import annotations
 
@@ -13,18 +15,25 @@ from tracekit.trace.vectors import as_matrix
 NOBODY = -1
 UNKNOWN = -2
 MOST = 0.9
-"""The share of receives that some send must fit. If fewer do, logs are missing or sends record another timestamp than
-they carry. An equal timestamp may then be a coincidence."""
+"""The share of receives that some send must fit. If fewer do, logs are missing or sends record
+another timestamp than they carry. An equal timestamp may then be a coincidence."""
 
 
 def find_sends(trace: Trace) -> Int64 | None:
-    """Shape (n,): the only send that fits each receive, or -1. None if timestamps identify no send. O(m log m)."""
+    """Shape (n,): the only send that fits each receive, or -1.
+
+    None if timestamps identify no send. O(m log m).
+    """
     stamped = _vector_codes(trace) or _lamport_codes(trace)
     if stamped is None:
         return None
     sends, receives, stamp = stamped
     column = trace.get("peer")
-    peer = np.full(len(trace), NOBODY) if column is None else trace.process_codes(column).astype(np.int64)
+    peer = (
+        np.full(len(trace), NOBODY)
+        if column is None
+        else trace.process_codes(column).astype(np.int64)
+    )
     receives = receives[peer[receives] != UNKNOWN]
     fitting, row_sum = _fitting_sends(trace.process.astype(np.int64), peer, stamp, sends, receives)
     is_unique = fitting == 1
@@ -36,7 +45,9 @@ def find_sends(trace: Trace) -> Int64 | None:
 
 
 def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
-    """The rows of the sends and of the receives that have a message's timestamp, and that timestamp by row."""
+    """The rows of the sends and of the receives that have a message's timestamp, and that timestamp
+    by row.
+    """
     own = trace.get("lamport")
     carried = trace.get("carried.lamport")
     if own is None or carried is None or carried.texts is not None:
@@ -54,20 +65,27 @@ def _vector_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
     if own is None or carried is None or not trace.components:
         return None
     sends, receives = _ends(trace, own.present, carried.present)
-    vectors = np.concatenate([as_matrix(own, sends, trace.components), as_matrix(carried, receives, trace.components)])
+    vectors = np.concatenate(
+        [as_matrix(own, sends, trace.components), as_matrix(carried, receives, trace.components)]
+    )
     stamp = np.zeros(len(trace), np.int64)
     stamp[np.append(sends, receives)] = combine_codes(*vectors.T)
     return sends, receives, stamp
 
 
 def _ends(trace: Trace, has_own: Bool, has_carried: Bool) -> tuple[Int64, Int64]:
-    return np.flatnonzero(trace.is_kind(Kind.SEND) & has_own), np.flatnonzero(trace.is_kind(Kind.RECEIVE) & has_carried)
+    return np.flatnonzero(trace.is_kind(Kind.SEND) & has_own), np.flatnonzero(
+        trace.is_kind(Kind.RECEIVE) & has_carried
+    )
 
 
-def _fitting_sends(process: Int64, peer: Int64, stamp: Int64, sends: Int64, receives: Int64) -> Int64:
+def _fitting_sends(
+    process: Int64, peer: Int64, stamp: Int64, sends: Int64, receives: Int64
+) -> Int64:
     """Shape (2, receives): how many sends fit each receive, and the sum of their rows.
 
-    A send fits if it has the timestamp, and the recorded ends agree. A process sends to itself only if an end says so.
+    A send fits if it has the timestamp, and the recorded ends agree. A process sends to itself only
+    if an end says so.
     """
 
     def tally(addressee: Int64, sender: Int64 | None = None) -> Int64:

@@ -1,9 +1,10 @@
 """What messages reveal about the offset and the rate between two processes' physical clocks.
 
-Suppose i sends a message when its clock reads s, and j receives it when its clock reads r. Then clock j read at most r
-when clock i read s. A message in the other direction gives a lower bound. If clock j is a linear function of clock i, j
-= rate * i + offset, its line runs below all upper bounds and above all lower ones, between two convex hulls (Duda,
-Harrus, Haddad and Bernard, "Estimating Global Time in Distributed Systems", ICDCS 1987).
+Suppose i sends a message when its clock reads s, and j receives it when its clock reads r. Then
+clock j read at most r when clock i read s. A message in the other direction gives a lower bound. If
+clock j is a linear function of clock i, j = rate * i + offset, its line runs below all upper bounds
+and above all lower ones, between two convex hulls (Duda, Harrus, Haddad and Bernard, "Estimating
+Global Time in Distributed Systems", ICDCS 1987).
 
 For Lamport and vector timestamps, see `HappensBefore.lamport` and `HappensBefore.frontiers`.
 """
@@ -66,7 +67,8 @@ class Readings:
 
     @cached_property
     def _by_pair(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """The messages sorted by pair of processes, where each pair begins, and which go to the higher process.
+        """The messages sorted by pair of processes, where each pair begins, and which go to the
+        higher process.
 
         O(m log m).
         """
@@ -86,20 +88,30 @@ class Readings:
 
     @property
     def drifting(self) -> Int64:
-        """The pairs whose readings no constant offset explains. Only these can fail to fit a line."""
+        """The pairs whose readings no constant offset explains.
+
+        Only these can fail to fit a line.
+        """
         order, bounds, forward = self._by_pair
         delay = (self.received - self.sent)[order]
         never = np.iinfo(np.int64).max
-        forth, back = (np.minimum.reduceat(np.where(way, delay, never), bounds[:-1]) for way in (forward, ~forward))
+        forth, back = (
+            np.minimum.reduceat(np.where(way, delay, never), bounds[:-1])
+            for way in (forward, ~forward)
+        )
         return np.flatnonzero(forth < -back)
 
     def pairs(self, numbers: Int64 | None = None) -> Iterator[Pair]:
-        """Yields every pair of processes that exchanged messages, or only those with the given numbers."""
+        """Yields every pair of processes that exchanged messages, or only those with the given
+        numbers.
+        """
         order, bounds, forward = self._by_pair
         for number in range(len(bounds) - 1) if numbers is None else numbers:
             own = slice(bounds[number], bounds[number + 1])
             members = order[own]
-            first, second = sorted(int(self.trace.process[rows[members[0]]]) for rows in (self.sources, self.targets))
+            first, second = sorted(
+                int(self.trace.process[rows[members[0]]]) for rows in (self.sources, self.targets)
+            )
             yield Pair(self, first, second, members[forward[own]], members[~forward[own]])
 
 
@@ -109,7 +121,8 @@ class Line:
 
     Attributes
     ----------
-    rate: the smallest and largest rate of clock j relative to clock i. It is positive, since clocks run forward.
+    rate: the smallest and largest rate of clock j relative to clock i. It is positive, since clocks
+        run forward.
     offset_ns: the smallest and largest value of clock j - clock i when clock i read `at_ns`.
     """
 
@@ -125,7 +138,8 @@ class Pair:
     Attributes
     ----------
     first, second: the processes, with first < second. Offsets are the second clock minus the first.
-    forward, backward: the indices in `readings` of the messages from first to second, and from second to first.
+    forward, backward: the indices in `readings` of the messages from first to second, and from
+        second to first.
     """
 
     readings: Readings
@@ -136,27 +150,41 @@ class Pair:
 
     @cached_property
     def offset_ns(self) -> tuple[int | None, int | None]:
-        """The smallest and largest offset in nanoseconds if both clocks run at the same rate; None if unbounded.
+        """The smallest and largest offset in nanoseconds if both clocks run at the same rate; None
+        if unbounded.
 
-        If no constant offset explains the readings, the first is larger than the second. O(messages).
+        If no constant offset explains the readings, the first is larger than the second.
+        O(messages).
         """
         r = self.readings
-        low = (r.sent[self.backward] - r.received[self.backward]).max().item() if len(self.backward) else None
-        high = (r.received[self.forward] - r.sent[self.forward]).min().item() if len(self.forward) else None
+        low = (
+            (r.sent[self.backward] - r.received[self.backward]).max().item()
+            if len(self.backward)
+            else None
+        )
+        high = (
+            (r.received[self.forward] - r.sent[self.forward]).min().item()
+            if len(self.forward)
+            else None
+        )
         return low, high
 
     @cached_property
     def line(self) -> Line | None:
-        """The linear functions that fit the readings; None if no two linear clocks can produce them."""
+        """The linear functions that fit the readings; None if no two linear clocks can produce
+        them.
+        """
         x, y, upper = self._points
         return _line(x, y, upper, len(self.readings.sent))
 
     @cached_property
     def breaks(self) -> tuple[int, int] | None:
-        """If no line fits, the first and last message of a shortest stretch that already fits none. O(m log m).
+        """If no line fits, the first and last message of a shortest stretch that already fits none.
 
-        They are indices in `readings`, ordered by the first process's clock. In that stretch a clock was stepped or
-        slewed, or message ids are mismatched.
+        O(m log m).
+
+        They are indices in `readings`, ordered by the first process's clock. In that stretch a
+        clock was stepped or slewed, or message ids are mismatched.
         """
         if self.line is not None:
             return None
@@ -184,7 +212,9 @@ class Pair:
 
     @property
     def _points(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """The readings of the first clock and of the second, and which points are upper bounds on the second."""
+        """The readings of the first clock and of the second, and which points are upper bounds on
+        the second.
+        """
         r = self.readings
         x = np.concatenate([r.sent[self.forward], r.received[self.backward]])
         y = np.concatenate([r.received[self.forward], r.sent[self.backward]])
@@ -192,9 +222,11 @@ class Pair:
 
 
 def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | None:
-    """Bounds all lines y = rate * x + c with rate > 0 that run below the upper points and above the others.
+    """Bounds all lines y = rate * x + c with rate > 0 that run below the upper points and above the
+    others.
 
-    Returns None if there is no such line. work: the total number of points of all pairs, for choosing the kernel.
+    Returns None if there is no such line. work: the total number of points of all pairs, for
+    choosing the kernel.
     """
     x0 = int(x.min())
     y0 = int(y.min())
@@ -210,20 +242,27 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
     else:
         low = max((py - fastest * px for px, py in below), default=None)
     shift = y0 - x0
-    return Line((slowest, fastest), (None if low is None else low + shift, None if high is None else high + shift), x0)
+    return Line(
+        (slowest, fastest),
+        (None if low is None else low + shift, None if high is None else high + shift),
+        x0,
+    )
 
 
 def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[Point, Point]:
     """The upper and the lower point that leave the smallest gap for a line with this rate."""
     n = rate.numerator
     d = rate.denominator
-    return min(above, key=lambda p: p[1] * d - n * p[0]), max(below, key=lambda p: p[1] * d - n * p[0])
+    return min(above, key=lambda p: p[1] * d - n * p[0]), max(
+        below, key=lambda p: p[1] * d - n * p[0]
+    )
 
 
 def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
     """The smallest rate for which a line fits; None if there is none.
 
-    The gap is a concave, piecewise linear function of the rate. Newton's method, started from below, finds its zero.
+    The gap is a concave, piecewise linear function of the rate. Newton's method, started from
+    below, finds its zero.
     """
     rate = Fraction(0)
     while above and below:
@@ -238,7 +277,9 @@ def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
 
 
 def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
-    """The largest rate for which a line fits, given that some line does; None if rates are unbounded."""
+    """The largest rate for which a line fits, given that some line does; None if rates are
+    unbounded.
+    """
     if not above or not below:
         return None
     last = max(above)

@@ -1,7 +1,8 @@
 """Conditions on the global states of an execution. `binder` creates them from expressions.
 
-State k of a process is the state after its first k events, starting with state 0. The `changes` of a condition are
-masks over the states of each process that it depends on. They mark the states in which its inputs change.
+State k of a process is the state after its first k events, starting with state 0. The `changes` of
+a condition are masks over the states of each process that it depends on. They mark the states in
+which its inputs change.
 """
 
 from __future__ import annotations
@@ -19,7 +20,14 @@ Truth = NDArray[np.bool_]
 Counts = Sequence[int]
 Levels = Mapping[int, NDArray[np.int64]]
 """For each process, what its events have added to a total in each state. Shape (events + 1,)."""
-OPERATORS: dict[str, Callable[[Any, Any], Any]] = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
+OPERATORS: dict[str, Callable[[Any, Any], Any]] = {
+    "==": eq,
+    "!=": ne,
+    "<": lt,
+    "<=": le,
+    ">": gt,
+    ">=": ge,
+}
 
 
 @immutable
@@ -45,7 +53,9 @@ class Number:
     number: int
 
     def holds(self, counts: Counts) -> bool:
-        return bool(OPERATORS[self.operator](sum(part.holds(counts) for part in self.parts), self.number))
+        return bool(
+            OPERATORS[self.operator](sum(part.holds(counts) for part in self.parts), self.number)
+        )
 
     def changes(self) -> Iterator[tuple[int, Truth]]:
         return _of_all(self.parts)
@@ -85,7 +95,11 @@ class Pair:
     operator: str
 
     def holds(self, counts: Counts) -> bool:
-        return bool(related(self.left.at(counts[self.first]), self.right.at(counts[self.second]), self.operator)[0])
+        return bool(
+            related(
+                self.left.at(counts[self.first]), self.right.at(counts[self.second]), self.operator
+            )[0]
+        )
 
     def changes(self) -> Iterator[tuple[int, Truth]]:
         for process, states in ((self.first, self.left), (self.second, self.right)):
@@ -174,7 +188,10 @@ class States:
 
 
 def related(left: States, right: States, operator: str) -> Truth:
-    """Compares two fields state by state. If one lacks a value, only ``!=`` is true; if both do, only ``==``."""
+    """Compares two fields state by state.
+
+    If one lacks a value, only ``!=`` is true; if both do, only ``==``.
+    """
     truth: Truth = left.known & right.known & OPERATORS[operator](left.values, right.values)
     if operator == "==":
         truth |= ~left.known & ~right.known

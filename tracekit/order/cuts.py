@@ -1,8 +1,10 @@
-"""Cuts: global states of an execution, given as the number of events that each process has executed.
+"""Cuts: global states of an execution, given as the number of events that each process has
+executed.
 
-A cut is consistent if it contains everything that happened before each of its events (Chandy and Lamport, "Distributed
-Snapshots", TOCS 1985; Mattern, "Virtual Time and Global States of Distributed Systems", 1989). The consistent cuts form
-a lattice, so every cut has a largest consistent one below it and a smallest one above it.
+A cut is consistent if it contains everything that happened before each of its events (Chandy and
+Lamport, "Distributed Snapshots", TOCS 1985; Mattern, "Virtual Time and Global States of Distributed
+Systems", 1989). The consistent cuts form a lattice, so every cut has a largest consistent one below
+it and a smallest one above it.
 """
 
 from __future__ import annotations
@@ -31,11 +33,13 @@ class Cut:
 
     Attributes
     ----------
-    counts: int64, shape (processes,). Fault events are outside happens-before, so including them changes nothing.
+    counts: int64, shape (processes,). Fault events are outside happens-before, so including them
+        changes nothing.
 
     Raises
     ------
-    ValueError: if a count is negative or exceeds the number of the process's events, or if a process name is unknown.
+    ValueError: if a count is negative or exceeds the number of the process's events, or if a
+        process name is unknown.
     """
 
     order: HappensBefore
@@ -43,9 +47,12 @@ class Cut:
 
     def __post_init__(self) -> None:
         sizes = np.diff(self.order.program.starts)
-        if self.counts.shape != sizes.shape or bool(((self.counts < 0) | (self.counts > sizes)).any()):
+        if self.counts.shape != sizes.shape or bool(
+            ((self.counts < 0) | (self.counts > sizes)).any()
+        ):
             raise ValueError(
-                f"a cut needs one count per process, from 0 to {sizes.tolist()}, but got {self.counts.tolist()}"
+                f"a cut needs one count per process, from 0 to {sizes.tolist()}, "
+                f"but got {self.counts.tolist()}"
             )
 
     def __repr__(self) -> str:
@@ -53,7 +60,10 @@ class Cut:
 
     @classmethod
     def of(cls, order: HappensBefore, counts: Mapping[str, int] | Sequence[int] | Int64) -> Cut:
-        """The cut with these counts, given in the trace's order of processes or by name. A missing name means 0."""
+        """The cut with these counts, given in the trace's order of processes or by name.
+
+        A missing name means 0.
+        """
         if isinstance(counts, Mapping):
             _require_known(order, counts)
             counts = [counts.get(name, 0) for name in order.trace.processes]
@@ -73,7 +83,11 @@ class Cut:
         return bool(self.order.program.index[row] < self.counts[self.order.trace.process[row]])
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Cut) and self.order is other.order and bool((self.counts == other.counts).all())
+        return (
+            isinstance(other, Cut)
+            and self.order is other.order
+            and bool((self.counts == other.counts).all())
+        )
 
     def __hash__(self) -> int:
         return hash(tuple(self.counts.tolist()))
@@ -85,7 +99,9 @@ class Cut:
     def last(self) -> Int64:
         """The row of each process's last event in the cut, for the processes that have one."""
         some = np.flatnonzero(self.counts)
-        rows: Int64 = self.order.program.rows[self.order.program.starts[some] + self.counts[some] - 1]
+        rows: Int64 = self.order.program.rows[
+            self.order.program.starts[some] + self.counts[some] - 1
+        ]
         return rows
 
     @cached_property
@@ -95,9 +111,14 @@ class Cut:
 
     @cached_property
     def doubtful(self) -> Int64:
-        """The rows in the cut whose past is unknown. If there are any, `consistent` may wrongly be true."""
+        """The rows in the cut whose past is unknown.
+
+        If there are any, `consistent` may wrongly be true.
+        """
         rows = self.order.unordered
-        inside: Int64 = rows[self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]]
+        inside: Int64 = rows[
+            self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]
+        ]
         return inside
 
     @property
@@ -109,7 +130,9 @@ class Cut:
 
     @property
     def offending(self) -> Edges:
-        """The messages sent outside the cut and received inside. A cut is consistent exactly if it has none.
+        """The messages sent outside the cut and received inside.
+
+        A cut is consistent exactly if it has none.
 
         O(edges).
         """
@@ -118,7 +141,9 @@ class Cut:
 
     @property
     def in_flight(self) -> Edges:
-        """The messages sent inside the cut and received outside, once per receiver. O(edges). See also `undelivered`.
+        """The messages sent inside the cut and received outside, once per receiver.
+
+        O(edges). See also `undelivered`.
 
         A message that one process receives twice is in flight only until its first receipt.
         """
@@ -132,8 +157,15 @@ class Cut:
 
     @property
     def undelivered(self) -> Int64:
-        """The rows of sends in the cut that were never received. They were lost or are still in flight."""
-        rows = self.order.messages.undelivered if self.order.recovered is None else np.empty(0, np.int64)
+        """The rows of sends in the cut that were never received.
+
+        They were lost or are still in flight.
+        """
+        rows = (
+            self.order.messages.undelivered
+            if self.order.recovered is None
+            else np.empty(0, np.int64)
+        )
         inside: Int64 = rows[self._holds(rows)]
         return inside
 
@@ -146,7 +178,10 @@ class Cut:
         return {(names[a], names[b]): count for (a, b), count in sorted(Counter(ends).items())}
 
     def largest_below(self) -> Cut:
-        """The largest consistent cut within this one. O(p^2 log r), plus O(p log r) for each step back."""
+        """The largest consistent cut within this one.
+
+        O(p^2 log r), plus O(p log r) for each step back.
+        """
         return self._rolled_back(np.empty(0, np.int64), np.zeros(len(self.counts) + 1, np.int64))
 
     def smallest_above(self) -> Cut:
@@ -163,7 +198,9 @@ class Cut:
         return Cut(order, counts)
 
     def _holds(self, rows: Int64) -> NDArray[np.bool_]:
-        inside: NDArray[np.bool_] = self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]
+        inside: NDArray[np.bool_] = (
+            self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]
+        )
         return inside
 
 
@@ -171,7 +208,8 @@ def _require_known(order: HappensBefore, names: Iterable[str]) -> None:
     unknown = sorted(set(names) - set(order.trace.processes))
     if unknown:
         raise ValueError(
-            f"there is no process named {', '.join(unknown)}; the processes are {', '.join(order.trace.processes)}"
+            f"there is no process named {', '.join(unknown)}; "
+            f"the processes are {', '.join(order.trace.processes)}"
         )
 
 
@@ -185,8 +223,8 @@ class RolledBack:
 
     Attributes
     ----------
-    checkpoint: the row of the checkpoint that it restarts from. None means its initial state, or no rollback if
-        `events` is 0.
+    checkpoint: the row of the checkpoint that it restarts from. None means its initial state, or no
+        rollback if `events` is 0.
     checkpoints: how many later checkpoints it discards.
     events: how many events are undone.
     """
@@ -200,12 +238,14 @@ class RolledBack:
 def rollback_line(
     order: HappensBefore, checkpoints: Int64, failed: Sequence[str] | None = None
 ) -> tuple[Cut, tuple[RolledBack, ...]]:
-    """The recovery line, which is the latest consistent cut that processes can return to, and each one's rollback.
+    """The recovery line, which is the latest consistent cut that processes can return to, and each
+    one's rollback.
 
-    A failed process goes back at least to its last checkpoint. The others keep their state unless they received a
-    message whose send was undone. Rollbacks can cascade down to the initial state, which is the domino effect (Randell
-    1975; Elnozahy, Alvisi, Wang and Johnson, "A Survey of Rollback-Recovery Protocols in Message-Passing Systems", ACM
-    Computing Surveys 2002). O(c log c + p^2 log r), plus O(p log r) for each step back.
+    A failed process goes back at least to its last checkpoint. The others keep their state unless
+    they received a message whose send was undone. Rollbacks can cascade down to the initial state,
+    which is the domino effect (Randell 1975; Elnozahy, Alvisi, Wang and Johnson, "A Survey of
+    Rollback-Recovery Protocols in Message-Passing Systems", ACM Computing Surveys 2002).
+    O(c log c + p^2 log r), plus O(p log r) for each step back.
 
     Parameters
     ----------
@@ -223,7 +263,10 @@ def rollback_line(
     checkpoints = checkpoints[by_place]
     saved = program.index[checkpoints] + 1
     sizes = np.diff(program.starts)
-    lost = [name in (failed if failed is not None else order.trace.processes) for name in order.trace.processes]
+    lost = [
+        name in (failed if failed is not None else order.trace.processes)
+        for name in order.trace.processes
+    ]
     stops: list[int] = []
     starts = [0]
     present = sizes.copy()
@@ -243,7 +286,9 @@ def rollback_line(
     return line, tuple(_distance(order, line, p, saved, checkpoints) for p in range(len(sizes)))
 
 
-def _distance(order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints: Int64) -> RolledBack:
+def _distance(
+    order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints: Int64
+) -> RolledBack:
     mine = order.trace.process[checkpoints] == p
     count = int(line.counts[p])
     places = saved[mine]
@@ -256,8 +301,9 @@ def _distance(order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints
 def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
     """Yields the counts of every consistent cut from `low` to `high` once, in order of size.
 
-    There may be exponentially many, so take only as many as you can afford. It keeps two levels of the lattice in
-    memory and takes O(p^2) per cut (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991).
+    There may be exponentially many, so take only as many as you can afford. It keeps two levels of
+    the lattice in memory and takes O(p^2) per cut (Cooper and Marzullo, "Consistent Detection of
+    Global Predicates", 1991).
     """
     order = low.order
     first = low.smallest_above()
@@ -275,7 +321,10 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
             row = order.program.rows[order.program.starts[p] + cut[p]]
             fault = order.trace.kind[row] == Kind.FAULT
             needed[key] = () if fault else tuple(order.frontiers(row)[0].tolist())
-        return all(want <= have or q == p for q, (want, have) in enumerate(zip(needed[key], cut, strict=False)))
+        return all(
+            want <= have or q == p
+            for q, (want, have) in enumerate(zip(needed[key], cut, strict=False))
+        )
 
     while level:
         yield from sorted(level)
@@ -311,16 +360,25 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
     inside = whole if cut is None else order.program.index < cut.counts[trace.process]
     outside = whole if cut is None else ~inside
     gaps = order.program.gaps(trace)
-    within = gaps[order.program.index[gaps] < (cut.counts[trace.process[gaps]] if cut is not None else len(trace))]
+    within = gaps[
+        order.program.index[gaps]
+        < (cut.counts[trace.process[gaps]] if cut is not None else len(trace))
+    ]
     if len(within):
         gap = trace.event(int(within[0]))
-        why = f"events before {gap} are not recorded (a gap in seq), and one may have received a message"
+        why = (
+            f"events before {gap} are not recorded (a gap in seq), and one may have received a "
+            "message"
+        )
         return Statement(Why.EVENTS_MISSING, why)
     taken = np.flatnonzero((trace.kind == Kind.RECEIVE) & (messages.send_of < 0) & inside)
     if len(taken) and len(gaps):
         receive = trace.event(int(taken[0]))
         gap = trace.event(int(gaps[0]))
-        why = f"the message that {receive} received may have been sent before {gap}, where events are not recorded"
+        why = (
+            f"the message that {receive} received may have been sent before {gap}, "
+            "where events are not recorded"
+        )
         return Statement(Why.EVENTS_MISSING, why)
     unreceived = (trace.kind == Kind.SEND) & outside
     unreceived[messages.send_of[messages.send_of >= 0]] = False
@@ -330,12 +388,15 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
         send = trace.event(int(sent[0]))
         return Statement(
             Why.ORDER_UNKNOWN,
-            f"{receive} may have received the message that {send} sent: {len(taken):,} such receives and "
-            f"{len(sent):,} such sends could not be matched",
+            f"{receive} may have received the message that {send} sent: "
+            f"{len(taken):,} such receives and {len(sent):,} such sends could not be matched",
         )
     copies = messages.uncertain[inside[messages.uncertain]]
     again = messages.sends[outside[messages.sends]]
     copies = copies[isin(messages.identity[copies], messages.identity[again])]
     if not len(copies):
         return ""
-    return Statement(Why.AMBIGUOUS, f"{trace.event(int(copies[0]))} may have received a later copy of its message")
+    return Statement(
+        Why.AMBIGUOUS,
+        f"{trace.event(int(copies[0]))} may have received a later copy of its message",
+    )

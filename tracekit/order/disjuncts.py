@@ -1,4 +1,6 @@
-"""Rewrites a condition as a disjunction of conjunctions of local conditions, if that is possible."""
+"""Rewrites a condition as a disjunction of conjunctions of local conditions, if that is
+possible.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,8 @@ Conjunction = dict[int, Truth]
 def disjuncts(condition: Condition, limit: int) -> list[Conjunction] | None:
     """The condition's disjuncts, without those that some process never satisfies.
 
-    Returns None if the condition compares two processes, has a total, or would have more than `limit` disjuncts.
+    Returns None if the condition compares two processes, has a total, or would have more than
+    `limit` disjuncts.
     """
     if isinstance(condition, Local):
         return [{condition.process: condition.truth}] if condition.truth.any() else []
@@ -43,7 +46,9 @@ def _and(a: Conjunction, b: Conjunction) -> Conjunction | None:
 
 
 def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
-    """Expands ``count(...) >= k`` into "some k processes satisfy it", and the other comparisons likewise."""
+    """Expands ``count(...) >= k`` into "some k processes satisfy it", and the other comparisons
+    likewise.
+    """
     n = len(condition.parts)
     k = condition.number
     least, most = {
@@ -75,5 +80,8 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
         return [{p: ~truths[p] for p in chosen} for chosen in combinations(may_not, n - most)]
     if comb(len(may), least) > limit:
         return None
-    exact = ({p: truths[p] if p in chosen else ~truths[p] for p in truths} for chosen in combinations(may, least))
+    exact = (
+        {p: truths[p] if p in chosen else ~truths[p] for p in truths}
+        for chosen in combinations(may, least)
+    )
     return [c for c in exact if all(truth.any() for truth in c.values())]

@@ -1,4 +1,6 @@
-"""Pairs the events that start and end a fault: a partition and its healing, a crash and the restart."""
+"""Pairs the events that start and end a fault: a partition and its healing, a crash and the
+restart.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,8 @@ class Episode:
     state: what lasts, such as ``partition``, ``pause`` or ``crash``.
     process: whom it affects. It is empty if that is not one process.
     groups: the sides of a partition, each with its names separated by spaces.
-    start, end: rows. They are equal for an instantaneous fault, and `end` is None for one that never ended.
+    start, end: rows. They are equal for an instantaneous fault, and `end` is None for one that
+        never ended.
     """
 
     name: str
@@ -34,15 +37,21 @@ class Episode:
 
 
 def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
-    """The episodes among some events of the kinds `FAULTS`, which must be in the order in which they happened.
+    """The episodes among some events of the kinds `FAULTS`, which must be in the order in which
+    they happened.
 
-    A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts a state that a
-    later event ends: ``partition`` and ``heal``, ``slow`` and ``slow-end``, ``start-x`` and ``stop-x``.
+    A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts
+    a state that a later event ends: ``partition`` and ``heal``, ``slow`` and ``slow-end``,
+    ``start-x`` and ``stop-x``.
     """
     names = trace.get("name")
     victims = trace.get("fault.process")
     groups = trace.lists("fault.groups")
-    named = {row: str((names and names.at(row)) or "fault") for row in rows if trace.kind[row] == Kind.FAULT}
+    named = {
+        row: str((names and names.at(row)) or "fault")
+        for row in rows
+        if trace.kind[row] == Kind.FAULT
+    }
     ended = {state for begins, state in map(_parse_name, set(named.values())) if begins is False}
     paired: list[Episode] = []
     pending: dict[tuple[str, str], int] = {}
@@ -69,9 +78,13 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
 
 
 def _parse_name(name: str) -> tuple[bool | None, str]:
-    """Whether the fault starts a state (True), ends one (False) or does neither (None), and which state."""
+    """Whether the fault starts a state (True), ends one (False) or does neither (None), and which
+    state.
+    """
     word = name.lower().rpartition(".")[2].replace("_", "-").lstrip(":")
-    if word == "heal" or (word.endswith("partition") and not word.startswith(("start", "stop", "begin", "end"))):
+    if word == "heal" or (
+        word.endswith("partition") and not word.startswith(("start", "stop", "begin", "end"))
+    ):
         return word != "heal", "partition"
     first, _, rest = word.partition("-")
     if first in ("start", "begin", "stop", "end", "heal"):

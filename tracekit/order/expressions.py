@@ -4,26 +4,32 @@
     count(raft.role == "leader") >= 2 and not raft.term["n1"] < raft.term["n2"]
     sum(shop.stock) + in_flight(shop.items) != 100
 
-A field of a process, such as ``raft.role["n1"]``, is the last value that the process recorded, or ``None`` before the
-first. Fields are compared (``== != < <= > >=``) with literals and with each other. ``and``, ``or``, ``not`` and
-parentheses combine comparisons, and a Boolean field is a condition by itself.
+A field of a process, such as ``raft.role["n1"]``, is the last value that the process recorded, or
+``None`` before the first. Fields are compared (``== != < <= > >=``) with literals and with each
+other. ``and``, ``or``, ``not`` and parentheses combine comparisons, and a Boolean field is a
+condition by itself.
 
-``count(...)`` is the number of processes that satisfy the condition inside it, whose fields name no process. It ranges
-over the processes that ever recorded one of those fields, and is compared with an integer.
+``count(...)`` is the number of processes that satisfy the condition inside it, whose fields name no
+process. It ranges over the processes that ever recorded one of those fields, and is compared with
+an integer.
 
-Every process has the field ``up``, which is false from a recorded crash to the next restart. Other fields keep their
-values during a crash. So a live leader is ``raft.role["n1"] == "leader" and up["n1"]``, and ``count(raft.role ==
-"leader" and up) >= 2`` counts live leaders. With no other field, ``count`` ranges over all processes.
+Every process has the field ``up``, which is false from a recorded crash to the next restart. Other
+fields keep their values during a crash. So a live leader is
+``raft.role["n1"] == "leader" and up["n1"]``, and ``count(raft.role == "leader" and up) >= 2``
+counts live leaders. With no other field, ``count`` ranges over all processes.
 
-Totals combine terms with ``+``, ``-`` and integer factors, as in ``2 * in_flight("n1", "n2") - 1``. They are compared
-with an integer or with each other. A term is one of these:
+Totals combine terms with ``+``, ``-`` and integer factors, as in ``2 * in_flight("n1", "n2") - 1``.
+They are compared with an integer or with each other. A term is one of these:
 
-- ``sum(FIELD)``: the sum of the latest values at all processes. A value that is not recorded yet counts as 0.
+- ``sum(FIELD)``: the sum of the latest values at all processes. A value that is not recorded yet
+  counts as 0.
 - ``FIELD["n1"]``: the latest value at one process, which in a total is also 0 until it is recorded.
-- ``in_flight()``: the number of messages sent but not received. ``in_flight("n1", "n2")`` counts those from n1 to
-  n2. A message to several receivers counts once for each, and a duplicate counts once. One that never arrives stays
-  in flight forever, and one whose send is not recorded is never in flight.
-- ``in_flight(FIELD)``: the sum of a numeric field over the sends of those messages. A missing value counts as 0.
+- ``in_flight()``: the number of messages sent but not received. ``in_flight("n1", "n2")`` counts
+  those from n1 to n2. A message to several receivers counts once for each, and a duplicate counts
+  once. One that never arrives stays in flight forever, and one whose send is not recorded is never
+  in flight.
+- ``in_flight(FIELD)``: the sum of a numeric field over the sends of those messages. A missing value
+  counts as 0.
 """
 
 from __future__ import annotations
@@ -172,7 +178,10 @@ def parse(text: str) -> Expression:
 
 
 def parse_condition(text: str) -> Expression:
-    """Parses a condition on one process or event, whose fields name no process. Raises what `parse` raises."""
+    """Parses a condition on one process or event, whose fields name no process.
+
+    Raises what `parse` raises.
+    """
     return _read(text, lambda reader, node: reader.boolean(node, inside=True))
 
 
@@ -182,7 +191,9 @@ def parse_total(text: str) -> Total:
 
 
 def fields_of(expression: Expression) -> tuple[str, ...]:
-    """The distinct fields that an expression reads, in order of appearance, except those of messages in flight."""
+    """The distinct fields that an expression reads, in order of appearance, except those of
+    messages in flight.
+    """
     if isinstance(expression, Combination):
         names = [name for part in expression.parts for name in fields_of(part)]
     else:
@@ -193,7 +204,11 @@ def fields_of(expression: Expression) -> tuple[str, ...]:
             elif isinstance(side, Count):
                 names += fields_of(side.body)
             elif isinstance(side, Total):
-                names += [term.field for term in side.terms if term.field is not None and term.what != "in_flight"]
+                names += [
+                    term.field
+                    for term in side.terms
+                    if term.field is not None and term.what != "in_flight"
+                ]
     return tuple(dict.fromkeys(names))
 
 
@@ -211,11 +226,22 @@ def _read(text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
     except SyntaxError as error:
         if error.offset == 0:  # Python reports offset 0 if something is missing at the end.
             what = "it ends too early" if text.strip() else "it is empty"
-            raise_error(text, len(text.rstrip()), f"the expression cannot be read: {what}", want=_EXAMPLE)
+            raise_error(
+                text, len(text.rstrip()), f"the expression cannot be read: {what}", want=_EXAMPLE
+            )
         place = indent + max(0, (error.offset or 1) - 1)
-        raise_error(text, min(place, len(text)), f"the expression cannot be read: {error.msg}", want=_EXAMPLE)
+        raise_error(
+            text,
+            min(place, len(text)),
+            f"the expression cannot be read: {error.msg}",
+            want=_EXAMPLE,
+        )
     except (ValueError, RecursionError, MemoryError):
-        raise_error(text, 0, "the expression cannot be read: it is nested too deeply or has forbidden characters")
+        raise_error(
+            text,
+            0,
+            "the expression cannot be read: it is nested too deeply or has forbidden characters",
+        )
 
 
 ALONE = 'raft.role == "leader"'
@@ -233,7 +259,9 @@ class _Reader:
 
     def place(self, node: ast.AST) -> int:
         # Python's offsets count UTF-8 bytes.
-        return self.indent + len(self.line[: getattr(node, "col_offset", 0)].decode(errors="ignore"))
+        return self.indent + len(
+            self.line[: getattr(node, "col_offset", 0)].decode(errors="ignore")
+        )
 
     def refuse(self, node: ast.AST, summary: str, want: str = "") -> NoReturn:
         raise_error(self.text, self.place(node), summary, want=want or _EXAMPLE)
@@ -268,7 +296,9 @@ class _Reader:
         """Reads one comparison, or a chain such as ``1 <= count(...) <= 2``."""
         operands = [self.operand(part, inside) for part in (node.left, *node.comparators)]
         parts: list[Expression] = []
-        for left, operator, right, where in zip(operands, node.ops, operands[1:], node.comparators, strict=False):
+        for left, operator, right, where in zip(
+            operands, node.ops, operands[1:], node.comparators, strict=False
+        ):
             name = OPERATORS.get(type(operator))
             if name is None:
                 self.refuse(where, "this comparison is not supported", " ".join(OPERATORS.values()))
@@ -281,10 +311,18 @@ class _Reader:
             return self.totals(name, left, right, where)
         if isinstance(right, Count) or (isinstance(left, Literal) and isinstance(right, FieldOf)):
             left, right, name = right, left, MIRRORED[name]
-        if isinstance(left, Count) and not (isinstance(right, Literal) and type(right.value) is int):
-            self.refuse(where, "a count can only be compared with an integer", 'count(raft.role == "leader") >= 2')
+        if isinstance(left, Count) and not (
+            isinstance(right, Literal) and type(right.value) is int
+        ):
+            self.refuse(
+                where,
+                "a count can only be compared with an integer",
+                'count(raft.role == "leader") >= 2',
+            )
         if isinstance(left, Literal):
-            self.refuse(where, "this compares two constants", 'a field: raft.role["n1"] == "leader"')
+            self.refuse(
+                where, "this compares two constants", 'a field: raft.role["n1"] == "leader"'
+            )
         assert not isinstance(right, Count), "it was put to the left, or refused"
         return Comparison(name, left, right, left.at)
 
@@ -298,7 +336,9 @@ class _Reader:
         total = self.summed(left, where).plus(self.summed(right, where).times(-1))
         if not total.terms:
             self.refuse(where, "this compares two constants", "in_flight() <= 10")
-        return Comparison(name, Total(total.terms, 0, total.at), Literal(-total.constant, right.at), total.at)
+        return Comparison(
+            name, Total(total.terms, 0, total.at), Literal(-total.constant, right.at), total.at
+        )
 
     def summed(self, operand: Operand, where: ast.expr) -> Total:
         """Converts an operand to a total."""
@@ -307,10 +347,18 @@ class _Reader:
         if isinstance(operand, FieldOf):
             if operand.process is None or operand.name == UP:
                 self.refuse(where, "this cannot be added", 'a numeric field: shop.stock["n1"]')
-            return Total((Term("field", 1, operand.at, operand.name, operand.process),), 0, operand.at)
-        if isinstance(operand, Literal) and type(operand.value) is int and abs(operand.value) < MAX_NUMBER:
+            return Total(
+                (Term("field", 1, operand.at, operand.name, operand.process),), 0, operand.at
+            )
+        if (
+            isinstance(operand, Literal)
+            and type(operand.value) is int
+            and abs(operand.value) < MAX_NUMBER
+        ):
             return Total((), operand.value, operand.at)
-        return self.refuse(where, "this cannot be added", "integers, sum(...), in_flight(...), fields of a process")
+        return self.refuse(
+            where, "this cannot be added", "integers, sum(...), in_flight(...), fields of a process"
+        )
 
     def total(self, node: ast.expr) -> Total:
         """Reads a total on its own."""
@@ -330,26 +378,41 @@ class _Reader:
             right = self.total(node.right)
             if isinstance(node.op, ast.Mult):
                 if left.terms and right.terms:
-                    self.refuse(node, "a term can only be multiplied by an integer", '2 * in_flight("n1", "n2")')
+                    self.refuse(
+                        node,
+                        "a term can only be multiplied by an integer",
+                        '2 * in_flight("n1", "n2")',
+                    )
                 total = right.times(left.constant) if right.terms else left.times(right.constant)
             else:
                 total = left.plus(right if isinstance(node.op, ast.Add) else right.times(-1))
-        if any(abs(number) >= MAX_NUMBER for number in (total.constant, *(term.factor for term in total.terms))):
+        if any(
+            abs(number) >= MAX_NUMBER
+            for number in (total.constant, *(term.factor for term in total.terms))
+        ):
             self.refuse(node, "the number is too large", "2 * in_flight()")
         self.depth -= 1
         return replace(total, at=self.place(node))
 
     def operand(self, node: ast.expr, inside: bool) -> Operand:
         """Reads a field, a count, a total or a literal."""
-        if isinstance(node, ast.Constant) and isinstance(node.value, str | int | float | bool | None):
+        if isinstance(node, ast.Constant) and isinstance(
+            node.value, str | int | float | bool | None
+        ):
             return Literal(node.value, self.place(node))
-        if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.USub) and isinstance(node.operand, ast.Constant):
+        if (
+            isinstance(node, ast.UnaryOp)
+            and isinstance(node.op, ast.USub)
+            and isinstance(node.operand, ast.Constant)
+        ):
             value = node.operand.value
             if isinstance(value, int | float) and not isinstance(value, bool):
                 return Literal(-value, self.place(node))
         if isinstance(node, ast.Call):
             return self.call(node, inside)
-        arithmetic = (ast.Add, ast.Sub, ast.Mult) if isinstance(node, ast.BinOp) else (ast.UAdd, ast.USub)
+        arithmetic = (
+            (ast.Add, ast.Sub, ast.Mult) if isinstance(node, ast.BinOp) else (ast.UAdd, ast.USub)
+        )
         if isinstance(node, ast.BinOp | ast.UnaryOp) and isinstance(node.op, arithmetic):
             return self.arithmetic(node, inside)
         return self.field(node, inside)
@@ -364,7 +427,9 @@ class _Reader:
             node = node.value
         if not isinstance(node, ast.Name | ast.Attribute):
             self.refuse(
-                node, "this is not supported in an expression", "fields, literals, totals, count(...), and, or, not"
+                node,
+                "this is not supported in an expression",
+                "fields, literals, totals, count(...), and, or, not",
             )
         name = self.name(node)
         if inside and process is not None:
@@ -376,7 +441,9 @@ class _Reader:
                 self.place(node),
                 f"{name} needs a process",
                 want=f'{name}["n1"], or {counted}',
-                help="" if "." in name or name == UP else f'if this is a string, put it in quotes: "{name}"',
+                help=""
+                if "." in name or name == UP
+                else f'if this is a string, put it in quotes: "{name}"',
             )
         return FieldOf(name, process, self.place(node))
 
@@ -387,11 +454,16 @@ class _Reader:
             parts.append(node.attr)
             node = node.value
         if not isinstance(node, ast.Name):
-            self.refuse(node, "this is not supported in an expression", "a column's name: raft.role")
+            self.refuse(
+                node, "this is not supported in an expression", "a column's name: raft.role"
+            )
         return ".".join([node.id, *reversed(parts)])
 
     def call(self, node: ast.Call, inside: bool) -> Count | Total:
-        """Reads ``count(condition)``, ``sum(FIELD)`` or ``in_flight()``. Nothing else can be called."""
+        """Reads ``count(condition)``, ``sum(FIELD)`` or ``in_flight()``.
+
+        Nothing else can be called.
+        """
         name = node.func.id if isinstance(node.func, ast.Name) else ""
         if name not in ("count", "sum", "in_flight"):
             self.refuse(node, "the only functions are count(...), sum(...) and in_flight(...)")
@@ -402,7 +474,9 @@ class _Reader:
         if name == "in_flight":
             return self.in_flight(node)
         if len(node.args) != 1:
-            self.refuse(node, f"{name}(...) takes one {'condition' if name == 'count' else 'field'}")
+            self.refuse(
+                node, f"{name}(...) takes one {'condition' if name == 'count' else 'field'}"
+            )
         if name == "count":
             return Count(self.boolean(node.args[0], inside=True), self.place(node))
         return self.one(Term("sum", 1, self.place(node), self.bare(node.args[0])))
@@ -412,12 +486,16 @@ class _Reader:
         at = self.place(node)
         if not node.args:
             return self.one(Term("in_flight", 1, at))
-        names = [a.value for a in node.args if isinstance(a, ast.Constant) and isinstance(a.value, str)]
+        names = [
+            a.value for a in node.args if isinstance(a, ast.Constant) and isinstance(a.value, str)
+        ]
         if len(names) == len(node.args) == 2:
             return self.one(Term("in_flight", 1, at, channel=(names[0], names[1])))
         if len(node.args) != 1 or names:
             self.refuse(
-                node, "in_flight(...) takes no arguments, a field, or a sender and a receiver", 'in_flight("n1", "n2")'
+                node,
+                "in_flight(...) takes no arguments, a field, or a sender and a receiver",
+                'in_flight("n1", "n2")',
             )
         return self.one(Term("in_flight", 1, at, self.bare(node.args[0])))
 

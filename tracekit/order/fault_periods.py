@@ -17,15 +17,19 @@ MAX_FAULTS = 100_000
 MOMENTARY = ("fault.drop", "fault.promote", "fault.clock-step", "fault.disk-loss")
 """The faults that are over at once."""
 CONDITIONS = ("fault.loss", "fault.duplication", "fault.reordering", "fault.clock-drift")
-"""These describe the network and the clocks of a whole run. The vocabulary's other faults last until they are ended."""
+"""These describe the network and the clocks of a whole run. The vocabulary's other faults last
+until they are ended."""
 ENDED_BY = {"kill": ("start", "restart"), "pause": ("resume",)}
-"""Jepsen's faults whose ends have names of their own. After a kill, ``start`` does not start a fault."""
+"""Jepsen's faults whose ends have names of their own. After a kill, ``start`` does not start a
+fault."""
 
 
 def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
-    """Returns the starts and ends of the periods in which some fault lasted, ascending and without overlaps.
+    """Returns the starts and ends of the periods in which some fault lasted, ascending and without
+    overlaps.
 
-    There are none if the faults cannot be placed in time. A client's crash is not a fault of the system.
+    There are none if the faults cannot be placed in time. A client's crash is not a fault of the
+    system.
 
     clock: a column, or None for the order of the rows.
     """
@@ -45,7 +49,9 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
     if not lasting:
         return none
     starts = np.array([times[episode.start] for episode in lasting], np.int64)
-    ends = np.array([NEVER if episode.end is None else times[episode.end] for episode in lasting], np.int64)
+    ends = np.array(
+        [NEVER if episode.end is None else times[episode.end] for episode in lasting], np.int64
+    )
     reach = np.maximum.accumulate(ends)
     is_first = np.append(True, starts[1:] > reach[:-1])
     return starts[is_first], reach[np.append(is_first[1:], True)]
@@ -54,7 +60,9 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
 def _lasting(paired: Sequence[Episode]) -> list[Episode]:
     """Returns the episodes that take time, in the order of their starts."""
     names = {episode.name for episode in paired}
-    enders = {end: name for name in names & ENDED_BY.keys() for end in ENDED_BY[name] if end in names}
+    enders = {
+        end: name for name in names & ENDED_BY.keys() for end in ENDED_BY[name] if end in names
+    }
     if "stop" in names:
         enders.pop("start", None)
     lasting: list[Episode] = []

@@ -1,15 +1,16 @@
-"""Happens-before (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 1978).
+"""Happens-before (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM
+1978).
 
-A vector clock for every event would take n x p memory. So only matched receives store a vector, and every event points
-to the last receive at or before it in its process. The i-th event of process P precedes an event f of another process
-if the vector of f's last receive counts more than i events of P (Fidge 1988, Mattern 1989; direct dependency: Fowler &
-Zwaenepoel 1990).
+A vector clock for every event would take n x p memory. So only matched receives store a vector, and
+every event points to the last receive at or before it in its process. The i-th event of process P
+precedes an event f of another process if the vector of f's last receive counts more than i events
+of P (Fidge 1988, Mattern 1989; direct dependency: Fowler & Zwaenepoel 1990).
 
-The vectors are computed on first use. If they would be too large, only the requested components are computed, since a
-trace with one process per request may have 100,000 processes.
+The vectors are computed on first use. If they would be too large, only the requested components are
+computed, since a trace with one process per request may have 100,000 processes.
 
-If no event has a message id but vector clocks are recorded, the order is `recovered` from those. A receive is then any
-event that learned of other processes' events, and it may have several senders.
+If no event has a message id but vector clocks are recorded, the order is `recovered` from those. A
+receive is then any event that learned of other processes' events, and it may have several senders.
 """
 
 from __future__ import annotations
@@ -54,7 +55,8 @@ class Edges:
 
     Attributes
     ----------
-    sources, targets: int64, shape (m,): the rows of the sends and receives, in the order of `HappensBefore.receives`.
+    sources, targets: int64, shape (m,): the rows of the sends and receives, in the order of
+        `HappensBefore.receives`.
     origin: int8, shape (m,): the `Origin` of each edge.
     """
 
@@ -68,15 +70,19 @@ class Edges:
 
 @immutable
 class HappensBefore:
-    """The strict partial order over the events of one trace. Methods take rows, singly or as arrays.
+    """The strict partial order over the events of one trace.
+
+    Methods take rows, singly or as arrays.
 
     Fault events are outside the order: they precede nothing, and nothing precedes them.
 
     Attributes
     ----------
-    receives: int64, shape (r,): the rows of the receives that have a sender, sorted by process and program order.
+    receives: int64, shape (r,): the rows of the receives that have a sender, sorted by process and
+        program order.
     starts: int64, shape (processes + 1,): where each process begins in `receives`.
-    last_receive: int32, shape (n,): for each event, the index of its process's last receive at or before it, or -1.
+    last_receive: int32, shape (n,): for each event, the index of its process's last receive at or
+        before it, or -1.
     recovered: what the recorded vector clocks say, if the order comes from them.
     """
 
@@ -93,13 +99,23 @@ class HappensBefore:
 
     @classmethod
     def of(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
-        """Builds the order in O(n), or from recorded vectors in O(n p) time and O(r p) memory for r receives.
+        """Builds the order in O(n), or from recorded vectors in O(n p) time and O(r p) memory for r
+        receives.
 
-        Message ids win if any is recorded. Recorded vectors are then checked (clock.vector) instead of trusted.
+        Message ids win if any is recorded. Recorded vectors are then checked (clock.vector) instead
+        of trusted.
         """
         if trace.components and trace.lists("vclock") is not None and not messages.identified:
             recovered = recover(trace, program)
-            return cls(trace, program, messages, recovered.joins, recovered.starts, recovered.last_join, recovered)
+            return cls(
+                trace,
+                program,
+                messages,
+                recovered.joins,
+                recovered.starts,
+                recovered.last_join,
+                recovered,
+            )
         return cls.of_messages(trace, program, messages)
 
     @classmethod
@@ -117,16 +133,22 @@ class HappensBefore:
 
     @cached_property
     def ordered(self) -> NDArray[np.int64]:
-        """Shape (processes,): each process's first receive that a cycle keeps from being ordered."""
+        """Shape (processes,): each process's first receive that a cycle keeps from being
+        ordered.
+        """
         # If every edge points down the file, there is no cycle.
         if self.recovered is not None or (self.program.in_file_order and self.messages.sent_above):
             return self.starts[1:]
         unordered = np.append(np.flatnonzero(self.clocks == 0), len(self.receives))
-        first: Rows = np.minimum(unordered[np.searchsorted(unordered, self.starts[:-1])], self.starts[1:])
+        first: Rows = np.minimum(
+            unordered[np.searchsorted(unordered, self.starts[:-1])], self.starts[1:]
+        )
         return first
 
     def _components(self, processes: Rows) -> NDArray[np.int32]:
-        """Shape (r, k + 1): each receive's vector for k processes, followed by its Lamport timestamp. O(r k)."""
+        """Shape (r, k + 1): each receive's vector for k processes, followed by its Lamport
+        timestamp. O(r k).
+        """
         column = np.full(len(self.trace.processes), -1, np.int32)
         column[processes] = np.arange(len(processes))
         vectors = np.zeros((len(self.receives), len(processes) + 1), np.int32)
@@ -145,7 +167,9 @@ class HappensBefore:
 
     @cached_property
     def vectors(self) -> NDArray[np.int32]:
-        """Shape (r, processes + 1): each receive's vector, followed by its Lamport timestamp. O(r p).
+        """Shape (r, processes + 1): each receive's vector, followed by its Lamport timestamp.
+
+        O(r p).
 
         Raises
         ------
@@ -155,16 +179,23 @@ class HappensBefore:
             return self.recovered.vectors
         processes = len(self.trace.processes)
         if len(self.receives) * processes > min(MAX_COMPONENTS, installed() // 8):
-            raise MemoryError(f"vector clocks of {processes:,} processes at {len(self.receives):,} receives")
+            raise MemoryError(
+                f"vector clocks of {processes:,} processes at {len(self.receives):,} receives"
+            )
         return self._components(np.arange(processes))
 
     @property
     def _wide(self) -> bool:
         """Whether the full vectors are too large to compute for a question about a few events."""
-        return self.recovered is None and len(self.receives) * len(self.trace.processes) > MAX_HELD_COMPONENTS
+        return (
+            self.recovered is None
+            and len(self.receives) * len(self.trace.processes) > MAX_HELD_COMPONENTS
+        )
 
     def _known(self, receive: Rows, process: Rows) -> Rows:
-        """For each pair of a receive and a process, the number of that process's events in the receive's past."""
+        """For each pair of a receive and a process, the number of that process's events in the
+        receive's past.
+        """
         if not self._wide:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
@@ -176,15 +207,18 @@ class HappensBefore:
         width = max(1, MAX_HELD_COMPONENTS // len(self.receives))
         for start in range(0, len(asked), width):
             here = (which >= start) & (which < start + width)
-            counts[here] = self._components(asked[start : start + width])[receive[here], which[here] - start]
+            counts[here] = self._components(asked[start : start + width])[
+                receive[here], which[here] - start
+            ]
         return counts
 
     @cached_property
     def unordered(self) -> Rows:
         """The rows of the events whose past at other processes is unknown.
 
-        They lie on or after a cycle of messages. If the order is recovered from vectors, they have no vector or one
-        that contradicts others. What `precedes` says about them is true, but may be incomplete.
+        They lie on or after a cycle of messages. If the order is recovered from vectors, they have
+        no vector or one that contradicts others. What `precedes` says about them is true, but may
+        be incomplete.
         """
         return np.flatnonzero(self._unordered)
 
@@ -198,7 +232,9 @@ class HappensBefore:
 
     @cached_property
     def words(self) -> Statement:
-        """Says where the order comes from: ``order: message ids`` or ``order: vector clocks (...)``."""
+        """Says where the order comes from: ``order: message ids`` or
+        ``order: vector clocks (...)``.
+        """
         return Statement(Assumed.ORDER, f"order: {self._describe_edges()}")
 
     def _describe_edges(self) -> str:
@@ -208,20 +244,31 @@ class HappensBefore:
         if not len(self.receives):
             why = "no message has both a recorded send and a recorded receipt"
             if doubtful:
-                why = f"{count(doubtful, 'message event')} could not be matched, because earlier ones may be missing"
+                why = (
+                    f"{count(doubtful, 'message event')} could not be matched, "
+                    "because earlier ones may be missing"
+                )
             return f"within processes only ({why})"
-        unknown = int(np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0)))
+        unknown = int(
+            np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0))
+        )
         if self.messages.origin is Origin.STAMPED:
             unmatched = f" ({count(unknown, 'receive')} without a unique send)" if unknown else ""
             return f"the timestamps that messages carried{unmatched}"
         if self.messages.identified:
-            return "message ids" + (f" ({unknown:,} receives have no recorded send)" if unknown else "")
-        left_out = f"; {doubtful:,} left out, because earlier ones may be missing" if doubtful else ""
+            return "message ids" + (
+                f" ({unknown:,} receives have no recorded send)" if unknown else ""
+            )
+        left_out = (
+            f"; {doubtful:,} left out, because earlier ones may be missing" if doubtful else ""
+        )
         return f"k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
 
     @cached_property
     def _sources(self) -> tuple[Rows, Rows]:
-        """The rows of the senders, sorted by receive, and where each receive begins in them (receives + 1 offsets)."""
+        """The rows of the senders, sorted by receive, and where each receive begins in them
+        (receives + 1 offsets).
+        """
         if self.recovered is not None:
             return self.recovered.sources, self.recovered.source_starts
         return self.messages.send_of[self.receives], np.arange(len(self.receives) + 1)
@@ -242,7 +289,10 @@ class HappensBefore:
         return self.messages.origin if self.recovered is None else Origin.CAUSAL
 
     def precedes(self, first: Any, second: Any) -> NDArray[np.bool_]:
-        """Whether `first` happens strictly before `second`, elementwise. O(1) per pair once the vectors exist."""
+        """Whether `first` happens strictly before `second`, elementwise.
+
+        O(1) per pair once the vectors exist.
+        """
         first = np.asarray(first)
         second = np.asarray(second)
         p = self.trace.process
@@ -261,13 +311,15 @@ class HappensBefore:
     def concurrent(self, first: Any, second: Any) -> NDArray[np.bool_]:
         """Whether two events are distinct and neither precedes the other, elementwise.
 
-        It is false for events of different processes if one is `unordered`, since then it is unknown. A fault is
-        concurrent with everything.
+        It is false for events of different processes if one is `unordered`, since then it is
+        unknown. A fault is concurrent with everything.
         """
         first = np.asarray(first)
         second = np.asarray(second)
         fault = self.trace.kind == Kind.FAULT
-        unknown = (self._unordered[first] | self._unordered[second]) & ~(fault[first] | fault[second])
+        unknown = (self._unordered[first] | self._unordered[second]) & ~(
+            fault[first] | fault[second]
+        )
         apart: NDArray[np.bool_] = (first != second) & ~unknown
         return apart & ~self.precedes(first, second) & ~self.precedes(second, first)
 
@@ -285,7 +337,13 @@ class HappensBefore:
             sends = self._sources[0]
             for k in np.flatnonzero(known):
                 run.frontier(
-                    rows[k], sends, self.starts, self.trace.process, self.program.index, self.last_receive, out[k]
+                    rows[k],
+                    sends,
+                    self.starts,
+                    self.trace.process,
+                    self.program.index,
+                    self.last_receive,
+                    out[k],
                 )
         else:
             out[known] = self.vectors[receive[known], :-1]
@@ -293,7 +351,8 @@ class HappensBefore:
         return out
 
     def lamport(self, rows: Any) -> NDArray[np.int64]:
-        """The Lamport timestamp of each row: the length of the longest causal chain that ends in it.
+        """The Lamport timestamp of each row: the length of the longest causal chain that ends in
+        it.
 
         It starts at 1, and is 0 for faults and for events on or after a cycle.
         """
@@ -310,7 +369,9 @@ class HappensBefore:
         return np.where(hidden | fault, 0, clock)
 
     def past(self, row: int) -> Rows:
-        """The rows of all events that happen before one event, sorted by process and program order. O(size).
+        """The rows of all events that happen before one event, sorted by process and program order.
+
+        O(size).
 
         `linearized` sorts them causally, and `frontiers` counts them in O(processes).
         """
@@ -319,7 +380,10 @@ class HappensBefore:
         return self._between(np.zeros(len(frontier), np.int64), frontier)
 
     def future(self, row: int) -> Rows:
-        """The rows of all events that happen after one event, sorted by process and program order. O(size + r)."""
+        """The rows of all events that happen after one event, sorted by process and program order.
+
+        O(size + r).
+        """
         own = int(self.trace.process[row])
         place = int(self.program.index[row])
         high = np.diff(self.program.starts)
@@ -330,13 +394,16 @@ class HappensBefore:
         return self._between(low, high)
 
     def _between(self, low: NDArray[np.int64], high: NDArray[np.int64]) -> Rows:
-        """The rows of each process's events from position `low` up to but excluding `high`, without faults."""
+        """The rows of each process's events from position `low` up to but excluding `high`, without
+        faults.
+        """
         parts = [self.program.of_process(p)[low[p] : high[p]] for p in range(len(low))]
         rows = np.concatenate([np.empty(0, np.int64), *parts])
         return rows[self.trace.kind[rows] != Kind.FAULT] if self._faults else rows
 
     def linearized(self, rows: Any) -> Rows:
-        """Sorts rows in an order that respects happens-before: by Lamport timestamp, then by process. O(k log k).
+        """Sorts rows in an order that respects happens-before: by Lamport timestamp, then by
+        process. O(k log k).
 
         Events on or after a cycle come last, in program order.
         """
@@ -350,10 +417,11 @@ class HappensBefore:
         return bool((self.trace.kind == Kind.FAULT).any())
 
     def path(self, first: int, second: int) -> Rows:
-        """The rows of a causal chain with the fewest messages from one event to another; empty if there is none.
+        """The rows of a causal chain with the fewest messages from one event to another; empty if
+        there is none.
 
-        The chain has both events and the send and receive of each message. Steps within a process are implied. It takes
-        O(messages between them) for each message of the chain.
+        The chain has both events and the send and receive of each message. Steps within a process
+        are implied. It takes O(messages between them) for each message of the chain.
         """
         if not bool(self.precedes(first, second)):
             return np.empty(0, np.int64)
@@ -363,7 +431,9 @@ class HappensBefore:
         return self._fewest_messages(int(first), int(second), receives, sends)
 
     def _edges_between(self, first: int, second: int) -> tuple[Rows, Rows]:
-        """The receives at or before `second` whose sends are at or after `first`, and those sends."""
+        """The receives at or before `second` whose sends are at or after `first`, and those
+        sends.
+        """
         edges = self.edges()
         frontier = self.frontiers(second)[0]
         early = self.program.index[edges.targets] < frontier[self.trace.process[edges.targets]]
@@ -377,14 +447,18 @@ class HappensBefore:
         process = self.trace.process
         index = self.program.index
         levels = [
-            (np.flatnonzero((process[sends] == process[first]) & (index[sends] >= index[first])), np.empty(0, np.int64))
+            (
+                np.flatnonzero((process[sends] == process[first]) & (index[sends] >= index[first])),
+                np.empty(0, np.int64),
+            )
         ]
         seen = np.zeros(len(receives), np.bool_)
         seen[levels[0][0]] = True
         while True:
             current = levels[-1][0]
             arrived = current[
-                (process[receives[current]] == process[second]) & (index[receives[current]] <= index[second])
+                (process[receives[current]] == process[second])
+                & (index[receives[current]] <= index[second])
             ]
             if len(arrived):
                 break
@@ -416,13 +490,18 @@ class HappensBefore:
     def reason(self, first: int, second: int) -> str:
         """Describes how two events are related.
 
-        If the first precedes the second: ``message 207``, ``same process``, ``causal (vector clock)`` or ``happens
-        before``. Otherwise: ``after``, ``concurrent`` or ``order unknown``.
+        If the first precedes the second: ``message 207``, ``same process``,
+        ``causal (vector clock)`` or ``happens before``. Otherwise: ``after``, ``concurrent`` or
+        ``order unknown``.
         """
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
-            return SAME_PROCESS if self.trace.process[first] == self.trace.process[second] else HAPPENS_BEFORE
+            return (
+                SAME_PROCESS
+                if self.trace.process[first] == self.trace.process[second]
+                else HAPPENS_BEFORE
+            )
         if bool(self.precedes(second, first)):
             return "after"
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
@@ -451,10 +530,11 @@ class HappensBefore:
 
     @cached_property
     def cycles(self) -> tuple[Rows, ...]:
-        """Cycles that share no process, as rows: each waiting receive, followed by the send that it needs.
+        """Cycles that share no process, as rows: each waiting receive, followed by the send that it
+        needs.
 
-        A cycle that lies after another is not reported separately. No real execution has a cycle, so one means that ids
-        or program order were recorded wrongly. O(processes).
+        A cycle that lies after another is not reported separately. No real execution has a cycle,
+        so one means that ids or program order were recorded wrongly. O(processes).
         """
         cycles: list[Rows] = []
         walk_of: dict[int, int] = {}
@@ -474,7 +554,10 @@ class HappensBefore:
         return tuple(cycles)
 
     def to_networkx(self) -> nx.DiGraph[str]:
-        """A graph of named events whose edges have a reason, such as ``message 207``. Use it for small traces."""
+        """A graph of named events whose edges have a reason, such as ``message 207``.
+
+        Use it for small traces.
+        """
         import networkx as nx
 
         graph: nx.DiGraph[str] = nx.DiGraph()
@@ -483,7 +566,9 @@ class HappensBefore:
         for p in range(len(self.trace.processes)):
             rows = self.program.of_process(p)
             rows = rows[self.trace.kind[rows] != Kind.FAULT].tolist()
-            graph.add_edges_from((names[a], names[b], {"reason": "same process"}) for a, b in pairwise(rows))
+            graph.add_edges_from(
+                (names[a], names[b], {"reason": "same process"}) for a, b in pairwise(rows)
+            )
         edges = self.edges()
         for send, receive in zip(edges.sources.tolist(), edges.targets.tolist(), strict=True):
             graph.add_edge(names[send], names[receive], reason=str(self._edge_reason(receive)))

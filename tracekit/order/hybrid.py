@@ -1,8 +1,8 @@
 """Validates hybrid logical clocks against happens-before. They are never used as evidence of order.
 
-A timestamp is a pair (l, c), compared lexicographically. l is the largest physical time that the process has heard of,
-and c counts the events that share it (Kulkarni, Demirbas, Madappa, Avva and Leone, "Logical Physical Clocks", OPODIS
-2014).
+A timestamp is a pair (l, c), compared lexicographically. l is the largest physical time that the
+process has heard of, and c counts the events that share it (Kulkarni, Demirbas, Madappa, Avva and
+Leone, "Logical Physical Clocks", OPODIS 2014).
 """
 
 from __future__ import annotations
@@ -28,11 +28,13 @@ class HybridError(IntEnum):
     AHEAD = 3
     """l exceeds that reading and every earlier l, so no clock has shown it."""
     WRONG_COUNT = 4
-    """c is wrong. It must be one more than the largest earlier c with the same l, or 0 for a new l."""
+    """c is wrong. It must be one more than the largest earlier c with the same l, or 0 for a new
+    l."""
 
 
 def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, present: Bool) -> Int64:
-    """Shape (n,): the row with the largest timestamp among each event's predecessor and senders, or -1.
+    """Shape (n,): the row with the largest timestamp among each event's predecessor and senders, or
+    -1.
 
     O(n), plus O(edges log edges) if events can have several senders.
 
@@ -76,14 +78,16 @@ def hybrid_errors(
 ) -> NDArray[np.int8]:
     """Shape (n,): the first `HybridError` that applies to each event's timestamp. O(n).
 
-    An event is compared only with its largest cause, so each error is reported where it arises. A process's first
-    timestamp may have any count.
+    An event is compared only with its largest cause, so each error is reported where it arises. A
+    process's first timestamp may have any count.
 
     Parameters
     ----------
     cause: shape (n,): the result of `largest_causes`.
-    physical, logical, present: shape (n,): as for `largest_causes`, with l in the unit of `reading`.
-    reading, readable: shape (n,): the process's physical clock at each event, and whether it is known.
+    physical, logical, present: shape (n,): as for `largest_causes`, with l in the unit of
+        `reading`.
+    reading, readable: shape (n,): the process's physical clock at each event, and whether it is
+        known.
     """
     errors = np.zeros(len(present), np.int8)
     has = present & (cause >= 0)

@@ -19,8 +19,10 @@ class Flights:
     Attributes
     ----------
     sends: int64, shape (m,): the row of the send.
-    receives: int64, shape (m,): the row of the receiver's first receive; -1 if the message never arrived.
-    receivers: int64, shape (m,): the receiving process; -1 if the message never arrived and names none.
+    receives: int64, shape (m,): the row of the receiver's first receive; -1 if the message never
+        arrived.
+    receivers: int64, shape (m,): the receiving process; -1 if the message never arrived and names
+        none.
     doubt: why the list may be incomplete or wrong; empty if it is certain.
     """
 
@@ -33,8 +35,8 @@ class Flights:
 def flights(order: HappensBefore) -> Flights:
     """Lists the messages. O(n), or O(m log m) for duplicates.
 
-    A message that a process resends with the same id to the same receiver counts once, from its first send to its first
-    receive.
+    A message that a process resends with the same id to the same receiver counts once, from its
+    first send to its first receive.
     """
     trace = order.trace
     messages = order.messages
@@ -45,12 +47,18 @@ def flights(order: HappensBefore) -> Flights:
     joined[messages.send_of[messages.send_of >= 0]] = True
     lost = np.flatnonzero((trace.kind == Kind.SEND) & ~joined)
     peer = trace.get("peer")
-    to = np.full(len(trace), -1, np.int64) if peer is None else trace.process_codes(peer).astype(np.int64)
+    to = (
+        np.full(len(trace), -1, np.int64)
+        if peer is None
+        else trace.process_codes(peer).astype(np.int64)
+    )
     lost = np.setdiff1d(lost, _sent_again(order, to), assume_unique=True)
     return Flights(
         np.concatenate([messages.send_of[receives], lost]),
         np.concatenate([receives, np.full(len(lost), -1)]),
-        np.concatenate([trace.process[receives].astype(np.int64), np.where(to[lost] >= 0, to[lost], -1)]),
+        np.concatenate(
+            [trace.process[receives].astype(np.int64), np.where(to[lost] >= 0, to[lost], -1)]
+        ),
         _doubt(order, messages),
     )
 
@@ -62,7 +70,9 @@ def _sent_again(order: HappensBefore, to: Int64) -> Int64:
     rows = messages.sends
     times = np.bincount(messages.identity[rows], minlength=1)
     rows = rows[times[messages.identity[rows]] > 1]
-    rows = rows[order_by(messages.identity[rows], process[rows], to[rows], order.program.index[rows])]
+    rows = rows[
+        order_by(messages.identity[rows], process[rows], to[rows], order.program.index[rows])
+    ]
     first = rows[:-1]
     second = rows[1:]
     same = messages.identity[first] == messages.identity[second]
@@ -80,7 +90,8 @@ def _doubt(order: HappensBefore, messages: Messages) -> str:
         first = order.trace.event(int(messages.ambiguous[0]))
         count = len(messages.ambiguous)
         return Statement(
-            Why.AMBIGUOUS, f"{count:,} receives have a message id that several processes sent (first: {first})"
+            Why.AMBIGUOUS,
+            f"{count:,} receives have a message id that several processes sent (first: {first})",
         )
     if messages.origin is Origin.DECLARED:
         nameless = np.flatnonzero(ends & (messages.identity < 0))
@@ -88,5 +99,8 @@ def _doubt(order: HappensBefore, messages: Messages) -> str:
         nameless = np.flatnonzero((kind == Kind.RECEIVE) & (messages.send_of < 0))
     if len(nameless):
         first = order.trace.event(int(nameless[0]))
-        return Statement(Why.FIELD_MISSING, f"{len(nameless):,} sends or receives have no message id (first: {first})")
+        return Statement(
+            Why.FIELD_MISSING,
+            f"{len(nameless):,} sends or receives have no message id (first: {first})",
+        )
     return ""

@@ -28,7 +28,8 @@ class Origin(IntEnum):
     DECLARED = 0
     """Both events carry the same message id."""
     MATCHED = 1
-    """They are the k-th send and the k-th receive on a channel that is declared FIFO and reliable."""
+    """They are the k-th send and the k-th receive on a channel that is declared FIFO and
+    reliable."""
     CAUSAL = 2
     """The edge is inferred from recorded vector clocks."""
     STAMPED = 3
@@ -37,16 +38,19 @@ class Origin(IntEnum):
 
 @immutable
 class Messages:
-    """The sends and receives of one trace, matched by message id, by position or by carried timestamp.
+    """The sends and receives of one trace, matched by message id, by position or by carried
+    timestamp.
 
     Attributes
     ----------
-    send_of: int64, shape (n,): the row of each receive's send; -1 for unmatched receives and all other events.
+    send_of: int64, shape (n,): the row of each receive's send; -1 for unmatched receives and all
+        other events.
     identity: int64, shape (n,): dense message ids; -1 for rows without one.
     ambiguous: the rows of receives whose id several processes sent, so that their send is unknown.
     resent: the rows of receives whose id one process sent several times.
     origin: how receives were matched.
-    doubtful: how many sends and receives were not matched by position, because earlier ones may be missing.
+    doubtful: how many sends and receives were not matched by position, because earlier ones may be
+        missing.
     """
 
     trace: Trace
@@ -64,7 +68,9 @@ class Messages:
             return True
         whole = self.trace.whole
         ids = whole.get("message") if whole is not self.trace and "message" in self.trace else None
-        return ids is not None and bool((ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any())
+        return ids is not None and bool(
+            (ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any()
+        )
 
     @cached_property
     def receives(self) -> NDArray[np.int64]:
@@ -79,13 +85,17 @@ class Messages:
     @cached_property
     def sent_above(self) -> bool:
         """Whether the file lists every matched send before its receives."""
-        rows = self.receives if self.origin is Origin.DECLARED else np.flatnonzero(self.send_of >= 0)
+        rows = (
+            self.receives if self.origin is Origin.DECLARED else np.flatnonzero(self.send_of >= 0)
+        )
         return bool((self.send_of[rows] < rows).all())
 
     @cached_property
     def nameless(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
         """The rows of the sends, and of the receives, that have no message id."""
-        return self._without_id(Kind.SEND, len(self.sends)), self._without_id(Kind.RECEIVE, len(self.receives))
+        return self._without_id(Kind.SEND, len(self.sends)), self._without_id(
+            Kind.RECEIVE, len(self.receives)
+        )
 
     def _without_id(self, kind: Kind, named: int) -> NDArray[np.int64]:
         of_kind = self.trace.kind == kind
@@ -101,8 +111,11 @@ class Messages:
     @cached_property
     def undelivered(self) -> NDArray[np.int64]:
         """The rows of sends without a receive. They were lost, or still in flight at the end."""
-        received = np.zeros(len(self.trace) + 1, np.bool_)  # The last one takes the -1 of unmatched events.
-        received[self.send_of[self.receives] if self.origin is Origin.DECLARED else self.send_of] = True
+        # The last one takes the -1 of unmatched events.
+        received = np.zeros(len(self.trace) + 1, np.bool_)
+        received[
+            self.send_of[self.receives] if self.origin is Origin.DECLARED else self.send_of
+        ] = True
         if len(self.ambiguous):
             maybe = isin(self.identity[self.sends], self.identity[self.ambiguous])
             received[self.sends[maybe]] = True
@@ -129,7 +142,9 @@ class Messages:
 
     @cached_property
     def uncertain(self) -> NDArray[np.int64]:
-        """The rows of receives that could belong to any of several sends by one process. O(m log m).
+        """The rows of receives that could belong to any of several sends by one process.
+
+        O(m log m).
 
         `send_of` gives the earliest of them, which is right for ordering but not for timing.
         """
@@ -137,9 +152,15 @@ class Messages:
         if not len(rows):
             return rows
         peer = self.trace.get("peer")
-        to = self.trace.process_codes(peer) if peer is not None else np.full(len(self.trace), -1, np.int32)
+        to = (
+            self.trace.process_codes(peer)
+            if peer is not None
+            else np.full(len(self.trace), -1, np.int32)
+        )
         wide = len(self.trace.processes) + 2
-        codes, counts = np.unique(self.identity[self.sends] * wide + to[self.sends] + 2, return_counts=True)
+        codes, counts = np.unique(
+            self.identity[self.sends] * wide + to[self.sends] + 2, return_counts=True
+        )
         possible = np.zeros(len(rows), np.int64)
         for receiver in (self.trace.process[rows].astype(np.int64), np.full(len(rows), -1)):
             key = self.identity[rows] * wide + receiver + 2
@@ -158,11 +179,13 @@ class Messages:
 def match(trace: Trace, program: ProgramOrder) -> Messages:
     """Matches receives to sends by message id. O(n), or O(m log m) for m messages without ids.
 
-    If no row has an id and channels are declared FIFO and reliable, it matches the k-th send with the k-th receive
-    between two processes. Failing that, it uses the timestamps that messages carried.
+    If no row has an id and channels are declared FIFO and reliable, it matches the k-th send with
+    the k-th receive between two processes. Failing that, it uses the timestamps that messages
+    carried.
 
-    A resent message is matched to its earliest send that fits the receiver, since that send came first whichever copy
-    arrived. An id that several processes sent is ambiguous and matches nothing.
+    A resent message is matched to its earliest send that fits the receiver, since that send came
+    first whichever copy arrived. An id that several processes sent is ambiguous and matches
+    nothing.
     """
     n = len(trace)
     if "message" not in trace:
@@ -177,7 +200,10 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
     loops = kernels("order", work=n)
     loops.matching(trace.kind, trace.process, program.index, identity, send, state)
     send_of = np.empty(n, np.int64)
-    parallel_map(lambda rows: loops.delivered(trace.kind[rows], identity[rows], send, state, send_of[rows]), slices(n))
+    parallel_map(
+        lambda rows: loops.delivered(trace.kind[rows], identity[rows], send, state, send_of[rows]),
+        slices(n),
+    )
     ambiguous = resent = np.empty(0, np.int64)
     if state.any():
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & (identity >= 0))
@@ -189,7 +215,9 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
 
 
 def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
-    """Dense non-negative message ids, with -1 for a missing one, and an upper bound on their number."""
+    """Dense non-negative message ids, with -1 for a missing one, and an upper bound on their
+    number.
+    """
     if column is None:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
@@ -202,9 +230,12 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     low = int(min(low for low, _ in extents))
     high = int(max(high for _, high in extents))
     if high - low < 4 * n + 1024:
-        parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
+        parallel_map(
+            lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n)
+        )
         return dense, max(high - low + 1, 0)
-    # Only the ids far below the highest are sorted. In a window of a long run, those are a few old messages.
+    # Only the ids far below the highest are sorted. In a window of a long run, those are a few old
+    # messages.
     low = max(low, high - 3 * n)
     parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
     far = np.flatnonzero(column.present & (values < low))
@@ -223,9 +254,11 @@ def _prefer_addressed(
     receives: NDArray[np.int64],
     send_of: NDArray[np.int64],
 ) -> None:
-    """Matches each receive of a resent id to the earliest send addressed to its process or to nobody in particular.
+    """Matches each receive of a resent id to the earliest send addressed to its process or to
+    nobody in particular.
 
-    Any of those sends may have arrived, so whatever precedes the earliest also precedes the receive.
+    Any of those sends may have arrived, so whatever precedes the earliest also precedes the
+    receive.
     """
     peer = trace.get("peer")
     if peer is None or not len(receives):
@@ -252,14 +285,19 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
 
     send_of = find_sends(trace)
     none = np.empty(0, np.int64)
-    return None if send_of is None else Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
+    return (
+        None
+        if send_of is None
+        else Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
+    )
 
 
 def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
-    """Matches the k-th send to the k-th receive on each channel, which loses, repeats and reorders nothing.
+    """Matches the k-th send to the k-th receive on each channel, which loses, repeats and reorders
+    nothing.
 
-    Events without a known peer match nothing. Nor do those whose position is unknown because earlier events of their
-    process may be missing.
+    Events without a known peer match nothing. Nor do those whose position is unknown because
+    earlier events of their process may be missing.
     """
     n = len(trace)
     processes = len(trace.processes)
@@ -275,21 +313,30 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
         rows = rows[known]
         sends = rows[trace.kind[rows] == Kind.SEND]
         receives = rows[trace.kind[rows] == Kind.RECEIVE]
-        sends, sent = _number_on_channel(sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n)
-        receives, received = _number_on_channel(receives, codes[receives] * processes + trace.process[receives], n)
+        sends, sent = _number_on_channel(
+            sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n
+        )
+        receives, received = _number_on_channel(
+            receives, codes[receives] * processes + trace.process[receives], n
+        )
         _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
         send_of[receives[there]] = sends[here]
     return Messages(trace, send_of, np.full(n, -1, np.int64), none, none, Origin.MATCHED, doubtful)
 
 
 def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Shape (processes,): the length of each process's prefix in which no message event can be missing.
+    """Shape (processes,): the length of each process's prefix in which no message event can be
+    missing.
 
-    Events may be missing before a start that is declared unrecorded, in a gap in `seq`, or among skipped rows. A send
-    or receive without a peer, and a sequence number used twice, also end the prefix.
+    Events may be missing before a start that is declared unrecorded, in a gap in `seq`, or among
+    skipped rows. A send or receive without a peer, and a sequence number used twice, also end the
+    prefix.
     """
     until = np.diff(program.starts)
-    if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")) or trace.set_aside.losses.count:
+    if (
+        trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer"))
+        or trace.set_aside.losses.count
+    ):
         return np.zeros_like(until)
     rows = program.rows
     step = program.steps(trace)
@@ -305,7 +352,9 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
 def _number_on_channel(
     rows: NDArray[np.int64], channel: NDArray[np.int64], n: int
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """Sorts rows by channel, and gives each one number that encodes its channel and its position there."""
+    """Sorts rows by channel, and gives each one number that encodes its channel and its position
+    there.
+    """
     order = order_by(channel)
     channel = channel[order]
     return rows[order], channel * n + np.arange(len(channel)) - np.searchsorted(channel, channel)

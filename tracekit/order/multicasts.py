@@ -1,4 +1,7 @@
-"""Recognizes a multicast that is logged as one send for each addressee. All those sends are one event."""
+"""Recognizes a multicast that is logged as one send for each addressee.
+
+All those sends are one event.
+"""
 
 from __future__ import annotations
 
@@ -10,11 +13,14 @@ from tracekit.trace.trace import Trace
 
 
 def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]:
-    """Returns the sends that continue a multicast, and for each the first send of that multicast. O(k log k).
+    """Returns the sends that continue a multicast, and for each the first send of that multicast.
+
+    O(k log k).
 
     A send continues one if it directly follows a send with the same name, and has a new addressee.
 
-    rows, before: the events that have the same timestamp or message id as their process's previous one, and that one.
+    rows, before: the events that have the same timestamp or message id as their process's previous
+        one, and that one.
     """
     peer = trace.get("peer")
     if peer is None:
@@ -29,15 +35,19 @@ def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]
     begins = before != np.append(-1, rows)[:-1]
     firsts = before[begins]
     multicast = np.cumsum(begins) - 1
-    addressed = combine_codes(np.append(np.arange(len(firsts)), multicast), peer.values[np.append(firsts, rows)])
+    addressed = combine_codes(
+        np.append(np.arange(len(firsts)), multicast), peer.values[np.append(firsts, rows)]
+    )
     is_new = _is_first(addressed)[len(firsts) :]
     return rows[is_new], firsts[multicast[is_new]]
 
 
 def find_possible_copies(trace: Trace, rows: Int64, before: Int64) -> Int64:
-    """Returns the sends that would continue a multicast if their addressees differed, which the log does not say.
+    """Returns the sends that would continue a multicast if their addressees differed, which the log
+    does not say.
 
-    Different message ids show that they are different sends. The parameters are those of `find_copies`.
+    Different message ids show that they are different sends. The parameters are those of
+    `find_copies`.
     """
     is_possible = _are_alike(trace, rows, before)
     peer = trace.get("peer")

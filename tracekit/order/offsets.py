@@ -1,8 +1,9 @@
 """Bounds on the offsets between clocks, from the fact that a message arrives after it was sent.
 
-If p sends at 1010 on its clock and q receives at 20 on its own, the clock of q is at least 990 behind. A reply that q
-sends at 50 and p receives at 1060 shows that it is at most 1010 behind. Such bounds add up along paths, so shortest
-paths give the tightest ones. They assume that no clock drifts or jumps; a negative cycle shows that one does.
+If p sends at 1010 on its clock and q receives at 20 on its own, the clock of q is at least 990
+behind. A reply that q sends at 50 and p receives at 1060 shows that it is at most 1010 behind. Such
+bounds add up along paths, so shortest paths give the tightest ones. They assume that no clock
+drifts or jumps; a negative cycle shows that one does.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ UNBOUNDED = 1 << 61
 """No chain of messages leads from the one process to the other."""
 
 MAX_PROCESSES = 400
-"""Shortest paths take cubic time, so runs in which more processes exchange messages get no bounds."""
+"""Shortest paths take cubic time, so runs in which more processes exchange messages get no
+bounds."""
 
 
 @immutable
@@ -26,33 +28,43 @@ class Offsets:
 
     Attributes
     ----------
-    place: shape (processes,): each process's index in `ahead`. The last index stands for all without messages.
-    ahead: ``ahead[p, q]`` is the most by which the clock of q is ahead of that of p, or `UNBOUNDED`.
+    place: shape (processes,): each process's index in `ahead`. The last index stands for all
+        without messages.
+    ahead: ``ahead[p, q]`` is the most by which the clock of q is ahead of that of p, or
+        `UNBOUNDED`.
     """
 
     place: Int64
     ahead: Int64
 
     def __getitem__(self, processes: tuple[Int64, Int64]) -> Int64:
-        """``offsets[first, second]`` is the most by which each second clock is ahead of the first, or `UNBOUNDED`."""
+        """``offsets[first, second]`` is the most by which each second clock is ahead of the first,
+        or `UNBOUNDED`.
+        """
         first, second = processes
         return np.where(first == second, 0, self.ahead[self.place[first], self.place[second]])
 
     def corrections(self, among: Int64) -> tuple[Int64, int] | None:
-        """What to subtract from the readings of some processes, and how far those may still differ afterward.
+        """What to subtract from the readings of some processes, and how far those may still differ
+        afterward.
 
-        The corrected readings contradict no message. Returns None unless every pair is bounded in both directions.
+        The corrected readings contradict no message. Returns None unless every pair is bounded in
+        both directions.
         """
         bounds = self[among[:, None], among[None, :]]
         if (bounds >= UNBOUNDED).any():
             return None
-        # Both ends of the intervals against the first process satisfy all bounds, and so do their midpoints.
+        # Both ends of the intervals against the first process satisfy all bounds, and so do their
+        # midpoints.
         offset = (bounds[0] - bounds[:, 0]) // 2
         return offset, int((bounds - (offset[None, :] - offset[:, None])).max())
 
 
 def offsets_of(order: HappensBefore) -> Offsets | None:
-    """The bounds that messages give; None if no constant offsets fit them. O(messages + processes^3)."""
+    """The bounds that messages give; None if no constant offsets fit them.
+
+    O(messages + processes^3).
+    """
     trace = order.trace
     edges = order.edges()
     time = order.trace.get("time_ns")
@@ -66,7 +78,11 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     if len(involved) > MAX_PROCESSES:
         return None
     ahead = np.full((len(involved) + 1, len(involved) + 1), UNBOUNDED)
-    np.minimum.at(ahead, (ends[: len(sources)], ends[len(sources) :]), time.values[targets] - time.values[sources])
+    np.minimum.at(
+        ahead,
+        (ends[: len(sources)], ends[len(sources) :]),
+        time.values[targets] - time.values[sources],
+    )
     for via in range(len(involved)):
         known = (ahead[:, via, None] < UNBOUNDED) & (ahead[via] < UNBOUNDED)
         ahead = np.where(known, np.minimum(ahead, ahead[:, via, None] + ahead[via]), ahead)

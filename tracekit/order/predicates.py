@@ -1,11 +1,13 @@
-"""Detects global predicates: whether some or every observation of an execution passes through a matching state.
+"""Detects global predicates: whether some or every observation of an execution passes through a
+matching state.
 
-``possibly`` holds if some consistent cut satisfies the predicate. ``definitely`` holds if every interleaving of the
-execution passes through such a cut (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991).
+``possibly`` holds if some consistent cut satisfies the predicate. ``definitely`` holds if every
+interleaving of the execution passes through such a cut (Cooper and Marzullo, "Consistent Detection
+of Global Predicates", 1991).
 
-For conjunctions of local conditions, both are decided without enumerating cuts (Garg and Waldecker, "Detection of Weak
-Unstable Predicates in Distributed Programs", 1994, and "... of Strong Unstable ...", 1996). The possible values of a
-total come from a minimum cut (`tracekit.order.totals`).
+For conjunctions of local conditions, both are decided without enumerating cuts (Garg and Waldecker,
+"Detection of Weak Unstable Predicates in Distributed Programs", 1994, and "... of Strong Unstable
+...", 1996). The possible values of a total come from a minimum cut (`tracekit.order.totals`).
 """
 
 from __future__ import annotations
@@ -61,12 +63,14 @@ class Detection:
 
     Attributes
     ----------
-    answer: None if the question is undecided, and then `reason` says why. False may have a reason too.
-    cut: if the answer is true, a consistent cut that satisfies the expression. For `definitely`, it is one of a set
-        that every observation meets, if the method finds one.
+    answer: None if the question is undecided, and then `reason` says why. False may have a reason
+        too.
+    cut: if the answer is true, a consistent cut that satisfies the expression. For `definitely`, it
+        is one of a set that every observation meets, if the method finds one.
     method: how the question was decided.
     examined: the number of cuts that were enumerated.
-    asynchronous: if the clocks rule the expression out, a cut that satisfies it when they are ignored.
+    asynchronous: if the clocks rule the expression out, a cut that satisfies it when they are
+        ignored.
     """
 
     answer: bool | None
@@ -79,15 +83,17 @@ class Detection:
     def states(self) -> Mapping[str, Mapping[str, Any]]:
         """The state of every process in the cut: the last recorded value of each field.
 
-        ``event`` is the process's last event, and ``up`` is false if it is crashed. For messages, see `Cut.in_flight`
-        and `Cut.undelivered`.
+        ``event`` is the process's last event, and ``up`` is false if it is crashed. For messages,
+        see `Cut.in_flight` and `Cut.undelivered`.
         """
         if self.cut is None:
             return {}
         trace = self.cut.order.trace
         order = self.cut.order
         out = {}
-        for p, (process, count) in enumerate(zip(trace.processes, self.cut.counts.tolist(), strict=True)):
+        for p, (process, count) in enumerate(
+            zip(trace.processes, self.cut.counts.tolist(), strict=True)
+        ):
             rows = order.program.of_process(p)[:count]
             turns = rows[(trace.kind[rows] == Kind.CRASH) | (trace.kind[rows] == Kind.RESTART)]
             up = not len(turns) or bool(trace.kind[turns[-1]] == Kind.RESTART)
@@ -109,19 +115,24 @@ def possibly(
     limit: int = LIMIT,
     budget_s: float = BUDGET_S,
 ) -> Detection:
-    """Whether some consistent cut satisfies the expression. For a conjunction, the witness is the earliest such cut.
+    """Whether some consistent cut satisfies the expression.
 
-    A disjunction of conjunctions of local conditions takes O(n), plus O(p^2) per run of true states. Comparisons of one
-    total with a number take O(n) and a minimum cut. Anything else enumerates cuts of the events that affect the
-    expression, which is exponential in the number of processes.
+    For a conjunction, the witness is the earliest such cut.
+
+    A disjunction of conjunctions of local conditions takes O(n), plus O(p^2) per run of true
+    states. Comparisons of one total with a number take O(n) and a minimum cut. Anything else
+    enumerates cuts of the events that affect the expression, which is exponential in the number of
+    processes.
 
     Parameters
     ----------
     expression: see `tracekit.order.expressions`.
     within: consider only the cuts between these two.
-    skew_ns: consider only cuts that agree with clocks that differ by at most this (`tracekit.order.synchronised`). The
-        clock is ``time_ns``, or for 0 ``true_time_ns`` if that is recorded. With None, clocks are ignored.
-    limit, budget_s: how many cuts may be enumerated, and for how long, before the result is undecided.
+    skew_ns: consider only cuts that agree with clocks that differ by at most this
+        (`tracekit.order.synchronised`). The clock is ``time_ns``, or for 0 ``true_time_ns`` if that
+        is recorded. With None, clocks are ignored.
+    limit, budget_s: how many cuts may be enumerated, and for how long, before the result is
+        undecided.
 
     Raises
     ------
@@ -138,7 +149,9 @@ def possibly(
     clocks = synchronise(order, skew_ns)
     if isinstance(clocks, str):
         return Detection(None, detection.method, reason=clocks, asynchronous=detection.cut)
-    believed = _possibly(Scope.of(order, within, limit, scope.ends - time.monotonic(), clocks), condition)
+    believed = _possibly(
+        Scope.of(order, within, limit, scope.ends - time.monotonic(), clocks), condition
+    )
     if believed.answer is False and detection.answer:
         excluded = f"possible only if the clocks are wrong, since {clocks.words} rule it out"
         return replace(believed, reason=excluded, asynchronous=detection.cut)
@@ -154,13 +167,15 @@ def definitely(
     limit: int = LIMIT,
     budget_s: float = BUDGET_S,
 ) -> Detection:
-    """Whether every observation passes through a cut that satisfies the expression. See `possibly` for parameters.
+    """Whether every observation passes through a cut that satisfies the expression.
 
-    In a window, an observation leads from its smallest consistent cut to its largest. With a skew, only observations
-    that agree with the clocks count.
+    See `possibly` for parameters.
 
-    One conjunction of local conditions takes O(n), plus O(p^2) per run of true states. Otherwise the search follows
-    every cut that does not satisfy the expression, up to the limit.
+    In a window, an observation leads from its smallest consistent cut to its largest. With a skew,
+    only observations that agree with the clocks count.
+
+    One conjunction of local conditions takes O(n), plus O(p^2) per run of true states. Otherwise
+    the search follows every cut that does not satisfy the expression, up to the limit.
     """
     order = execution.happens_before
     binder = Binder(order, expression)
@@ -180,7 +195,10 @@ def _add_typo_remarks(detection: Detection, binder: Binder) -> Detection:
     """Adds a remark about string literals that no event has, since those are usually typos."""
     if detection.answer is None or not binder.unseen:
         return detection
-    return replace(detection, reason="; ".join([*([detection.reason] if detection.reason else []), *binder.unseen]))
+    return replace(
+        detection,
+        reason="; ".join([*([detection.reason] if detection.reason else []), *binder.unseen]),
+    )
 
 
 def extremes(
@@ -191,13 +209,16 @@ def extremes(
     skew_ns: int | None = None,
     budget_s: float = BUDGET_S,
 ) -> tuple[Extreme, Extreme]:
-    """The smallest and the largest value of a total over all consistent cuts, each with a cut that has it.
+    """The smallest and the largest value of a total over all consistent cuts, each with a cut that
+    has it.
 
-    A value is None if it is undecided, and its reason then says why. It takes O(n) and a minimum cut.
+    A value is None if it is undecided, and its reason then says why. It takes O(n) and a minimum
+    cut.
 
     Parameters
     ----------
-    total: for example ``sum(shop.stock) + in_flight(shop.items)``; see `tracekit.order.expressions`.
+    total: for example ``sum(shop.stock) + in_flight(shop.items)``; see
+        `tracekit.order.expressions`.
     within, skew_ns: see `possibly`.
     budget_s: the time limit for the minimum cuts.
 
@@ -212,7 +233,10 @@ def extremes(
     clocks = None if skew_ns is None else synchronise(order, skew_ns)
     scope = Scope.of(order, within, LIMIT, budget_s, None if isinstance(clocks, str) else clocks)
     reason = reason or (clocks if isinstance(clocks, str) else EMPTY if scope.empty else "")
-    bounds = [Extreme(None, None, reason) if reason else extreme(scope, levels, largest) for largest in (False, True)]
+    bounds = [
+        Extreme(None, None, reason) if reason else extreme(scope, levels, largest)
+        for largest in (False, True)
+    ]
     for i, one in enumerate(bounds):
         if one.cut is not None and one.value is not None:
             unsure = len(one.cut.doubtful)
@@ -238,7 +262,9 @@ def _possibly(scope: Scope, condition: Condition) -> Detection:
         return _any([_possibly(scope, part) for part in condition.parts])
     if reason := doubt(condition):
         return Detection(None, ALL_CUTS, reason=reason)
-    return _decide_total(scope, condition) if isinstance(condition, Sum) else _search(scope, condition)
+    return (
+        _decide_total(scope, condition) if isinstance(condition, Sum) else _search(scope, condition)
+    )
 
 
 def _any(detections: list[Detection]) -> Detection:
@@ -261,7 +287,9 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
             return Detection(None, method, reason=_out_of_time(i, len(conjunctions)))
         if relevant is None:
             cut = earliest(scope.order, _inside(scope, conjunction))
-            cut = None if cut is None else Cut(scope.order, np.maximum(cut.counts, scope.low.counts))
+            cut = (
+                None if cut is None else Cut(scope.order, np.maximum(cut.counts, scope.low.counts))
+            )
         else:
             reduced = {p: truth[relevant.states[p]] for p, truth in conjunction.items()}
             counts = _earliest(_stepwise(relevant), reduced)
@@ -270,7 +298,9 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
             return Detection(True, method, cut)
         unsure = unsure if cut is None else cut
     return (
-        Detection(None, method, reason=_why_order_unknown(unsure)) if unsure is not None else Detection(False, method)
+        Detection(None, method, reason=_why_order_unknown(unsure))
+        if unsure is not None
+        else Detection(False, method)
     )
 
 
@@ -326,9 +356,13 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
         return Detection(False, method)
     if reason := doubt(condition):
         return Detection(None, method, reason=reason)
-    whole = not scope.low.counts.any() and scope.high == Cut.whole(scope.order) and scope.clocks is None
+    whole = (
+        not scope.low.counts.any() and scope.high == Cut.whole(scope.order) and scope.clocks is None
+    )
     relevant = (
-        scope.relevant(changes(condition)) if not whole or conjunctions is None or len(conjunctions) > 1 else None
+        scope.relevant(changes(condition))
+        if not whole or conjunctions is None or len(conjunctions) > 1
+        else None
     )
     # If one disjunct definitely holds, so does the disjunction. The converse is not true.
     for i, conjunction in enumerate(conjunctions or ()):
@@ -360,8 +394,14 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
 
 
 def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
-    """Makes a negative result undecided if the order of some events is unknown, since its observation may not exist."""
-    return replace(no, answer=None, reason=_why_order_unknown(scope.high)) if len(scope.high.doubtful) else no
+    """Makes a negative result undecided if the order of some events is unknown, since its
+    observation may not exist.
+    """
+    return (
+        replace(no, answer=None, reason=_why_order_unknown(scope.high))
+        if len(scope.high.doubtful)
+        else no
+    )
 
 
 def _out_of_time(done: int, total: int) -> Statement:
@@ -376,7 +416,9 @@ def _why_order_unknown(cut: Cut) -> Statement:
 
 @immutable
 class _Events:
-    """The order in the form that the kernels read: events in program order, with the vector of each one's last join."""
+    """The order in the form that the kernels read: events in program order, with the vector of each
+    one's last join.
+    """
 
     rows: NDArray[np.int64]
     starts: NDArray[np.int64]
@@ -385,7 +427,9 @@ class _Events:
 
 
 def earliest(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """The smallest consistent cut in which every process's condition holds; None if there is none."""
+    """The smallest consistent cut in which every process's condition holds; None if there is
+    none.
+    """
     counts = _earliest(_events(order), conjunction)
     return None if counts is None else Cut(order, counts).smallest_above()
 
@@ -393,7 +437,8 @@ def earliest(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
 def unavoidable(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
     """A consistent cut in which every process's condition holds and that no observation can avoid.
 
-    Every observation passes through a cut in the same runs of true states. None if some observation avoids them all.
+    Every observation passes through a cut in the same runs of true states. None if some observation
+    avoids them all.
     """
     counts = _unavoidable(_events(order), conjunction)
     return None if counts is None else Cut(order, counts).smallest_above()
@@ -436,8 +481,12 @@ def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64]
     return counts
 
 
-def _runs(events: _Events, conjunction: Conjunction) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
-    """The first and last state of each maximal run in which a condition holds, and where each process's runs begin."""
+def _runs(
+    events: _Events, conjunction: Conjunction
+) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
+    """The first and last state of each maximal run in which a condition holds, and where each
+    process's runs begin.
+    """
     firsts = [np.empty(0, np.int64)]
     lasts = [np.empty(0, np.int64)]
     starts = [0]

@@ -47,7 +47,9 @@ class ProgramOrder:
         if status == loops.COUNTED:
             return cls(trace.process, starts, trace.seq, in_file_order=True, counted=True)
         if status == loops.IN_ORDER:
-            return cls(trace.process, starts, file_order(trace.process, processes), in_file_order=True)
+            return cls(
+                trace.process, starts, file_order(trace.process, processes), in_file_order=True
+            )
         rows = order_by(trace.process, trace.seq).astype(np.int64, copy=False)
         index = np.empty(n, np.int64)
         index[rows] = np.arange(n) - np.repeat(starts[:-1], np.diff(starts))
@@ -55,29 +57,37 @@ class ProgramOrder:
 
     @cached_property
     def rows(self) -> NDArray[np.int64]:
-        """int64, shape (n,): the rows sorted by process, then by seq. Equal seqs keep their file order."""
+        """int64, shape (n,): the rows sorted by process, then by seq.
+
+        Equal seqs keep their file order.
+        """
         rows = np.empty(len(self.process), np.int64)
         kernels("order", work=len(rows)).rows_in_order(self.process, self.starts, self.index, rows)
         return rows
 
     @property
     def walk(self) -> NDArray[np.int64]:
-        """The `rows` for kernels that visit events in program order, or an empty array if file order will do.
+        """The `rows` for kernels that visit events in program order, or an empty array if file
+        order will do.
 
         File order is several times faster, because it reads memory sequentially.
         """
         return np.empty(0, np.int64) if self.in_file_order else self.rows
 
     def last_of(self, process: NDArray[np.int32], chosen: NDArray[np.bool_]) -> Chosen:
-        """Sorts the chosen events in program order, and finds the last one at or before each event. O(n).
+        """Sorts the chosen events in program order, and finds the last one at or before each event.
 
-        chosen: shape (n,). Returns where each process begins, shape (processes + 1,); the chosen rows; and for each
-            event an index into those, or -1.
+        O(n).
+
+        chosen: shape (n,). Returns where each process begins, shape (processes + 1,); the chosen
+            rows; and for each event an index into those, or -1.
         """
         starts = np.zeros(len(self.starts), np.int64)
         last = np.empty(len(process), np.int32)
         events = np.empty(int(np.count_nonzero(chosen)), np.int64)
-        kernels("order", work=len(process)).last_of(self.walk, process, chosen, starts, events, last)
+        kernels("order", work=len(process)).last_of(
+            self.walk, process, chosen, starts, events, last
+        )
         return starts, events, last
 
     def of_process(self, code: int) -> NDArray[np.int64]:
@@ -85,7 +95,9 @@ class ProgramOrder:
         return self.rows[self.starts[code] : self.starts[code + 1]]
 
     def gaps(self, trace: Trace) -> NDArray[np.int64]:
-        """The rows whose seq jumps, in ascending order. The events just before them are not recorded. O(n).
+        """The rows whose seq jumps, in ascending order.
+
+        The events just before them are not recorded. O(n).
 
         Faults do not count.
         """
@@ -95,7 +107,9 @@ class ProgramOrder:
         return np.sort(rows[trace.kind[rows] != Kind.FAULT])
 
     def repeated(self, trace: Trace) -> NDArray[np.int64]:
-        """The rows that have the same seq as their process's previous row, in ascending order. Faults do not count.
+        """The rows that have the same seq as their process's previous row, in ascending order.
+
+        Faults do not count.
 
         O(n).
         """
@@ -103,14 +117,19 @@ class ProgramOrder:
             return np.empty(0, np.int64)
         after = self.rows[1:]
         before = self.rows[:-1]
-        rows = after[(trace.process[after] == trace.process[before]) & (trace.seq[after] == trace.seq[before])]
+        rows = after[
+            (trace.process[after] == trace.process[before])
+            & (trace.seq[after] == trace.seq[before])
+        ]
         return np.sort(rows[trace.kind[rows] != Kind.FAULT])
 
     def steps(self, trace: Trace) -> NDArray[np.int64]:
-        """Shape (n,): how much the seq of each of `rows` exceeds the previous one. It is 1 if none is missing.
+        """Shape (n,): how much the seq of each of `rows` exceeds the previous one.
 
-        That includes a process's first event. Numbering starts at 0, or at 1 if no process has a 0 and some start at 1.
-        O(n).
+        It is 1 if none is missing.
+
+        That includes a process's first event. Numbering starts at 0, or at 1 if no process has a 0
+        and some start at 1. O(n).
         """
         seq = trace.seq[self.rows]
         steps = np.diff(seq, prepend=0)

@@ -1,15 +1,17 @@
-"""Decides whether the physical clocks of different processes may be compared, and within which bound.
+"""Decides whether the physical clocks of different processes may be compared, and within which
+bound.
 
-Everything that orders events of different processes by ``time_ns`` asks `compare_clocks`. The first rule that applies
-decides:
+Everything that orders events of different processes by ``time_ns`` asks `compare_clocks`. The first
+rule that applies decides:
 
 1. The caller gives a bound (``--skew``).
 2. The run declares a bound, or says which processes share a clock.
-3. Messages prove that the clocks differ. Then only the messages bound the difference (`tracekit.order.offsets`).
+3. Messages prove that the clocks differ. Then only the messages bound the difference
+   (`tracekit.order.offsets`).
 4. Otherwise the processes are assumed to share one clock.
 
-Messages prove a difference when an effect has an earlier timestamp than its cause. The proof may pass through other
-processes, whose own clocks do not matter::
+Messages prove a difference when an effect has an earlier timestamp than its cause. The proof may
+pass through other processes, whose own clocks do not matter::
 
     c1   send at 1000
                    \\
@@ -17,7 +19,8 @@ processes, whose own clocks do not matter::
                                     \\
     c2                               receive at 20
 
-Here c1 and c2 do not share a clock. If c2 had received the message at 1020, they could, whatever the clock of s shows.
+Here c1 and c2 do not share a clock. If c2 had received the message at 1020, they could, whatever
+the clock of s shows.
 """
 
 from __future__ import annotations
@@ -36,7 +39,8 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 MAX_READING = 1 << 61
-"""Larger bounds are capped at this, so that the sum of a clock reading and a bound fits in 64 bits."""
+"""Larger bounds are capped at this, so that the sum of a clock reading and a bound fits in 64
+bits."""
 
 NO_READING = np.iinfo(np.int64).min
 
@@ -69,19 +73,28 @@ class Clocks:
     declared_ns: int | None
 
 
-def compare_clocks(trace: Trace, processes: Int64, asked_ns: int, order: Callable[[], HappensBefore]) -> Clocks:
-    """Decides how far the clocks of some processes may differ. O(processes); O(n log n) if messages are examined.
+def compare_clocks(
+    trace: Trace, processes: Int64, asked_ns: int, order: Callable[[], HappensBefore]
+) -> Clocks:
+    """Decides how far the clocks of some processes may differ.
+
+    O(processes); O(n log n) if messages are examined.
 
     Parameters
     ----------
     processes: their codes, each once.
     asked_ns: the caller's bound; 0 if there is none.
-    order: returns happens-before. It is called only if the trace has messages and they can change the result.
+    order: returns happens-before. It is called only if the trace has messages and they can change
+        the result.
     """
     skew = Skew.declared(trace, most=MAX_READING)
     declared_ns = _largest_declared(skew, processes)
-    has_domain = any(isinstance(trace.run.clocks.get(trace.processes[code]), str) for code in processes)
-    declared = declared_ns is not None or has_domain or bool((skew.own[processes] < UNDECLARED).any())
+    has_domain = any(
+        isinstance(trace.run.clocks.get(trace.processes[code]), str) for code in processes
+    )
+    declared = (
+        declared_ns is not None or has_domain or bool((skew.own[processes] < UNDECLARED).any())
+    )
     if asked_ns:
         basis = Basis.DECLARED if declared else Basis.ASSUMED
         return Clocks(basis, Skew.uniform(trace, min(asked_ns, MAX_READING)), asked_ns, declared_ns)
@@ -91,7 +104,11 @@ def compare_clocks(trace: Trace, processes: Int64, asked_ns: int, order: Callabl
         return Clocks(Basis.DECLARED, skew, 0 if skew.largest(processes) == 0 else None, None)
     if trace.outline and trace.outline.clocks_differ:
         return Clocks(Basis.REFUTED, skew, None, None)
-    if len(processes) > 1 and _has_messages(trace) and _messages_refute_one_clock(order(), processes):
+    if (
+        len(processes) > 1
+        and _has_messages(trace)
+        and _messages_refute_one_clock(order(), processes)
+    ):
         return Clocks(Basis.REFUTED, skew, None, None)
     return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)
 
@@ -128,8 +145,11 @@ def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
     return bool((time.values[rows] < latest[order.last_receive[rows]]).any())
 
 
-def _latest_reading_received(order: HappensBefore, edges: Edges, reading: Int64, counts: Bool) -> Int64:
-    """Shape (receives,): the largest reading that messages have carried to each receive, directly or not.
+def _latest_reading_received(
+    order: HappensBefore, edges: Edges, reading: Int64, counts: Bool
+) -> Int64:
+    """Shape (receives,): the largest reading that messages have carried to each receive, directly
+    or not.
 
     counts: shape (n,), the events whose readings are followed.
     """
@@ -145,5 +165,7 @@ def _latest_reading_received(order: HappensBefore, edges: Edges, reading: Int64,
     previous = np.where(receive > order.starts[process[order.receives[receive]]], receive - 1, -1)
     before_send = order.last_receive[sources].astype(np.int64)
     latest = np.full(len(order.receives) + 1, NO_READING)
-    kernels("physical", work=len(receive)).propagate_max(receive, sent, before_send, previous, latest)
+    kernels("physical", work=len(receive)).propagate_max(
+        receive, sent, before_send, previous, latest
+    )
     return latest[:-1]

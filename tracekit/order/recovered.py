@@ -1,9 +1,9 @@
 """Recovers happens-before from recorded vector clocks, for traces without message ids.
 
-An event e of process P precedes an event f of another process exactly if f's component for P is at least e's own (Fidge
-1988, Mattern 1989). An event that learned of other processes' events is a *join*. It gets an edge from each of those
-events that it does not know through another. A receive that brought nothing new leaves no mark in the vectors, and
-cannot be recovered.
+An event e of process P precedes an event f of another process exactly if f's component for P is at
+least e's own (Fidge 1988, Mattern 1989). An event that learned of other processes' events is a
+*join*. It gets an edge from each of those events that it does not know through another. A receive
+that brought nothing new leaves no mark in the vectors, and cannot be recovered.
 """
 
 from __future__ import annotations
@@ -24,20 +24,26 @@ from tracekit.trace.trace import Trace
 
 NO_LIMIT = np.iinfo(np.int64).max
 FEW_PROCESSES = 32
-"""With up to this many, comparing an event with each one that it learns of is cheaper than avoiding it."""
+"""With up to this many, comparing an event with each one that it learns of is cheaper than avoiding
+it."""
 
 
 @immutable
 class Contradictions:
-    """Vector clocks that contradict each other, whatever events may be missing. There is one entry per contradiction.
+    """Vector clocks that contradict each other, whatever events may be missing.
+
+    There is one entry per contradiction.
 
     Attributes
     ----------
     rows: the events that show them, sorted by process and program order.
     components: the process whose component is wrong.
-    others: the row of the event that it contradicts; -1 if the component exceeds the number of recorded events.
-    chain, starts: the rows that remain without contradictions, in program order, and where each process begins.
-    known_from: for each position in the chain, the smallest component that implies knowledge of that event.
+    others: the row of the event that it contradicts; -1 if the component exceeds the number of
+        recorded events.
+    chain, starts: the rows that remain without contradictions, in program order, and where each
+        process begins.
+    known_from: for each position in the chain, the smallest component that implies knowledge of
+        that event.
     """
 
     rows: Int64
@@ -48,16 +54,21 @@ class Contradictions:
     known_from: Int64
 
     @classmethod
-    def of(cls, trace: Trace, program: ProgramOrder, ticks: NDArray[np.bool_] | None = None) -> Contradictions:
+    def of(
+        cls, trace: Trace, program: ProgramOrder, ticks: NDArray[np.bool_] | None = None
+    ) -> Contradictions:
         """Finds the contradictions in O(n p) time and O(n) memory.
 
         If a vector decreases within a process, both of its events are dropped first.
 
-        ticks: for each `Kind`, whether such events certainly advance their process's clock. By default it is inferred
-            from the recording, and is true for all kinds if there are no sends or receives.
+        ticks: for each `Kind`, whether such events certainly advance their process's clock. By
+            default it is inferred from the recording, and is true for all kinds if there are no
+            sends or receives.
         """
         column = trace.lists("vclock")
-        assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
+        assert column is not None and isinstance(column.items, Column), (
+            "asked only where vectors are recorded"
+        )
         offsets = column.offsets
         values = column.items.values
         n = len(trace)
@@ -75,7 +86,9 @@ class Contradictions:
         if len(trace.processes) > FEW_PROCESSES and values.min(initial=0) >= 0:
             total = np.empty(size, np.int64)
             loops.totals(chain, offsets, values, total)
-            loops.closed_pasts(chain, starts, known_from, offsets, values, total, order_by(total), closed)
+            loops.closed_pasts(
+                chain, starts, known_from, offsets, values, total, order_by(total), closed
+            )
         limit = _most_recorded(trace, present, own)
         loops.contradictions(chain, starts, known_from, offsets, values, limit, closed, back, why)
         good = back == np.arange(size)
@@ -97,12 +110,13 @@ class Recovered:
     sources, source_starts: the rows of each join's senders, and where each join begins in them.
     impossible: the rows whose vectors contradict others. They order nothing.
     contradictions: what they contradict.
-    silent: the rows without a usable vector, because it is missing or their process has no component.
-    firsts: the distinct own components of first events, in ascending order. They show where the recorder starts
-        counting.
+    silent: the rows without a usable vector, because it is missing or their process has no
+        component.
+    firsts: the distinct own components of first events, in ascending order. They show where the
+        recorder starts counting.
     still: how many events have the same own component as their predecessor.
-    received, unseen: how many events are recorded as receives, and how many of those brought nothing new. If none is
-        recorded as a receive, both numbers are unknown.
+    received, unseen: how many events are recorded as receives, and how many of those brought
+        nothing new. If none is recorded as a receive, both numbers are unknown.
     """
 
     joins: Int64
@@ -125,7 +139,8 @@ class Recovered:
         parts = [f"{len(self.sources):,} orderings between processes recovered"]
         if self.received:
             parts.append(
-                f"{self.unseen:,} of {self.received:,} receives added no new information, so they imply no ordering"
+                f"{self.unseen:,} of {self.received:,} receives added no new information, "
+                "so they imply no ordering"
             )
         else:
             parts.append("receives that added no new information cannot be detected")
@@ -134,7 +149,9 @@ class Recovered:
         if self.still:
             parts.append(f"{count(self.still, 'event')} did not advance the clock")
         if len(self.impossible):
-            parts.append(f"{len(self.impossible):,} events with contradictory clocks left unordered")
+            parts.append(
+                f"{len(self.impossible):,} events with contradictory clocks left unordered"
+            )
         if len(self.silent):
             parts.append(f"{len(self.silent):,} events without clocks left unordered")
         return f"vector clocks ({'; '.join(parts)})"
@@ -143,12 +160,15 @@ class Recovered:
 def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     """Recovers the order from the column `vclock`, in O(n p) time and O(n + joins p) memory.
 
-    Both vectors of a contradiction are dropped, since either may be wrong. It is a contradiction if a vector decreases
-    within its process, if it knows an event but not all of that event's past, or if two events know each other. So is
-    knowing more events of a process than were recorded, unless that process's end may be missing.
+    Both vectors of a contradiction are dropped, since either may be wrong. It is a contradiction if
+    a vector decreases within its process, if it knows an event but not all of that event's past, or
+    if two events know each other. So is knowing more events of a process than were recorded, unless
+    that process's end may be missing.
     """
     column = trace.lists("vclock")
-    assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
+    assert column is not None and isinstance(column.items, Column), (
+        "asked only where vectors are recorded"
+    )
     offsets = column.offsets
     values = column.items.values
     processes = len(trace.processes)
@@ -167,7 +187,9 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     in_chain = np.zeros(n, np.bool_)
     in_chain[chain] = True
     counts = _surely_known(trace, program, chain, present & ~in_chain, own)
-    loops.join_rows(chain, starts, known_from, offsets, values, counts, np.flatnonzero(is_join), vectors)
+    loops.join_rows(
+        chain, starts, known_from, offsets, values, counts, np.flatnonzero(is_join), vectors
+    )
     joins = chain[is_join]
     vectors[np.arange(count), trace.process[joins]] = program.index[joins] + 1
     joined = np.zeros(n, np.bool_)
@@ -196,7 +218,9 @@ def with_vectors(trace: Trace) -> NDArray[np.bool_]:
     """Shape (n,): the events that have a vector and whose process has a component."""
     column = trace.lists("vclock")
     assert column is not None, "asked only where vectors are recorded"
-    present: NDArray[np.bool_] = column.present & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
+    present: NDArray[np.bool_] = (
+        column.present & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
+    )
     return present
 
 
@@ -212,11 +236,12 @@ def own_components(trace: Trace) -> Int64:
 
 
 def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_] | None) -> Int64:
-    """For each position in the chain, the smallest component that certainly implies knowledge of that event.
+    """For each position in the chain, the smallest component that certainly implies knowledge of
+    that event.
 
-    That is the event's own component if it advanced the clock. Otherwise it is one more, since a message may have left
-    before the event. Sends always tick. Any other kind of event may merely follow an unrecorded send, unless events of
-    that kind are known to tick.
+    That is the event's own component if it advanced the clock. Otherwise it is one more, since a
+    message may have left before the event. Sends always tick. Any other kind of event may merely
+    follow an unrecorded send, unless events of that kind are known to tick.
     """
     kind = trace.kind[chain]
     step = np.diff(own, prepend=0)
@@ -229,7 +254,8 @@ def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_]
 
 
 def surely_tick(kept: Any, advanced: Any) -> Any:
-    """Whether a kind of event advances the clock, given how many kept it and how many advanced it by one.
+    """Whether a kind of event advances the clock, given how many kept it and how many advanced it
+    by one.
 
     A few advances prove nothing, because unrecorded events may have caused them.
     """
@@ -237,14 +263,19 @@ def surely_tick(kept: Any, advanced: Any) -> Any:
 
 
 def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int64:
-    """Shape (processes,): the largest own component that recorded events can have, if those without a vector ticked.
+    """Shape (processes,): the largest own component that recorded events can have, if those without
+    a vector ticked.
 
     There is no limit for a process that has no vector, or whose end may be missing.
     """
     limit = np.full(len(trace.processes), -1, np.int64)
     np.maximum.at(limit, trace.process[present], own[present])
     for code, name in enumerate(trace.processes):
-        if limit[code] < 0 or not trace.complete or trace.run.coverage.get(name, {}).get("end") is False:
+        if (
+            limit[code] < 0
+            or not trace.complete
+            or trace.run.coverage.get(name, {}).get("end") is False
+        ):
             limit[code] = NO_LIMIT
     untimed = np.bincount(trace.process[~present], minlength=len(limit))
     return np.where(limit < NO_LIMIT, limit + untimed, limit)
@@ -253,10 +284,12 @@ def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int6
 def _surely_known(
     trace: Trace, program: ProgramOrder, chain: Int64, impossible: NDArray[np.bool_], own: Int64
 ) -> Int64:
-    """For each event of the chain, how many events of its process are known to anyone who has heard of it.
+    """For each event of the chain, how many events of its process are known to anyone who has heard
+    of it.
 
-    Normally these are all events up to it. But a dropped earlier event may have the same own component, after a restart
-    that reset the clock. Either could then be meant, so only the events up to the earlier one count.
+    Normally these are all events up to it. But a dropped earlier event may have the same own
+    component, after a restart that reset the clock. Either could then be meant, so only the events
+    up to the earlier one count.
     """
     counts: Int64 = program.index[chain] + 1
     left_out = np.flatnonzero(impossible)
@@ -274,11 +307,17 @@ def _surely_known(
     return counts
 
 
-def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, vectors: Int32) -> tuple[Int64, Int64]:
-    """The senders of each join after transitive reduction. It also stores Lamport timestamps in the vectors."""
+def _edges(
+    trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, vectors: Int32
+) -> tuple[Int64, Int64]:
+    """The senders of each join after transitive reduction.
+
+    It also stores Lamport timestamps in the vectors.
+    """
     at = trace.process[joins]
     firsts = np.flatnonzero(np.diff(at, prepend=-1))
-    most = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])  # components that grew
+    # components that grew
+    most = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])
     sources = np.empty(most, np.int64)
     starts = np.zeros(len(joins) + 1, np.int64)
     loops = kernels("recovery", work=vectors.size)

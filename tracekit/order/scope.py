@@ -1,4 +1,6 @@
-"""The scope of a question about global states: a window of an execution, and the order that its cuts must respect."""
+"""The scope of a question about global states: a window of an execution, and the order that its
+cuts must respect.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,8 @@ MAX_COMPONENTS = 50_000_000
 
 @immutable
 class Scope:
-    """The consistent cuts from `low` to `high`, under happens-before and optionally under the clocks.
+    """The consistent cuts from `low` to `high`, under happens-before and optionally under the
+    clocks.
 
     Attributes
     ----------
@@ -53,11 +56,14 @@ class Scope:
 
         Raises
         ------
-        ValueError: if the first cut is not below the second, or if they belong to another execution.
+        ValueError: if the first cut is not below the second, or if they belong to another
+            execution.
         """
         low, high = within or (Cut.of(order, {}), Cut.whole(order))
         if low.order is not order or high.order is not order or not low <= high:
-            raise ValueError("a window is two cuts of this execution, with the first contained in the second")
+            raise ValueError(
+                "a window is two cuts of this execution, with the first contained in the second"
+            )
         scope = cls(order, low, high, limit, time.monotonic() + budget_s, clocks)
         return replace(scope, low=scope.smallest_above(low.counts), high=scope.largest_below(high))
 
@@ -84,7 +90,8 @@ class Scope:
         """The largest consistent cut within the given one."""
         if self.clocks is None:
             return cut.largest_below()
-        # The events whose past lies in the cut form a prefix of each process, so bisection finds them.
+        # The events whose past lies in the cut form a prefix of each process, so bisection finds
+        # them.
         counts = np.zeros_like(cut.counts)
         for p, most in enumerate(cut.counts.tolist()):
             begin = 0
@@ -112,28 +119,36 @@ class Scope:
     def relevant(self, changes: Mapping[int, NDArray[np.bool_]]) -> RelevantEvents | Statement:
         """The events that change something, with their order; or the reason why there are too many.
 
-        changes: for each process, which states differ from the previous one. O(k p) for k events, or O(k p^2) with
-            clocks.
+        changes: for each process, which states differ from the previous one. O(k p) for k events,
+            or O(k p^2) with clocks.
         """
         processes = len(self.low.counts)
         states = []
         rows = []
-        for p, (low, high) in enumerate(zip(self.low.counts.tolist(), self.high.counts.tolist(), strict=True)):
-            at = low + 1 + np.flatnonzero(changes[p][low + 1 : high + 1]) if p in changes else np.empty(0, np.int64)
+        for p, (low, high) in enumerate(
+            zip(self.low.counts.tolist(), self.high.counts.tolist(), strict=True)
+        ):
+            at = (
+                low + 1 + np.flatnonzero(changes[p][low + 1 : high + 1])
+                if p in changes
+                else np.empty(0, np.int64)
+            )
             states.append(np.concatenate([[low], at]).astype(np.int64))
             rows.append(self.order.program.of_process(p)[at - 1])
         every = np.concatenate(rows)
         if len(every) * processes > MAX_COMPONENTS:
             return Statement(
                 Why.MEMORY,
-                f"{len(every):,} events of {processes:,} processes change the expression, more than "
-                f"{MAX_COMPONENTS // processes:,}; try a window",
+                f"{len(every):,} events of {processes:,} processes change the expression, "
+                f"more than {MAX_COMPONENTS // processes:,}; try a window",
             )
         needs = np.empty((len(every), processes), np.int32)
         for begin in range(0, len(every), CHUNK):
             past = self.frontiers(every[begin : begin + CHUNK])
             for p in range(processes):
-                needs[begin : begin + CHUNK, p] = np.searchsorted(states[p][1:], past[:, p], side="right")
+                needs[begin : begin + CHUNK, p] = np.searchsorted(
+                    states[p][1:], past[:, p], side="right"
+                )
         starts = np.concatenate([[0], np.cumsum([len(some) for some in rows])]).astype(np.int64)
         return RelevantEvents(self, tuple(states), every, starts, needs)
 
@@ -142,12 +157,13 @@ class Scope:
 class RelevantEvents:
     """The events of a scope that a question depends on.
 
-    The other events can be ignored: a cut of these events is consistent exactly if some consistent cut of all events
-    contains just those of them.
+    The other events can be ignored: a cut of these events is consistent exactly if some consistent
+    cut of all events contains just those of them.
 
     Attributes
     ----------
-    states: for each process, the state before its first relevant event, and then the state after each.
+    states: for each process, the state before its first relevant event, and then the state after
+        each.
     rows, starts: their rows, sorted by process and program order, and where each process begins.
     needs: int32, shape (k, processes): the vector timestamp of each, counting only relevant events.
     """
@@ -167,5 +183,8 @@ class RelevantEvents:
 
     def counts_of(self, cut: Cut) -> Int64:
         """The number of relevant events of each process in a cut of the scope."""
-        held = [np.searchsorted(s[1:], n, side="right") for s, n in zip(self.states, cut.counts.tolist(), strict=True)]
+        held = [
+            np.searchsorted(s[1:], n, side="right")
+            for s, n in zip(self.states, cut.counts.tolist(), strict=True)
+        ]
         return np.array(held, np.int64)

@@ -1,7 +1,8 @@
 """Breadth-first searches through the lattice of consistent cuts, one level at a time.
 
-See Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991. There may be exponentially many cuts, so
-every search has a limit on cuts and on time. It keeps two levels of the lattice in memory.
+See Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991. There may be
+exponentially many cuts, so every search has a limit on cuts and on time. It keeps two levels of the
+lattice in memory.
 """
 
 from __future__ import annotations
@@ -38,7 +39,9 @@ class Lattice:
     _needs: dict[tuple[int, int], Counts] = field(default_factory=dict)
 
     def witness(self, good: Callable[[Cut], bool]) -> tuple[Cut | None, Cut | None]:
-        """The first `good` cut that satisfies the condition, and the first one that satisfies it but is not good."""
+        """The first `good` cut that satisfies the condition, and the first one that satisfies it
+        but is not good.
+        """
         doubtful: Cut | None = None
         for level in self._levels(lambda cut, holds: True):
             for counts, holds in level:
@@ -50,7 +53,10 @@ class Lattice:
         return None, doubtful
 
     def avoided(self) -> tuple[bool, Cut | None]:
-        """Whether some path from the first cut to the last avoids the condition. If not, also a cut that blocks it."""
+        """Whether some path from the first cut to the last avoids the condition.
+
+        If not, also a cut that blocks it.
+        """
         met: Counts | None = None
         last = tuple(len(states) - 1 for states in self.relevant.states)
         for level in self._levels(lambda cut, holds: not holds):
@@ -65,7 +71,9 @@ class Lattice:
         """The smallest cut of the execution for a cut of the relevant events."""
         return self.relevant.cut(np.array(counts, np.int64))
 
-    def _levels(self, follow: Callable[[Counts, bool], bool]) -> Iterator[list[tuple[Counts, bool]]]:
+    def _levels(
+        self, follow: Callable[[Counts, bool], bool]
+    ) -> Iterator[list[tuple[Counts, bool]]]:
         """Yields the cuts level by level, each with whether it satisfies the condition.
 
         follow: whether to continue from a cut.
@@ -81,14 +89,26 @@ class Lattice:
                     self._give_up(f"more than {limit:,} consistent cuts", size)
                     yield judged
                     return
-                if self.examined % CUTS_PER_TURN == 0 and time.monotonic() > self.relevant.scope.ends:
+                if (
+                    self.examined % CUTS_PER_TURN == 0
+                    and time.monotonic() > self.relevant.scope.ends
+                ):
                     self._give_up(f"time ran out after {self.examined:,} consistent cuts", size)
                     yield judged
                     return
                 self.examined += 1
-                judged.append((counts, self.condition.holds([some[n] for some, n in zip(states, counts, strict=True)])))
+                judged.append(
+                    (
+                        counts,
+                        self.condition.holds(
+                            [some[n] for some, n in zip(states, counts, strict=True)]
+                        ),
+                    )
+                )
             yield judged
-            level = self._above((counts for counts, holds in judged if follow(counts, holds)), limit - self.examined)
+            level = self._above(
+                (counts for counts, holds in judged if follow(counts, holds)), limit - self.examined
+            )
             size += 1
 
     def _above(self, level: Iterable[Counts], most: int) -> set[Counts]:
@@ -115,6 +135,6 @@ class Lattice:
         total = len(self.relevant.rows)
         self.why_stopped = Statement(
             Why.BUDGET,
-            f"{why}, covering up to {size:,} of the {total:,} events that change the expression; try an expression "
-            "with fewer processes, or a window",
+            f"{why}, covering up to {size:,} of the {total:,} events that change the expression; "
+            "try an expression with fewer processes, or a window",
         )

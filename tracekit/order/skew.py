@@ -16,14 +16,17 @@ UNDECLARED = np.iinfo(np.int64).max
 
 @immutable
 class Skew:
-    """Bounds in nanoseconds, or `UNDECLARED`. If several apply, the smallest counts. O(processes) memory.
+    """Bounds in nanoseconds, or `UNDECLARED`.
+
+    If several apply, the smallest counts. O(processes) memory.
 
     Attributes
     ----------
     common: the bound for every pair of clocks, from ``bounds.skew_ns``.
-    own: shape (processes,): each process's bound against all others. For a pair, the larger of the two counts.
-    domain: shape (processes,): processes in one domain read the same clock. A domain has the code of one of its
-        members.
+    own: shape (processes,): each process's bound against all others. For a pair, the larger of the
+        two counts.
+    domain: shape (processes,): processes in one domain read the same clock. A domain has the code
+        of one of its members.
     """
 
     common: int
@@ -33,14 +36,20 @@ class Skew:
     @classmethod
     def uniform(cls, trace: Trace, bound: int) -> Skew:
         """The same bound for every pair of processes."""
-        return cls(bound, np.full(len(trace.processes), UNDECLARED), np.arange(len(trace.processes)))
+        return cls(
+            bound, np.full(len(trace.processes), UNDECLARED), np.arange(len(trace.processes))
+        )
 
     @classmethod
     def declared(cls, trace: Trace, most: int = UNDECLARED) -> Skew:
         """The bounds from ``bounds.skew_ns`` and ``clocks``, capped at `most`."""
 
         def bound(declaration: Any) -> int:
-            return int(np.clip(declaration["skew_ns"], 0, most)) if "skew_ns" in declaration else UNDECLARED
+            return (
+                int(np.clip(declaration["skew_ns"], 0, most))
+                if "skew_ns" in declaration
+                else UNDECLARED
+            )
 
         skew = cls.uniform(trace, bound(trace.run.bounds))
         domains: dict[str, int] = {}
@@ -53,7 +62,9 @@ class Skew:
         return skew
 
     def __getitem__(self, processes: tuple[Any, Any]) -> Int64:
-        """``skew[first, second]`` is the bound between two processes, or elementwise between arrays of them."""
+        """``skew[first, second]`` is the bound between two processes, or elementwise between arrays
+        of them.
+        """
         first, second = processes
         apart = np.minimum(np.maximum(self.own[first], self.own[second]), self.common)
         return np.where(self.domain[first] == self.domain[second], 0, apart)
@@ -62,7 +73,9 @@ class Skew:
     def bounded(self) -> NDArray[np.bool_]:
         """Shape (processes,): which processes have a bound against some other process."""
         has_bound = np.minimum(self.own, self.common) < UNDECLARED
-        bounded: NDArray[np.bool_] = (has_bound & (has_bound.sum() > 1)) | (np.bincount(self.domain)[self.domain] > 1)
+        bounded: NDArray[np.bool_] = (has_bound & (has_bound.sum() > 1)) | (
+            np.bincount(self.domain)[self.domain] > 1
+        )
         return bounded
 
     def largest(self, among: Int64) -> int:

@@ -1,4 +1,6 @@
-"""The structure of tracing spans: their parents, calls between processes, and each process's work for a request."""
+"""The structure of tracing spans: their parents, calls between processes, and each process's work
+for a request.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,8 @@ class Family:
 
     Attributes
     ----------
-    trace, id, parent: int64, shape (n,): the ids as numbers. A parent is -1 if there is none, and may name no span.
+    trace, id, parent: int64, shape (n,): the ids as numbers. A parent is -1 if there is none, and
+        may name no span.
     kind: the `SpanKind`.
     place: the process instance, which has its own clock.
     """
@@ -52,7 +55,10 @@ class Family:
         return self.trace * (int(self.id.max(initial=0)) + 1) + ids
 
     def find(self, trace: Int64, ids: Int64) -> Int64:
-        """The span with each id, or -1. If both halves of a call share the id, it is the caller's half."""
+        """The span with each id, or -1.
+
+        If both halves of a call share the id, it is the caller's half.
+        """
         distinct, _ = self.keys
         size = int(self.id.max(initial=0)) + 1
         wanted = np.where((trace < 0) | (ids < 0) | (ids >= size), -1, trace * size + ids)
@@ -90,7 +96,9 @@ class Family:
 
     @cached_property
     def is_remote(self) -> Bool:
-        """Shape (n,): the spans caused by another process, or by a network call from the same process."""
+        """Shape (n,): the spans caused by another process, or by a network call from the same
+        process.
+        """
         parent = self.caused_by
         caller = self.kind[parent]
         own = self.kind
@@ -101,7 +109,9 @@ class Family:
 
     @cached_property
     def roots(self) -> tuple[Int64, Int64]:
-        """For each span, its process's first span for the same request, and its depth below that one."""
+        """For each span, its process's first span for the same request, and its depth below that
+        one.
+        """
         return roots(np.where(self.is_remote, -1, self.caused_by))
 
 
@@ -113,7 +123,10 @@ def _first_of(key: Int64, rows: Int64, keys: int) -> Int64:
 
 
 def roots(parent: Int64) -> tuple[Int64, Int64]:
-    """The root above every node, and the node's depth. Nodes on or below a cycle become roots. O(n log depth)."""
+    """The root above every node, and the node's depth.
+
+    Nodes on or below a cycle become roots. O(n log depth).
+    """
     rows = np.arange(len(parent))
     for _ in range(2):
         up = np.where(parent >= 0, parent, rows)

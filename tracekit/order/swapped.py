@@ -11,22 +11,26 @@ from tracekit.trace.trace import Trace
 
 
 def is_in_line_order(trace: Trace) -> bool:
-    """Whether a trace has vector clocks, and only the order of its lines says in which order a process acted."""
+    """Whether a trace has vector clocks, and only the order of its lines says in which order a
+    process acted.
+    """
     has_index = "index" in trace and not has_line_order(trace)
     return trace.lists("vclock") is not None and not trace.numbered and not has_index
 
 
 def may_be_swapped(trace: Trace) -> bool:
     """Whether a part of a run has lines that would be sorted if the run were read whole."""
-    is_unsorted_part = trace.outline is not None and is_in_line_order(trace.whole) and "vclock" in trace
+    is_unsorted_part = (
+        trace.outline is not None and is_in_line_order(trace.whole) and "vclock" in trace
+    )
     return is_unsorted_part and sort_by_own_component(trace, leaving_gaps=True) is not None
 
 
 def sort_by_own_component(trace: Trace, leaving_gaps: bool = False) -> Int64 | None:
     """Returns all rows, with those of each process in the order of its own component. O(n log n).
 
-    Rows without a vector keep their position. The result is None if nothing moves, or if swapped lines cannot be the
-    reason: where the order changes, the own components must be consecutive.
+    Rows without a vector keep their position. The result is None if nothing moves, or if swapped
+    lines cannot be the reason: where the order changes, the own components must be consecutive.
 
     leaving_gaps: whether numbers may be missing there, as in a part of a run.
     """
@@ -39,7 +43,8 @@ def sort_by_own_component(trace: Trace, leaving_gaps: bool = False) -> Int64 | N
         return None
     order = order_by(process, own)
     step = np.diff(own[order])
-    stay_together = (step == 0) & (np.diff(order) == 1)  # The lines of a multicast share a timestamp.
+    # The lines of a multicast share a timestamp.
+    stay_together = (step == 0) & (np.diff(order) == 1)
     is_next = step > 0 if leaving_gaps else step == 1
     if not (is_next | stay_together)[_is_crossed(order)].all():
         return None
@@ -49,6 +54,8 @@ def sort_by_own_component(trace: Trace, leaving_gaps: bool = False) -> Int64 | N
 
 
 def _is_crossed(order: Int64) -> Bool:
-    """For each pair of neighbors in a new order, whether some element has moved past the boundary between them."""
+    """For each pair of neighbors in a new order, whether some element has moved past the boundary
+    between them.
+    """
     is_crossed: Bool = np.maximum.accumulate(order)[:-1] > np.arange(len(order) - 1)
     return is_crossed

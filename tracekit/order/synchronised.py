@@ -1,12 +1,13 @@
 """Combines happens-before with the order that synchronized clocks imply.
 
-If two clocks never differ by more than the skew, an event definitely precedes another whose timestamp is larger by more
-than the skew (Stoller, "Detecting Global Predicates in Distributed Systems with Clocks", Distributed Computing 2000,
-which uses clocks without messages).
+If two clocks never differ by more than the skew, an event definitely precedes another whose
+timestamp is larger by more than the skew (Stoller, "Detecting Global Predicates in Distributed
+Systems with Clocks", Distributed Computing 2000, which uses clocks without messages).
 
-This is an interval order: if e precedes f and g precedes h, then e precedes h or g precedes f. So a path with two clock
-    steps and messages in between can be shortened to one clock step, unless the clocks contradict the messages. The
-    combined order is therefore happens-before, then at most one clock step, then happens-before again.
+This is an interval order: if e precedes f and g precedes h, then e precedes h or g precedes f. So a
+    path with two clock steps and messages in between can be shortened to one clock step, unless the
+    clocks contradict the messages. The combined order is therefore happens-before, then at most one
+    clock step, then happens-before again.
 """
 
 from __future__ import annotations
@@ -32,8 +33,8 @@ class Synchronised:
     Attributes
     ----------
     clock: the column that was read.
-    places, times: for each process, the positions of its events that have a reading, and the readings in nanoseconds.
-        Both ascend.
+    places, times: for each process, the positions of its events that have a reading, and the
+        readings in nanoseconds. Both ascend.
     """
 
     order: HappensBefore
@@ -54,7 +55,8 @@ class Synchronised:
         for p, times in enumerate(self.times):
             if not len(times):
                 continue
-            # A past without a reading orders nothing, and subtracting the skew from `NO_READING` would overflow.
+            # A past without a reading orders nothing, and subtracting the skew from `NO_READING`
+            # would overflow.
             known = np.where(
                 latest == NO_READING,
                 0,
@@ -62,7 +64,9 @@ class Synchronised:
             )
             counts, which = factorize(known)
             begin = int(self.order.program.starts[p])
-            past = self.order.frontiers(self.order.program.rows[begin + self.places[p][np.maximum(counts, 1) - 1]])
+            past = self.order.frontiers(
+                self.order.program.rows[begin + self.places[p][np.maximum(counts, 1) - 1]]
+            )
             past[counts == 0] = 0
             np.maximum(out, past[which], out=out)
         return out
@@ -73,11 +77,18 @@ class Synchronised:
         for p, times in enumerate(self.times):
             held = np.searchsorted(self.places[p], frontiers[:, p])
             if len(times):
-                np.maximum(latest, np.where(held > 0, times[np.maximum(held, 1) - 1], NO_READING), out=latest)
+                np.maximum(
+                    latest,
+                    np.where(held > 0, times[np.maximum(held, 1) - 1], NO_READING),
+                    out=latest,
+                )
         return latest
 
     def contradiction(self) -> Statement | None:
-        """Describes where readings contradict happens-before by more than the skew, if they do. O(receives p log n)."""
+        """Describes where readings contradict happens-before by more than the skew, if they do.
+
+        O(receives p log n).
+        """
         order = self.order
         for begin in range(0, len(order.receives), CHUNK):
             rows = order.receives[begin : begin + CHUNK]
@@ -90,7 +101,9 @@ class Synchronised:
                 wrong = np.flatnonzero(latest[mine] > times[after] + self.skew_ns)
                 if len(wrong):
                     row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
-                    return self._describe_contradiction(row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]]))
+                    return self._describe_contradiction(
+                        row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]])
+                    )
         return None
 
     def _describe_contradiction(self, row: int, latest: int, shown: int) -> Statement:
@@ -103,8 +116,9 @@ class Synchronised:
                 earlier = event(int(self.order.program.of_process(p)[self.places[p][held - 1]]))
                 return Statement(
                     Why.CLOCKS_DIFFER,
-                    f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} ms: {earlier} "
-                    f"happened before {event(row)}, but is stamped {(latest - shown) / 1e6:g} ms later",
+                    f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} "
+                    f"ms: {earlier} happened before {event(row)}, but is stamped "
+                    f"{(latest - shown) / 1e6:g} ms later",
                 )
         raise AssertionError("the latest reading is one of these")
 
@@ -112,8 +126,8 @@ class Synchronised:
 def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     """The combined order, or the reason why there is none. O(n + receives p log n).
 
-    The column is ``true_time_ns`` if the skew is 0 and that is recorded, else ``time_ns``. Events without a reading are
-    ordered by their neighbors.
+    The column is ``true_time_ns`` if the skew is 0 and that is recorded, else ``time_ns``. Events
+    without a reading are ordered by their neighbors.
     """
     trace = order.trace
     clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"
@@ -121,7 +135,9 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     if column is None or column.values.dtype != np.int64:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
     readings = column.values[column.present]
-    if not 0 <= skew_ns < READING_LIMIT or bool(((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()):
+    if not 0 <= skew_ns < READING_LIMIT or bool(
+        ((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()
+    ):
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
     places = []
     times = []
@@ -132,7 +148,10 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
         back = np.flatnonzero(time[1:] < time[:-1])
         if len(back):
             event = trace.event(int(rows[place[back[0] + 1]]))
-            return Statement(Why.CONTRADICTORY, f"{clock} goes backward at {event} ({_times(len(back))} at {name})")
+            return Statement(
+                Why.CONTRADICTORY,
+                f"{clock} goes backward at {event} ({_times(len(back))} at {name})",
+            )
         places.append(place)
         times.append(time)
     both = Synchronised(order, clock, skew_ns, tuple(places), tuple(times))

@@ -1,14 +1,15 @@
 """Finds the smallest and the largest value that a total can have in any consistent cut.
 
-A total, such as tokens held or messages in flight, changes by a fixed weight at each event. Its value in a cut is the
-sum of the weights inside. Consistent cuts are the sets that are closed under the past, so the heaviest one is a maximum
-closure, which a minimum cut finds (Picard, "Maximal Closure of a Graph and Applications to Combinatorial Problems",
-1976).
+A total, such as tokens held or messages in flight, changes by a fixed weight at each event. Its
+value in a cut is the sum of the weights inside. Consistent cuts are the sets that are closed under
+the past, so the heaviest one is a maximum closure, which a minimum cut finds (Picard, "Maximal
+Closure of a Graph and Applications to Combinatorial Problems", 1976).
 
-Groselj 1993 bounds messages in flight this way, Chase and Garg ("Detection of Global Predicates: Techniques and their
-Limitations", 1998) bound sums over processes, and Wu ("On Detection of Bounded Global Predicates", Computer Journal
-1998) does both. Whether a total equals a given number is NP-complete, unless no event changes it by more than one (Chen
-and Wu, "Detection of Summative Global Predicates", 1997).
+Groselj 1993 bounds messages in flight this way, Chase and Garg ("Detection of Global Predicates:
+Techniques and their Limitations", 1998) bound sums over processes, and Wu ("On Detection of Bounded
+Global Predicates", Computer Journal 1998) does both. Whether a total equals a given number is
+NP-complete, unless no event changes it by more than one (Chen and Wu, "Detection of Summative
+Global Predicates", 1997).
 """
 
 from __future__ import annotations
@@ -32,12 +33,16 @@ MAX_NODES = 5_000_000
 UNBOUNDED = 2**62
 """An infinite capacity. The positive weights may not add up to more."""
 STEPS_PER_TURN = 1 << 20
-"""The steps of the flow algorithm between deadline checks, which are also when Ctrl-C is noticed."""
+"""The steps of the flow algorithm between deadline checks, which are also when Ctrl-C is
+noticed."""
 
 
 @immutable
 class Extreme:
-    """The smallest or largest value of a total, and a consistent cut that has it. Both are None if undecided."""
+    """The smallest or largest value of a total, and a consistent cut that has it.
+
+    Both are None if undecided.
+    """
 
     value: int | None
     cut: Cut | None
@@ -49,12 +54,15 @@ def extreme(scope: Scope, levels: Levels, largest: bool) -> Extreme:
 
     levels: each process's contribution in each of its states.
 
-    It takes O(n) and a minimum cut, in a graph with at most one node for each switch from receiving to sending.
-    Measured with 10 processes and 60% sends and receives, messages in flight take 0.1 s for 100k events and 1.2 s for
-    1M. Numbers that jump at every event take 0.9 s for 100k events, and are undecided after 30 s for 1M.
+    It takes O(n) and a minimum cut, in a graph with at most one node for each switch from receiving
+    to sending. Measured with 10 processes and 60% sends and receives, messages in flight take 0.1 s
+    for 100k events and 1.2 s for 1M. Numbers that jump at every event take 0.9 s for 100k events,
+    and are undecided after 30 s for 1M.
     """
     signed = levels if largest else {p: -level for p, level in levels.items()}
-    network = _of_events(scope, signed) if scope.clocks is None else _of_relevant_events(scope, signed)
+    network = (
+        _of_events(scope, signed) if scope.clocks is None else _of_relevant_events(scope, signed)
+    )
     if isinstance(network, str):
         return Extreme(None, None, network)
     chosen = network.closure()
@@ -89,7 +97,10 @@ class _Network:
 
     def cut(self, chosen: NDArray[np.bool_]) -> Cut:
         """The cut that contains the chosen events."""
-        counts = np.array([int(np.count_nonzero(chosen[begin:end])) for begin, end in pairwise(self.starts)], np.int64)
+        counts = np.array(
+            [int(np.count_nonzero(chosen[begin:end])) for begin, end in pairwise(self.starts)],
+            np.int64,
+        )
         if self.relevant is not None:
             return self.relevant.cut(counts)
         cut = Cut(self.scope.order, self.scope.low.counts + counts)
@@ -104,9 +115,14 @@ class _Network:
         requires[self.targets] = 1
         required[self.sources] = 1
         first = np.zeros(len(self.weights), np.int8)
-        nodes = kernels("cuts", work=len(self.weights)).condense(self.weights, requires, required, self.starts, first)
+        nodes = kernels("cuts", work=len(self.weights)).condense(
+            self.weights, requires, required, self.starts, first
+        )
         if nodes > MAX_NODES:
-            why = f"{nodes:,} groups of events decide the total, more than {MAX_NODES:,}; try a window"
+            why = (
+                f"{nodes:,} groups of events decide the total, more than {MAX_NODES:,}; "
+                "try a window"
+            )
             return Statement(Why.UNSUPPORTED, why)
         seen = np.concatenate([[0], np.cumsum(first, dtype=np.int64)])
         node = seen[1:] - 1
@@ -123,7 +139,8 @@ class _Network:
         return held if isinstance(held, str) else np.append(held, True)[node]
 
     def _gains_nothing(self) -> bool:
-        """Whether each event's gain is canceled by the events that send to it, so that the empty cut is heaviest.
+        """Whether each event's gain is canceled by the events that send to it, so that the empty
+        cut is heaviest.
 
         This is the case for the minimum of messages in flight, where few events could be merged.
         """
@@ -138,11 +155,15 @@ class _Network:
         return bool((share <= np.maximum(-self.weights, 0)).all())
 
 
-def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDArray[np.bool_] | Statement:
-    """The nodes of a maximum closure, which contains the source of each of its targets. Source -1 is always in it.
+def _closure(
+    weights: Int64, sources: Int64, targets: Int64, ends: float
+) -> NDArray[np.bool_] | Statement:
+    """The nodes of a maximum closure, which contains the source of each of its targets.
 
-    As much as possible flows along the edges from gains to losses. The closure is whatever the remaining gains still
-    reach. ends: the deadline, on the monotonic clock.
+    Source -1 is always in it.
+
+    As much as possible flows along the edges from gains to losses. The closure is whatever the
+    remaining gains still reach. ends: the deadline, on the monotonic clock.
     """
     count = len(weights)
     supply = np.maximum(weights, 0)
@@ -169,9 +190,14 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
         done = False
         while not done:
             if time.monotonic() > ends:
-                why = f"time ran out before all {count:,} groups of events were examined; try a window"
+                why = (
+                    f"time ran out before all {count:,} groups of events were examined; "
+                    "try a window"
+                )
                 return Statement(Why.BUDGET, why)
-            done = loops.blocking_flow(starts, heads, twin, room, supply, demand, level, cursor, steps)
+            done = loops.blocking_flow(
+                starts, heads, twin, room, supply, demand, level, cursor, steps
+            )
     reached: NDArray[np.bool_] = level != loops.UNREACHED
     return reached
 
@@ -189,16 +215,22 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
     process = order.trace.process
     index = order.program.index
     at = process[edges.targets]
-    inside = (order.last_receive[edges.targets] < order.ordered[at]) & (index[edges.targets] < high[at])
+    inside = (order.last_receive[edges.targets] < order.ordered[at]) & (
+        index[edges.targets] < high[at]
+    )
     inside &= index[edges.sources] >= low[process[edges.sources]]
     sources = edges.sources[inside]
     targets = edges.targets[inside]
-    places = [starts[process[rows]] + index[rows] - low[process[rows]] for rows in (sources, targets)]
+    places = [
+        starts[process[rows]] + index[rows] - low[process[rows]] for rows in (sources, targets)
+    ]
     return _Network(scope, weights, starts, places[0], places[1])
 
 
 def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
-    """The network of the events that change the total, each with the dependencies that its predecessor lacks."""
+    """The network of the events that change the total, each with the dependencies that its
+    predecessor lacks.
+    """
     relevant = scope.relevant({p: changed(level) for p, level in levels.items()})
     if isinstance(relevant, str):
         return relevant
@@ -217,16 +249,18 @@ def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
 def _weights(relevant: RelevantEvents, levels: Levels) -> Int64:
     """The weight of each relevant event."""
     none = np.empty(0, np.int64)
-    added = [np.diff(levels[p][at]) if p in levels else none for p, at in enumerate(relevant.states)]
+    added = [
+        np.diff(levels[p][at]) if p in levels else none for p, at in enumerate(relevant.states)
+    ]
     return np.concatenate([none, *added])
 
 
 def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statement | None:
     """Looks for a cut whose total equals the compared number, along one path between two cuts.
 
-    The path goes from the first cut down to their intersection, and up to the second. If no event changes the total by
-    more than one, it passes through every number in between. Otherwise None means only that this path misses the
-    number. A statement says why the search was not tried.
+    The path goes from the first cut down to their intersection, and up to the second. If no event
+    changes the total by more than one, it passes through every number in between. Otherwise None
+    means only that this path misses the number. A statement says why the search was not tried.
     """
     relevant = scope.relevant({p: changed(level) for p, level in condition.levels.items()})
     if isinstance(relevant, str):
@@ -241,7 +275,9 @@ def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statemen
     for end in (first, second):
         on_way = np.flatnonzero((index >= both[process]) & (index < end[process]))
         on_way = on_way[order_by(place[on_way])]  # An event that knows more comes later.
-        total = value(condition.levels, relevant.cut(both)) + np.concatenate([[0], np.cumsum(weights[on_way])])
+        total = value(condition.levels, relevant.cut(both)) + np.concatenate(
+            [[0], np.cumsum(weights[on_way])]
+        )
         hit = np.flatnonzero(total == condition.number)
         if len(hit):
             return relevant.cut(both + np.bincount(process[on_way[: hit[0]]], minlength=len(both)))
@@ -251,8 +287,9 @@ def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statemen
 def possible(scope: Scope, condition: Sum) -> Extreme:
     """Whether some cut of the scope satisfies the comparison of a total.
 
-    The result has a cut if one does, and a reason if that is undecided. It has only a value if the extremes do not
-    settle the question, and nothing if no cut satisfies it. The cut may contain events whose past is unknown.
+    The result has a cut if one does, and a reason if that is undecided. It has only a value if the
+    extremes do not settle the question, and nothing if no cut satisfies it. The cut may contain
+    events whose past is unknown.
     """
     ends: list[Extreme] = []
     for largest in (True, False):
@@ -265,7 +302,12 @@ def possible(scope: Scope, condition: Sum) -> Extreme:
     if condition.operator != "==":
         return Extreme(None, None)
     high, low = ends
-    assert high.value is not None and low.value is not None and high.cut is not None and low.cut is not None, "as found"
+    assert (
+        high.value is not None
+        and low.value is not None
+        and high.cut is not None
+        and low.cut is not None
+    ), "as found"
     if not low.value < condition.number < high.value:
         return Extreme(None, None)
     hit = between(scope, condition, low.cut, high.cut)

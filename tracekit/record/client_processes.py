@@ -1,7 +1,8 @@
 """Runs each client in a process of its own, so that it can be paused like a server.
 
-Holding back a thread would not do: its library's heartbeats would go on renewing its leases. The sessions stay in the
-recorder, so that one clock orders all operations. They send each request down a socket, and get its outcome back.
+Holding back a thread would not do: its library's heartbeats would go on renewing its leases. The
+sessions stay in the recorder, so that one clock orders all operations. They send each request down
+a socket, and get its outcome back.
 """
 
 from __future__ import annotations
@@ -50,7 +51,11 @@ class ClientProcess:
         if problem:
             advice = "each client loads your file again, so it must do nothing but define things"
             raise TracekitError(
-                "TK505", "cannot start a client in its own process", at=name, found=problem, help=advice
+                "TK505",
+                "cannot start a client in its own process",
+                at=name,
+                found=problem,
+                help=advice,
             )
 
     def call(self, request: Request, prefix: str) -> Outcome:

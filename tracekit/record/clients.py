@@ -1,11 +1,13 @@
 """The interface of a client of a real system, and what its errors prove.
 
-A client is an object with one method per call of a workload (see `workloads`). It serves one thread and never retries a
-request that may have taken effect. It may also have `close()`; `clean_up(keys)`, which deletes the keys of a finished
-recording; `revision`, the store's revision in its last response; and `served_by`, the name or address of its sender.
+A client is an object with one method per call of a workload (see `workloads`). It serves one thread
+and never retries a request that may have taken effect. It may also have `close()`;
+`clean_up(keys)`, which deletes the keys of a finished recording; `revision`, the store's revision
+in its last response; and `served_by`, the name or address of its sender.
 
-Only `Rejected` proves that a call had no effect. A refused connection does not, however it is wrapped: it may have
-followed a retry, a redirect or another request, and the exception need not show any of them.
+Only `Rejected` proves that a call had no effect. A refused connection does not, however it is
+wrapped: it may have followed a retry, a redirect or another request, and the exception need not
+show any of them.
 """
 
 from __future__ import annotations
@@ -63,7 +65,10 @@ def require(library: str | None) -> None:
             "TK501",
             f"the Python package {library} is not installed",
             at="tracekit record",
-            help=f"pip install {library}, or install tracekit with its extra: pip install '.[record]'",
+            help=(
+                f"pip install {library}, or install tracekit with its extra: "
+                "pip install '.[record]'"
+            ),
         ) from None
 
 
@@ -77,4 +82,8 @@ def describe_error(error: BaseException) -> str:
 
 def without_passwords(text: str) -> str:
     """Hides the credentials in URLs, because people share histories and error messages."""
-    return re.sub(r"(?is)(://)[^@]*(?:@[^/@\s]*)*(?=@)|((?:password|passwd|pwd)(?:=|%3D))[^&]*", r"\1\2***", text)
+    return re.sub(
+        r"(?is)(://)[^@]*(?:@[^/@\s]*)*(?=@)|((?:password|passwd|pwd)(?:=|%3D))[^&]*",
+        r"\1\2***",
+        text,
+    )

@@ -1,4 +1,6 @@
-"""Describes the servers of a system, so that tracekit can start them on loopback and inject faults."""
+"""Describes the servers of a system, so that tracekit can start them on loopback and inject
+faults.
+"""
 
 from __future__ import annotations
 
@@ -23,37 +25,49 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WAIT_LIMIT_S = 120.0
-"""How long to wait for something that should happen promptly. It is generous enough for a busy machine."""
+"""How long to wait for something that should happen promptly. It is generous enough for a busy
+machine."""
 INSPECTION_S = 0.5
-"""How often a wait checks where the servers listen. One that never gets ready must not stay exposed."""
+"""How often a wait checks where the servers listen. One that never gets ready must not stay
+exposed."""
 
 
 def program(name: str, package: str) -> str:
-    """The path of a program. If it is missing, raises TracekitError TK501, which names the Debian package."""
+    """The path of a program.
+
+    If it is missing, raises TracekitError TK501, which names the Debian package.
+    """
     path = shutil.which(name)
     if path is None:
         raise TracekitError(
-            "TK501", f"{name} is not installed", at="PATH", help=f"on Debian or Ubuntu: apt-get install {package}"
+            "TK501",
+            f"{name} is not installed",
+            at="PATH",
+            help=f"on Debian or Ubuntu: apt-get install {package}",
         )
     return path
 
 
 class Cluster(ABC):
-    """The nodes n1, n2, ... of one system, for ``tracekit record FILE.py --start N``. A subclass defines `command`.
+    """The nodes n1, n2, ... of one system, for ``tracekit record FILE.py --start N``.
 
-    It also works as a context manager: all nodes are ready when the block starts, and are removed when it ends.
+    A subclass defines `command`.
+
+    It also works as a context manager: all nodes are ready when the block starts, and are removed
+    when it ends.
 
     Attributes
     ----------
     nodes: the names of the nodes.
-    traces: a glob for the files that nodes write with a `Recorder`. They are kept, and analyzed with the history.
+    traces: a glob for the files that nodes write with a `Recorder`. They are kept, and analyzed
+        with the history.
     kill_signal: the name of the signal that kills a node.
     refuses_root: whether to run the nodes as the user nobody if tracekit runs as root.
 
     Raises
     ------
-    TracekitError: TK500 without Unix, TK501 if the server is not installed, TK502 if one stops by itself, TK503 if they
-        do not become ready, TK507 if one listens beyond loopback.
+    TracekitError: TK500 without Unix, TK501 if the server is not installed, TK502 if one stops by
+        itself, TK503 if they do not become ready, TK507 if one listens beyond loopback.
     """
 
     traces: str | None = None
@@ -69,15 +83,24 @@ class Cluster(ABC):
 
     @abstractmethod
     def command(self, node: str) -> Sequence[object]:
-        """Returns the command that runs a node in the foreground, as a list. It runs in ``folder / node``."""
+        """Returns the command that runs a node in the foreground, as a list.
+
+        It runs in ``folder / node``.
+        """
 
     def is_ready(self, node: str) -> bool:
-        """Tells whether a node serves clients. An exception means no. By default, its `port` must be open."""
+        """Tells whether a node serves clients.
+
+        An exception means no. By default, its `port` must be open.
+        """
         socket.create_connection((LOOPBACK, self.port(node)), 2).close()
         return True
 
     def is_leader(self, node: str) -> bool:
-        """Tells whether a node leads, so that faults can target it. An exception means no. By default, any may."""
+        """Tells whether a node leads, so that faults can target it.
+
+        An exception means no. By default, any may.
+        """
         return True
 
     def prepare(self) -> None:
@@ -85,7 +108,10 @@ class Cluster(ABC):
         return
 
     def set_up(self) -> None:
-        """Runs when the nodes are first ready. Override it to create a table, or to `start` more processes."""
+        """Runs when the nodes are first ready.
+
+        Override it to create a table, or to `start` more processes.
+        """
         return
 
     def endpoint(self, node: str) -> str:
@@ -93,7 +119,9 @@ class Cluster(ABC):
         return self.address(node)
 
     def fail_over(self, lost: str) -> str | None:
-        """For systems without elections: if the lost node was the leader, promotes another and returns it."""
+        """For systems without elections: if the lost node was the leader, promotes another and
+        returns it.
+        """
         return None
 
     def rejoin(self, node: str) -> None:
@@ -103,7 +131,10 @@ class Cluster(ABC):
     # Addresses and files
 
     def port(self, node: str, use: str = "client") -> int:
-        """Returns a free port for a node to listen on. The same arguments always give the same port."""
+        """Returns a free port for a node to listen on.
+
+        The same arguments always give the same port.
+        """
         return self._host.reserve_port(node, use)
 
     def address(self, node: str, use: str = "client") -> str:
@@ -111,14 +142,22 @@ class Cluster(ABC):
         return f"{LOOPBACK}:{self.port(node, use)}"
 
     def proxy(
-        self, target: str, use: str = "peer", *, source: str | None = None, rewrite: Callable[[bytes], bytes] = bytes
+        self,
+        target: str,
+        use: str = "peer",
+        *,
+        source: str | None = None,
+        rewrite: Callable[[bytes], bytes] = bytes,
     ) -> str:
-        """Returns the address at which other nodes should reach ``port(target, use)``, so that faults can cut them off.
+        """Returns the address at which other nodes should reach ``port(target, use)``, so that
+        faults can cut them off.
 
         Parameters
         ----------
-        source: the only node that will use this address. Without it, tracekit looks up which process has connected.
-        rewrite: changes each chunk on its way to the target, for protocols that would reveal a direct address.
+        source: the only node that will use this address. Without it, tracekit looks up which
+            process has connected.
+        rewrite: changes each chunk on its way to the target, for protocols that would reveal a
+            direct address.
         """
         port = self._host.reserve_port(target, use, source or "anyone")
         self._host.network.listen(Link(source, target, self.port(target, use), rewrite), port)
@@ -140,7 +179,8 @@ class Cluster(ABC):
     # Processes
 
     def __enter__(self) -> Self:
-        from tracekit.record.host import Host  # Listing the systems for --help must not load psutil.
+        # Listing the systems for --help must not load psutil.
+        from tracekit.record.host import Host
 
         with ExitStack() as on_error:
             with uninterrupted():
@@ -161,7 +201,10 @@ class Cluster(ABC):
         self._host.close()
 
     def run(self, node: str, command: Sequence[object]) -> None:
-        """Runs a program such as initdb in a node's folder, and waits. Raises TracekitError TK502 if it fails."""
+        """Runs a program such as initdb in a node's folder, and waits.
+
+        Raises TracekitError TK502 if it fails.
+        """
         with ExitStack() as stack:
             with uninterrupted():
                 process = self._host.spawn(node, command)
@@ -172,7 +215,10 @@ class Cluster(ABC):
             raise TracekitError("TK502", summary, at=node, found=self._host.last_lines(node))
 
     def start(self, node: str) -> None:
-        """Starts a node with its existing data, unless it is running. Faults spare a name that is not in `nodes`."""
+        """Starts a node with its existing data, unless it is running.
+
+        Faults spare a name that is not in `nodes`.
+        """
         if node in self._host.processes:
             return
         self._host.make_folder(node)
@@ -197,8 +243,13 @@ class Cluster(ABC):
 
     # Waiting
 
-    def wait_for(self, what: str, condition: Callable[[], T | None], *, seconds: float = WAIT_LIMIT_S) -> T:
-        """Polls until `condition` gives a true value, and returns it. An exception counts as false."""
+    def wait_for(
+        self, what: str, condition: Callable[[], T | None], *, seconds: float = WAIT_LIMIT_S
+    ) -> T:
+        """Polls until `condition` gives a true value, and returns it.
+
+        An exception counts as false.
+        """
         deadline = time.monotonic() + seconds
         next_inspection = time.monotonic() + INSPECTION_S
         while True:
@@ -215,18 +266,28 @@ class Cluster(ABC):
                     "TK503",
                     f"gave up waiting for {what} after {seconds:g} s",
                     found="\n".join([problem, *states]).strip(),
-                    help="check the servers' commands, and that the machine has free memory and disk space",
+                    help=(
+                        "check the servers' commands, and that the machine has free memory and "
+                        "disk space"
+                    ),
                 )
             time.sleep(0.03)
 
     def wait_until_ready(self, *, seconds: float = WAIT_LIMIT_S) -> None:
         """Waits until all nodes and other started processes are ready."""
         names = dict.fromkeys([*self.nodes, *self._host.processes])
-        self.wait_for("all servers to be ready", lambda: not any(map(self._why_not_ready, names)), seconds=seconds)
+        self.wait_for(
+            "all servers to be ready",
+            lambda: not any(map(self._why_not_ready, names)),
+            seconds=seconds,
+        )
         self._host.require_loopback()
 
     def leader(self, *, prefer: str | None = None) -> str:
-        """Waits for a node that reports being the leader, and returns it. The node `prefer` is asked first."""
+        """Waits for a node that reports being the leader, and returns it.
+
+        The node `prefer` is asked first.
+        """
         candidates = sorted(self.nodes, key=lambda node: node != prefer)
         return self.wait_for("a leader", lambda: next(filter(self._leads, candidates), None))
 
@@ -252,7 +313,9 @@ class Cluster(ABC):
 
 
 def host_of(cluster: Cluster) -> Host:
-    """Gives the rest of this package a started cluster's processes and network, which are not public."""
+    """Gives the rest of this package a started cluster's processes and network, which are not
+    public.
+    """
     return cluster._host
 
 

@@ -24,7 +24,10 @@ READS = ("read", "dequeue")
 
 
 class _Queues:
-    """A final dequeue with an unknown outcome may have taken an element. That must not excuse a loss."""
+    """A final dequeue with an unknown outcome may have taken an element.
+
+    That must not excuse a loss.
+    """
 
     def __init__(self) -> None:
         self._elements: dict[str, set[tuple[str, str]]] = {"enqueue": set(), "dequeue": set()}
@@ -50,7 +53,8 @@ class History:
 
     Attributes
     ----------
-    prefix: prepended to every key on the servers, so that keys start empty and no existing data is touched.
+    prefix: prepended to every key on the servers, so that keys start empty and no existing data is
+        touched.
     keys: the keys that calls have named, without the prefix.
     outcomes: how many operations ended in ok, fail and info.
     errors: how many operations ended with each error.
@@ -59,7 +63,8 @@ class History:
     cut_short: the readers that were interrupted. They might have found what the others lack.
     injected: how many faults of each sort took effect.
     has_succeeded: is set when the first operation ends in ok.
-    awaits_read_back: whether the trace must not pass while there are writes that were not read back.
+    awaits_read_back: whether the trace must not pass while there are writes that were not read
+        back.
     name_server: turns an endpoint or an address into the name that the history has for its server.
     listener: is given each event with its number, in their order. It must not wait.
     """
@@ -83,7 +88,8 @@ class History:
         self._builder = TraceBuilder(run=run)
         self._lock = threading.Lock()
         self._closed = False
-        # Times are comparable with those in server logs, but a wall clock step cannot reorder operations.
+        # Times are comparable with those in server logs, but a wall clock step cannot reorder
+        # operations.
         self._epoch = time.time_ns() - time.monotonic_ns()
 
     def add(self, event: Mapping[str, Any]) -> None:
@@ -129,7 +135,10 @@ class History:
         unread = self.count_unread_writes()
         if not (self.awaits_read_back and unread):
             return ""
-        return f"{NOT_READ_BACK} {unread:,} of {count(self._acknowledged_writes.total(), 'acknowledged write')}"
+        return (
+            f"{NOT_READ_BACK} {unread:,} of "
+            f"{count(self._acknowledged_writes.total(), 'acknowledged write')}"
+        )
 
     def close(self) -> None:
         """Ignores all later events, so pending calls stay pending."""
@@ -137,7 +146,10 @@ class History:
             self._closed = True
 
     def fault(self, name: str, **fields: Any) -> None:
-        """Records an event of the `fault` vocabulary. Give the name and the fields without the ``fault.`` prefix."""
+        """Records an event of the `fault` vocabulary.
+
+        Give the name and the fields without the ``fault.`` prefix.
+        """
         named = {f"fault.{field}": value for field, value in fields.items()}
         self.add({"process": NEMESIS, "kind": "fault", "name": f"fault.{name}", **named})
 
@@ -149,7 +161,9 @@ class History:
         run = replace(
             trace.run,
             clocks=dict.fromkeys(trace.processes, "recorder"),
-            coverage={name: {"start": True, "end": name not in self.cut_short} for name in trace.processes},
+            coverage={
+                name: {"start": True, "end": name not in self.cut_short} for name in trace.processes
+            },
             unread=(unread,) if unread else (),
         )
         return replace(trace, run=run)
@@ -164,7 +178,9 @@ class Session:
     endpoint: where it connects to, and so who responds unless the client says otherwise.
     """
 
-    def __init__(self, name: str, history: History, client: Callable[[], Any] | Calling, endpoint: str = "") -> None:
+    def __init__(
+        self, name: str, history: History, client: Callable[[], Any] | Calling, endpoint: str = ""
+    ) -> None:
         self.name = name
         self.server = history.name_server(endpoint)
         self._history = history

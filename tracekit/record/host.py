@@ -1,4 +1,7 @@
-"""What a cluster takes from this machine: a folder, ports, proxies and processes. All of it is given back."""
+"""What a cluster takes from this machine: a folder, ports, proxies and processes.
+
+All of it is given back.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,8 @@ NOBODY = 65534
 """The id of the user and group ``nobody``, which own no files."""
 
 INHERITED = ("PATH", "HOME", "LD_LIBRARY_PATH", "PYTHONPATH")
-"""The only environment variables that servers get. Others, like ETCD_WAL_DIR, could point at a real installation."""
+"""The only environment variables that servers get. Others, like ETCD_WAL_DIR, could point at a real
+installation."""
 
 
 class Host:
@@ -62,7 +66,8 @@ class Host:
         """Returns a free port for reaching a node. The same arguments always give the same port."""
         name = (node, *purpose)
         if name not in self._ports:
-            # On Linux a server can listen despite this socket, which keeps others off the port while it is down.
+            # On Linux a server can listen despite this socket, which keeps others off the port
+            # while it is down.
             holder = self._resources.enter_context(socket.socket())
             holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             holder.bind((LOOPBACK, 0))
@@ -92,9 +97,14 @@ class Host:
         """Finds the process that has opened a connection to a proxy."""
 
         def has_connection(sockets: Iterable[Any]) -> bool:
-            return any(one.laddr.port == caller_port and one.raddr[1:] == (proxy_port,) for one in sockets)
+            return any(
+                one.laddr.port == caller_port and one.raddr[1:] == (proxy_port,) for one in sockets
+            )
 
-        for name, process in [*self.processes.items(), *((CLIENT, client) for client in self.clients)]:
+        for name, process in [
+            *self.processes.items(),
+            *((CLIENT, client) for client in self.clients),
+        ]:
             if has_connection(process.sockets()):
                 return name
         return CLIENT if has_connection(psutil.Process().net_connections("tcp")) else None
@@ -103,9 +113,15 @@ class Host:
 
     def _make_root_folder(self) -> Path:
         parent = Path(tempfile.gettempdir()).resolve()
-        if self._user and not all(folder.stat().st_mode & stat.S_IXOTH for folder in (parent, *parent.parents)):
+        if self._user and not all(
+            folder.stat().st_mode & stat.S_IXOTH for folder in (parent, *parent.parents)
+        ):
             parent = Path("/tmp")  # root's own temporary folder is closed to other users
-        folder = Path(self._resources.enter_context(tempfile.TemporaryDirectory(prefix="tracekit-", dir=parent)))
+        folder = Path(
+            self._resources.enter_context(
+                tempfile.TemporaryDirectory(prefix="tracekit-", dir=parent)
+            )
+        )
         if self._user:
             folder.chmod(0o711)
         return folder
@@ -126,14 +142,21 @@ class Host:
     # Processes
 
     def spawn(self, name: str, command: Sequence[object]) -> Child:
-        """Starts a program in a named folder, which it hands over to the servers' user. The caller must stop it."""
+        """Starts a program in a named folder, which it hands over to the servers' user.
+
+        The caller must stop it.
+        """
         words = _resolve(name, command)
         if self._user:
             os.chown(self.folder / name, self._user, self._user)
         with self.log(name).open("ab") as log:
             return Child(
                 words,
-                env={variable: os.environ[variable] for variable in INHERITED if variable in os.environ},
+                env={
+                    variable: os.environ[variable]
+                    for variable in INHERITED
+                    if variable in os.environ
+                },
                 kill_signal=self._kill_signal,
                 user=self._user,
                 group=self._user,
@@ -159,21 +182,31 @@ class Host:
                     f"a server exited unexpectedly with exit code {process.returncode}",
                     at=name,
                     found=self.last_lines(name),
-                    help="these are its last lines. If a fault came just before, it may be a bug in the server. "
-                    "Otherwise, check that its command stays in the foreground and names your files by absolute paths",
+                    help=(
+                        "these are its last lines. If a fault came just before, it may be a bug in "
+                        "the server. Otherwise, check that its command stays in the foreground and "
+                        "names your files by absolute paths"
+                    ),
                 )
 
 
 def _resolve(name: str, command: Sequence[object]) -> list[str]:
-    """Returns the command with the full path of its program, which may be relative to the user's folder."""
+    """Returns the command with the full path of its program, which may be relative to the user's
+    folder.
+    """
     if not isinstance(command, list | tuple) or not command:
         example = '["my-server", "--port", self.port(node)]'
-        raise TracekitError("TK505", "a command must be a list", at=name, found=repr(command), want=example)
+        raise TracekitError(
+            "TK505", "a command must be a list", at=name, found=repr(command), want=example
+        )
     program, *arguments = map(str, command)
-    path = shutil.which(program) or shutil.which(program, path="/usr/sbin")  # Debian puts some servers there.
+    # Debian puts some servers there.
+    path = shutil.which(program) or shutil.which(program, path="/usr/sbin")
     if path is None:
         advice = "install it, or give its path in the command"
-        raise TracekitError("TK501", f"{program} is not installed, or is not executable", at=name, help=advice)
+        raise TracekitError(
+            "TK501", f"{program} is not installed, or is not executable", at=name, help=advice
+        )
     return [str(Path(path).absolute()), *arguments]
 
 

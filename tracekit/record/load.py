@@ -12,11 +12,14 @@ from tracekit.record.history import Session
 from tracekit.record.workloads import Supply, Workload
 
 BACKOFF_S = 0.1
-"""Seconds that a client waits after an error, so that a dead server's refusals do not flood the history."""
+"""Seconds that a client waits after an error, so that a dead server's refusals do not flood the
+history."""
 
 
 class Gate:
-    """Stops one client between two calls, so that the history shows no call that a paused client could not make."""
+    """Stops one client between two calls, so that the history shows no call that a paused client
+    could not make.
+    """
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
@@ -25,7 +28,10 @@ class Gate:
 
     @contextmanager
     def stop(self, client: str, *, wait_for_holder_s: float = 0) -> Iterator[str]:
-        """Stops the first client that acquires a lock within that time, or else the given one. Yields its name."""
+        """Stops the first client that acquires a lock within that time, or else the given one.
+
+        Yields its name.
+        """
         try:
             with self._changed:
                 self._awaits_holder = True
@@ -49,14 +55,21 @@ class Gate:
 
 @contextmanager
 def running(
-    sessions: Sequence[Session], workload: Workload, *, keys: int, rate: float, grace: float, seed: int | None = None
+    sessions: Sequence[Session],
+    workload: Workload,
+    *,
+    keys: int,
+    rate: float,
+    grace: float,
+    seed: int | None = None,
 ) -> Iterator[Gate]:
     """Runs the workload for the duration of the `with` block.
 
     Parameters
     ----------
     rate: the average calls per second of all clients together, or 0 for no limit.
-    grace: seconds to wait for pending calls at the end. A client that hangs for longer is abandoned.
+    grace: seconds to wait for pending calls at the end. A client that hangs for longer is
+        abandoned.
     """
     stop = threading.Event()
     gate = Gate()
@@ -73,7 +86,8 @@ def running(
                 backoff_s = 0 if session.connected else BACKOFF_S
                 stop.wait(max(due - time.monotonic(), backoff_s))
                 holds_lock = request.f == "acquire" and outcome.kind == "ok"
-                # Disconnecting may free a lock, and its next holder would then look like a second one.
+                # Disconnecting may free a lock, and its next holder would then look like a second
+                # one.
                 if stop.is_set() and not holds_lock:
                     return
                 gate.pass_through(session.name, holds_lock=holds_lock)

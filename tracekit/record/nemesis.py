@@ -1,7 +1,9 @@
-"""Fault injection. Each fault lasts for the duration of a `with` block, and its start and end are recorded.
+"""Fault injection.
 
-A kill is recorded as an event of the nemesis, not as a crash of the server. The server's own log can then be joined
-with the history unchanged.
+Each fault lasts for the duration of a `with` block, and its start and end are recorded.
+
+A kill is recorded as an event of the nemesis, not as a crash of the server. The server's own log
+can then be joined with the history unchanged.
 """
 
 from __future__ import annotations
@@ -21,7 +23,9 @@ from tracekit.record.signals import uninterrupted
 
 @dataclass(frozen=True)
 class Nemesis:
-    """Injects faults into a cluster, like Jepsen's nemesis. `say` is called with a sentence for each step.
+    """Injects faults into a cluster, like Jepsen's nemesis.
+
+    `say` is called with a sentence for each step.
 
     A block that ends with an exception repairs nothing, because the cluster is about to be removed.
     """
@@ -101,6 +105,9 @@ class Nemesis:
             self.cluster.rejoin(node)
 
         if turn.fault in NETWORK_FAULTS and host.network.delayed_chunks == delayed_before:
-            self.say(f"the {turn.fault} had no effect, because no traffic of {node} came through the proxies")
+            self.say(
+                f"the {turn.fault} had no effect, because no traffic of {node} came through the "
+                "proxies"
+            )
         else:
             self.history.injected[turn.fault] += 1

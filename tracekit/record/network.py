@@ -1,7 +1,7 @@
 """The network between servers: TCP proxies on loopback that can delay a node's traffic.
 
-A partition is an endless delay. As on a real network, connections are not reset. They go silent, and those that neither
-side has closed resume when the partition heals.
+A partition is an endless delay. As on a real network, connections are not reset. They go silent,
+and those that neither side has closed resume when the partition heals.
 """
 
 from __future__ import annotations
@@ -28,7 +28,8 @@ Rewrite = Callable[[bytes], bytes]
 
 @dataclass(frozen=True)
 class Link:
-    """Describes connections from the node `source`, or else from anyone, to a port of the node `target`.
+    """Describes connections from the node `source`, or else from anyone, to a port of the node
+    `target`.
 
     rewrite: is given each chunk from the source, and returns what to forward.
     """
@@ -41,7 +42,9 @@ class Link:
 
 @dataclass
 class _Connection:
-    """ports: the caller's port and the proxy's. caller: the search for who has opened it, once that matters."""
+    """ports: the caller's port and the proxy's. caller: the search for who has opened it, once that
+    matters.
+    """
 
     link: Link
     ports: tuple[int, int]
@@ -53,12 +56,14 @@ class Network:
 
     Parameters
     ----------
-    find_caller: is given the caller's port and the proxy's. It returns a node, `CLIENT`, or None if it cannot tell.
+    find_caller: is given the caller's port and the proxy's. It returns a node, `CLIENT`, or None if
+        it cannot tell.
 
     Attributes
     ----------
     links: what each proxy forwards, by its port.
-    delayed_chunks: how often data had to wait. If a fault does not raise it, the fault had no effect.
+    delayed_chunks: how often data had to wait. If a fault does not raise it, the fault had no
+        effect.
     """
 
     def __init__(self, find_caller: Callable[[int, int], str | None]) -> None:
@@ -80,11 +85,15 @@ class Network:
             asyncio.run_coroutine_threadsafe(starting, self._loop).result()
 
     def delay(self, node: str, seconds: float) -> None:
-        """Sets the time added to each direction of all links of a node. It also applies to data in flight."""
+        """Sets the time added to each direction of all links of a node.
+
+        It also applies to data in flight.
+        """
 
         async def change() -> None:
             self._delays_ns[node] = round(min(seconds, ENDLESS_S) * 1e9)
-            self._proxy.deliver_until(self._proxy.last_arrival())  # Each waiting chunk works out its time again.
+            # Each waiting chunk works out its time again.
+            self._proxy.deliver_until(self._proxy.last_arrival())
 
         asyncio.run_coroutine_threadsafe(change(), self._loop).result()
 
@@ -98,7 +107,9 @@ class Network:
             runner.run(self._closing.wait())
             runner.run(self._proxy.close())
 
-    async def _serve(self, link: Link, port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _serve(
+        self, link: Link, port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
         _, caller_port = writer.get_extra_info("peername")
         connection = _Connection(link, (caller_port, port))
         with suppress(OSError):
@@ -110,9 +121,16 @@ class Network:
                 )
 
     async def _pump(
-        self, connection: _Connection, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, rewrite: Rewrite
+        self,
+        connection: _Connection,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+        rewrite: Rewrite,
     ) -> None:
-        """Forwards one direction. It keeps reading while data is held, so that delays do not accumulate."""
+        """Forwards one direction.
+
+        It keeps reading while data is held, so that delays do not accumulate.
+        """
         in_flight: asyncio.Queue[tuple[int, bytes]] = asyncio.Queue(WINDOW)
 
         async def receive() -> None:
@@ -140,7 +158,9 @@ class Network:
         if not any(self._delays_ns.values()):
             return
         source = await self._identify(connection)
-        while (due := sent + self._delay_between(source, connection.link.target)) > self._proxy.now():
+        while (
+            due := sent + self._delay_between(source, connection.link.target)
+        ) > self._proxy.now():
             self.delayed_chunks += 1
             released = asyncio.Event()
             self._proxy.hold(due, released.set)
@@ -150,19 +170,24 @@ class Network:
         if connection.link.source is not None:
             return connection.link.source
         if connection.caller is None:
-            connection.caller = asyncio.create_task(asyncio.to_thread(self._find_caller, *connection.ports))
+            connection.caller = asyncio.create_task(
+                asyncio.to_thread(self._find_caller, *connection.ports)
+            )
         return await connection.caller
 
     def _delay_between(self, source: str | None, target: str) -> int:
         if source in (CLIENT, target):
             return 0
-        if source is None:  # It may be the node that is cut off, and nothing may slip through a partition.
+        # It may be the node that is cut off, and nothing may slip through a partition.
+        if source is None:
             return max(self._delays_ns.values())
         return max(self._delays_ns.get(source, 0), self._delays_ns.get(target, 0))
 
 
 async def _connect(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Retries for a second on behalf of the caller, who cannot see a refusal once the proxy has accepted."""
+    """Retries for a second on behalf of the caller, who cannot see a refusal once the proxy has
+    accepted.
+    """
     for _ in range(20):
         with suppress(ConnectionRefusedError):
             return await asyncio.open_connection(LOOPBACK, port)

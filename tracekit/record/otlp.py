@@ -1,10 +1,11 @@
 """An OTLP/HTTP receiver on loopback, to which any instrumented program can send spans.
 
-See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "OTLP/HTTP".
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
+docs/specification.md, "OTLP/HTTP".
 
-Concatenated protobuf messages form one valid message. Each request is therefore appended to the file before it is
-acknowledged, and everything acknowledged is readable even if the receiver is killed. If spans are refused, the file
-says so, because the rest might pass every check.
+Concatenated protobuf messages form one valid message. Each request is therefore appended to the
+file before it is acknowledged, and everything acknowledged is readable even if the receiver is
+killed. If spans are refused, the file says so, because the rest might pass every check.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ from tracekit.errors import TracekitError
 from tracekit.formats.tracing.otlp_protobuf import LOSS
 
 MAX_REQUEST_BYTES = 1 << 26
-"""Maximum size of a request, both before and after decompression. The specification recommends 20 MiB."""
+"""Maximum size of a request, both before and after decompression. The specification recommends 20
+MiB."""
 MAX_TOTAL_BYTES = 1 << 34
 """Maximum size of a recording, so that a forgotten receiver does not fill the disk."""
 LINGER_S = 10.0
@@ -41,7 +43,8 @@ LINGER_S = 10.0
 PROTOBUF = "application/x-protobuf"
 JSON = "application/json"
 OTHER_SIGNALS = ("/v1/metrics", "/v1/logs")
-"""These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every refusal."""
+"""These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every
+refusal."""
 INVALID = (
     ValueError,
     TypeError,
@@ -54,12 +57,19 @@ INVALID = (
 )
 """What decoding a damaged request may raise."""
 LOSS_MARK = json_format.ParseDict(
-    {"resourceSpans": [{"resource": {"attributes": [{"key": LOSS, "value": {"boolValue": True}}]}}]}, TracesData()
+    {
+        "resourceSpans": [
+            {"resource": {"attributes": [{"key": LOSS, "value": {"boolValue": True}}]}}
+        ]
+    },
+    TracesData(),
 ).SerializeToString()
 
 
 class Receiver(ThreadingHTTPServer):
-    """Listens for the duration of a ``with`` block. The file is not touched until the first span arrives.
+    """Listens for the duration of a ``with`` block.
+
+    The file is not touched until the first span arrives.
 
     Attributes
     ----------
@@ -111,7 +121,11 @@ class Receiver(ThreadingHTTPServer):
 
     def store(self, request: TracesData) -> None:
         """Appends the spans of a request to the file."""
-        spans = sum(len(scope.spans) for resource in request.resource_spans for scope in resource.scope_spans)
+        spans = sum(
+            len(scope.spans)
+            for resource in request.resource_spans
+            for scope in resource.scope_spans
+        )
         if not spans:
             return
         request.DiscardUnknownFields()
@@ -119,13 +133,16 @@ class Receiver(ThreadingHTTPServer):
         with self._lock:
             if self._size + len(data) > MAX_TOTAL_BYTES:
                 reason = f"the recording has reached its limit of {MAX_TOTAL_BYTES / 2**30:.3g} GiB"
-                raise _Refusal(HTTPStatus.INSUFFICIENT_STORAGE, reason)  # Clients do not retry after this status.
+                # Clients do not retry after this status.
+                raise _Refusal(HTTPStatus.INSUFFICIENT_STORAGE, reason)
             if self._stopped:
                 raise _Refusal(HTTPStatus.SERVICE_UNAVAILABLE, "the recording has ended")
             try:
                 self._append(data)
             except OSError as error:
-                raise _Refusal(HTTPStatus.SERVICE_UNAVAILABLE, f"cannot write the file: {error.strerror}") from None
+                raise _Refusal(
+                    HTTPStatus.SERVICE_UNAVAILABLE, f"cannot write the file: {error.strerror}"
+                ) from None
             self.spans += spans
             self._mark_loss()
 
@@ -145,7 +162,8 @@ class Receiver(ThreadingHTTPServer):
 
     def _append(self, data: bytes) -> None:
         with self.path.open("ab") as file:
-            file.truncate(self._size)  # Drop an older recording, or half a request from when the disk was full.
+            # Drop an older recording, or half a request from when the disk was full.
+            file.truncate(self._size)
             file.write(data)
         self._size += len(data)
 
@@ -166,7 +184,9 @@ class _Handler(LocalHandler):
             body = self._body()
             if path == "/v1/traces":
                 with self.server.decoding:
-                    self.server.store(parse_request(_decompress(body, encoding), self.headers.get_content_type()))
+                    self.server.store(
+                        parse_request(_decompress(body, encoding), self.headers.get_content_type())
+                    )
             elif path not in OTHER_SIGNALS:
                 raise _Refusal(HTTPStatus.NOT_FOUND, "spans must be posted to /v1/traces")
         except _Refusal as refusal:
@@ -185,7 +205,11 @@ class _Handler(LocalHandler):
     def _respond(self, status: int, message: Message) -> None:
         """Responds in the encoding of the request, or in protobuf if that is unknown."""
         as_json = hasattr(self, "headers") and self.headers.get_content_type() == JSON
-        body = json_format.MessageToJson(message, indent=None).encode() if as_json else message.SerializeToString()
+        body = (
+            json_format.MessageToJson(message, indent=None).encode()
+            if as_json
+            else message.SerializeToString()
+        )
         self.send_response(status)
         self.send_header("Content-Type", JSON if as_json else PROTOBUF)
         self.send_header("Content-Length", str(len(body)))
@@ -216,8 +240,11 @@ class _Handler(LocalHandler):
         if code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED:
             explain = "the program uses gRPC; set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
         reason = explain or "not an HTTP POST"
-        self.server.note_refusal(reason, code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED or self._exports_spans())
-        # OTLP asks for a google.rpc.Status. A span's Status encodes its message identically, and is installed.
+        self.server.note_refusal(
+            reason, code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED or self._exports_spans()
+        )
+        # OTLP asks for a google.rpc.Status. A span's Status encodes its message identically, and is
+        # installed.
         self._respond(code, Status(message=reason))
         if code == HTTPStatus.INSUFFICIENT_STORAGE:
             self.server.full = True  # Only now, because the process may then exit at any moment.
@@ -226,10 +253,17 @@ class _Handler(LocalHandler):
     def _exports_spans(self) -> bool:
         """Whether this may be a program's export of spans, and not a website's request."""
         is_post = self.command == "POST" and hasattr(self, "headers")
-        return is_post and "Origin" not in self.headers and self.path.partition("?")[0] not in OTHER_SIGNALS
+        return (
+            is_post
+            and "Origin" not in self.headers
+            and self.path.partition("?")[0] not in OTHER_SIGNALS
+        )
 
     def _discard_input(self) -> None:
-        """Closing with unread data would reset the connection. The client would miss the refusal, and retry."""
+        """Closing with unread data would reset the connection.
+
+        The client would miss the refusal, and retry.
+        """
         deadline = time.monotonic() + LINGER_S
         with suppress(OSError):
             self.connection.shutdown(socket.SHUT_WR)
@@ -248,7 +282,9 @@ def _decompress(body: bytes, encoding: str) -> bytes:
     if encoding in ("", "identity"):
         return body
     if encoding not in ("gzip", "x-gzip", "deflate"):
-        raise _Refusal(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "the compression must be gzip, deflate or none")
+        raise _Refusal(
+            HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "the compression must be gzip, deflate or none"
+        )
     if body.startswith(b"\x1f\x8b"):
         with gzip.open(io.BytesIO(body)) as members:
             # It raises an error for incomplete data.
@@ -270,12 +306,18 @@ def parse_request(body: bytes, kind: str) -> TracesData:
     if kind == PROTOBUF:
         return TracesData.FromString(body)
     if kind != JSON:
-        raise _Refusal(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"the content type must be {PROTOBUF} or {JSON}")
-    return json_format.ParseDict(json.loads(body, object_hook=_base64_ids), TracesData(), ignore_unknown_fields=True)
+        raise _Refusal(
+            HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"the content type must be {PROTOBUF} or {JSON}"
+        )
+    return json_format.ParseDict(
+        json.loads(body, object_hook=_base64_ids), TracesData(), ignore_unknown_fields=True
+    )
 
 
 def _base64_ids(value: dict[str, Any]) -> dict[str, Any]:
-    """Converts ids from OTLP/JSON's hexadecimal to the base64 that protobuf's JSON parser expects."""
+    """Converts ids from OTLP/JSON's hexadecimal to the base64 that protobuf's JSON parser
+    expects.
+    """
     for name in ("traceId", "spanId", "parentSpanId"):
         if isinstance(value.get(name), str) and len(value[name]) in (16, 32):
             value[name] = base64.b64encode(bytes.fromhex(value[name])).decode()

@@ -1,4 +1,7 @@
-"""Reads every written key through every endpoint after the load. A lost write shows only if somebody looks for it."""
+"""Reads every written key through every endpoint after the load.
+
+A lost write shows only if somebody looks for it.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,8 @@ from tracekit.record.workloads import Request
 PATIENCE_S = 15.0
 """How long the readers may all go without a response, beyond the timeouts of their calls."""
 STRAGGLER_S = 2.0
-"""The same, once every key has been read somewhere. Some systems never serve reads at their followers."""
+"""The same, once every key has been read somewhere. Some systems never serve reads at their
+followers."""
 STALL_TIMEOUTS = 2
 """A call may use up one timeout to connect, and one to wait for its response."""
 POLL_S = 0.01
@@ -26,7 +30,9 @@ POLL_S = 0.01
 class _Reader:
     """Reads keys through one endpoint, and retries those that fail."""
 
-    def __init__(self, session: Session, history: History, final_read: Callable[[str], Request]) -> None:
+    def __init__(
+        self, session: Session, history: History, final_read: Callable[[str], Request]
+    ) -> None:
         self.session = session
         self.unread = sorted(history.attempted_writes)
         self.error = "no response"
@@ -46,7 +52,10 @@ class _Reader:
                 self.unread.pop()
 
     def _read(self, key: str) -> bool:
-        """Returns whether it succeeded. A queue is read by draining it, but a broken one may never run empty."""
+        """Returns whether it succeeded.
+
+        A queue is read by draining it, but a broken one may never run empty.
+        """
         for _ in range(self._history.attempted_writes[key] + 1):
             request = self._final_read(key)
             outcome = self.session.perform(request, is_final=True)
@@ -66,14 +75,21 @@ def read_back(
     timeout: float,
     say: Callable[[str], None],
 ) -> None:
-    """Lets each session read all written keys, and says how that went. The history notes which keys were read."""
+    """Lets each session read all written keys, and says how that went.
+
+    The history notes which keys were read.
+    """
     readers = [_Reader(session, history, final_read) for session in sessions]
     stop = threading.Event()
     try:
         tasks = [Task(partial(reader.read_all, stop)) for reader in readers]
         while not all(task.wait(POLL_S) for task in tasks):
             silence_s = time.monotonic() - max(reader.last_response for reader in readers)
-            patience_s = STRAGGLER_S if len(history.keys_read_back) == len(history.attempted_writes) else PATIENCE_S
+            patience_s = (
+                STRAGGLER_S
+                if len(history.keys_read_back) == len(history.attempted_writes)
+                else PATIENCE_S
+            )
             if silence_s > patience_s + STALL_TIMEOUTS * timeout:
                 break
     except KeyboardInterrupt:
@@ -87,4 +103,7 @@ def read_back(
         say(f"read back {keys} through {listed(finished)}")
     for reader in readers:
         if missed := len(set(reader.unread)):
-            say(f"could not read {missed:,} of {keys} through {reader.session.server}: {reader.error}")
+            say(
+                f"could not read {missed:,} of {keys} through {reader.session.server}: "
+                f"{reader.error}"
+            )

@@ -41,12 +41,17 @@ class Plan:
     options: Mapping[str, str] = field(default_factory=dict)
 
 
-def record(plan: Plan, history: History, say: Callable[[str], None], files: ServerFiles | None = None) -> None:
-    """Carries out a plan. However it ends, `history` keeps what happened and no server or key is left behind.
+def record(
+    plan: Plan, history: History, say: Callable[[str], None], files: ServerFiles | None = None
+) -> None:
+    """Carries out a plan.
+
+    However it ends, `history` keeps what happened and no server or key is left behind.
 
     Raises
     ------
-    TracekitError: as `Cluster` does; TK504 if no endpoint can be reached; TK505 if a user's cluster class fails.
+    TracekitError: as `Cluster` does; TK504 if no endpoint can be reached; TK505 if a user's cluster
+        class fails.
     """
     require(plan.system.library)
     with ExitStack() as stack:
@@ -68,7 +73,10 @@ def record(plan: Plan, history: History, say: Callable[[str], None], files: Serv
                 stack.callback(_clean_up, plan, targets, history, say)
                 say(f"using the keys {history.prefix}*; they are deleted at the end")
             else:
-                say(f"the keys {history.prefix}* will remain on the servers, because the client has no clean_up(keys)")
+                say(
+                    f"the keys {history.prefix}* will remain on the servers, because the client "
+                    "has no clean_up(keys)"
+                )
             _run_trial(plan, targets, history, say, None)
 
 
@@ -77,16 +85,24 @@ def _make_targets(plan: Plan, endpoints: Sequence[str]) -> list[Target]:
 
 
 def _run_trial(
-    plan: Plan, targets: Sequence[Target], history: History, say: Callable[[str], None], cluster: Cluster | None
+    plan: Plan,
+    targets: Sequence[Target],
+    history: History,
+    say: Callable[[str], None],
+    cluster: Cluster | None,
 ) -> None:
     readers = sessions(plan.system, targets, history, len(targets), "r")
     with ExitStack() as stack:
-        stack.callback(history.close)  # A late read would see the cleanup, and take it for a lost write.
+        # A late read would see the cleanup, and take it for a lost write.
+        stack.callback(history.close)
         processes = {}
         if PAUSE_CLIENT in plan.load.faults:
             assigned = _assign(targets, plan.load.clients, "c")
             remote = stack.enter_context(start_clients(plan.system.connect, assigned))
-            clients = [Session(name, history, remote[name], target.endpoint) for name, target in assigned.items()]
+            clients = [
+                Session(name, history, remote[name], target.endpoint)
+                for name, target in assigned.items()
+            ]
             processes = {name: client.process for name, client in remote.items()}
         else:
             clients = sessions(plan.system, targets, history, plan.load.clients)
@@ -102,7 +118,10 @@ def _assign(targets: Sequence[Target], number: int, letter: str) -> dict[str, Ta
 def sessions(
     system: System, targets: Sequence[Target], history: History, number: int, letter: str = "c"
 ) -> list[Session]:
-    """Assigns c1, c2, ... to the targets round-robin. Each sticks to its server, to observe it under faults."""
+    """Assigns c1, c2, ... to the targets round-robin.
+
+    Each sticks to its server, to observe it under faults.
+    """
     return [
         Session(name, history, partial(system.connect, target), target.endpoint)
         for name, target in _assign(targets, number, letter).items()
@@ -118,7 +137,9 @@ def name_nodes(cluster: Cluster) -> Callable[[str], str]:
         ports = map(int, re.findall(r"\b[0-9]{4,5}\b", address))
         names = {by_port[port] for port in ports if port in by_port}
         if len(names) != 1:
-            names = {node for node in cluster.nodes if cluster.endpoint(node) == address} or {address}
+            names = {node for node in cluster.nodes if cluster.endpoint(node) == address} or {
+                address
+            }
         return without_passwords(names.pop()) if len(names) == 1 else "the cluster"
 
     return name
@@ -134,13 +155,23 @@ def _connected(system: System, target: Target) -> Iterator[Any]:
             client.close()
 
 
-def _clean_up(plan: Plan, targets: Sequence[Target], history: History, say: Callable[[str], None]) -> None:
-    """Deletes the recording's keys through every endpoint, because the servers need not share their data."""
-    keys = name_accounts(plan.load.keys) if plan.load.workload.model == "bank" else sorted(history.keys)
+def _clean_up(
+    plan: Plan, targets: Sequence[Target], history: History, say: Callable[[str], None]
+) -> None:
+    """Deletes the recording's keys through every endpoint, because the servers need not share their
+    data.
+    """
+    keys = (
+        name_accounts(plan.load.keys)
+        if plan.load.workload.model == "bank"
+        else sorted(history.keys)
+    )
 
     def delete(target: Target) -> str | None:
         try:
-            with _connected(plan.system, replace(target, timeout=max(target.timeout, CLEAN_UP_S / 6))) as client:
+            with _connected(
+                plan.system, replace(target, timeout=max(target.timeout, CLEAN_UP_S / 6))
+            ) as client:
                 client.clean_up([history.prefix + key for key in keys])
         except Exception as error:
             return describe_error(error)
@@ -149,9 +180,14 @@ def _clean_up(plan: Plan, targets: Sequence[Target], history: History, say: Call
     with uninterrupted():
         deadline = time.monotonic() + CLEAN_UP_S
         for target, task in [(target, Task(partial(delete, target))) for target in targets]:
-            problem = task.result() if task.wait(max(deadline - time.monotonic(), 0)) else "timed out"
+            problem = (
+                task.result() if task.wait(max(deadline - time.monotonic(), 0)) else "timed out"
+            )
             if problem:
-                say(f"the keys {history.prefix}* may remain on {without_passwords(target.endpoint)}: {problem}")
+                say(
+                    f"the keys {history.prefix}* may remain on "
+                    f"{without_passwords(target.endpoint)}: {problem}"
+                )
 
 
 def _can_clean_up(system: System, targets: Sequence[Target]) -> bool:
@@ -168,5 +204,6 @@ def _can_clean_up(system: System, targets: Sequence[Target]) -> bool:
         "no client could connect",
         at="--endpoints",
         found="\n".join(errors),
-        help="check the addresses" + (", or let tracekit start servers: --start 3" if system.cluster else ""),
+        help="check the addresses"
+        + (", or let tracekit start servers: --start 3" if system.cluster else ""),
     )

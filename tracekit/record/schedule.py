@@ -13,7 +13,8 @@ FAULTS = ("kill", "pause", *NETWORK_FAULTS, PAUSE_CLIENT)
 LEADER_SHARE = 0.25
 """The share of faults after the first round that seek out the leader. The others hit any node."""
 MAX_PHASE_S = 3.0
-"""The duration of a fault, and the longest quiet period before it, if the recording is long enough."""
+"""The duration of a fault, and the longest quiet period before it, if the recording is long
+enough."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,10 @@ class Turn:
 
 @dataclass(frozen=True)
 class Schedule:
-    """The faults take turns for `duration` seconds. The first round is always completed, and targets the leader."""
+    """The faults take turns for `duration` seconds.
+
+    The first round is always completed, and targets the leader.
+    """
 
     faults: Sequence[str]
     duration: float

@@ -14,7 +14,11 @@ from tracekit.record.signals import uninterrupted
 
 @dataclass
 class ServerFiles:
-    """The copies in `folder`. logs: what each server printed. traces: the files to analyze with the history."""
+    """The copies in `folder`.
+
+    logs: what each server printed.
+    traces: the files to analyze with the history.
+    """
 
     folder: Path
     logs: list[Path] = field(default_factory=list)
@@ -24,7 +28,8 @@ class ServerFiles:
         """Kills the servers, so that their files are final, and copies them."""
         with uninterrupted():
             running = list(host_of(cluster).processes)
-            for name in running:  # Otherwise the survivors would log the loss of the first as a fault.
+            # Otherwise the survivors would log the loss of the first as a fault.
+            for name in running:
                 cluster.pause(name)
             for name in running:
                 cluster.kill(name)

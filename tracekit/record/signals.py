@@ -25,7 +25,8 @@ def require_unix() -> None:
 
 @contextmanager
 def interruptible() -> Iterator[Callable[[], None]]:
-    """Treats SIGTERM and SIGHUP as Ctrl-C. Only the first signal counts, so that a second cannot cut the cleanup short.
+    """Treats SIGTERM and SIGHUP as Ctrl-C. Only the first signal counts, so that a second cannot
+    cut the cleanup short.
 
     Yields ``shield()``. After that is called, all signals are ignored.
     """
@@ -52,6 +53,7 @@ def uninterrupted() -> Iterator[None]:
 
 def _stop_signals() -> list[int]:
     numbers: list[int] = [signal.SIGINT, signal.SIGTERM]
-    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup ignores it
+    # nohup ignores it
+    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         numbers.append(signal.SIGHUP)
     return numbers

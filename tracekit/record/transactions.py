@@ -1,4 +1,6 @@
-"""Transactional workloads, after Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same names."""
+"""Transactional workloads, after Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same
+names.
+"""
 
 from __future__ import annotations
 
@@ -40,12 +42,18 @@ class Transaction:
             return Outcome("ok", [step.make(client, prefix) for step in self.value])
 
     def columns(self, value: Any) -> dict[str, Any]:
-        steps = [{"f": s.method.partition("_")[0], "key": s.key, "value": json_text(s.value)} for s in value]
+        steps = [
+            {"f": s.method.partition("_")[0], "key": s.key, "value": json_text(s.value)}
+            for s in value
+        ]
         return {"f": self.f, "txn": steps}
 
 
 class Transfer(Call):
-    """Reads two balances and writes both. The client does the arithmetic, so only isolation protects the total."""
+    """Reads two balances and writes both.
+
+    The client does the arithmetic, so only isolation protects the total.
+    """
 
     def __init__(self, source: str, target: str, amount: int) -> None:
         super().__init__("transfer", "bank", {"from": source, "to": target, "amount": amount})
@@ -72,7 +80,9 @@ class Audit(Call):
 
 def _balances(client: Any, prefix: str, *accounts: str) -> dict[str, int]:
     stored = {name: client.read(prefix + name) for name in accounts}
-    return {name: OPENING_BALANCE if balance is None else balance for name, balance in stored.items()}
+    return {
+        name: OPENING_BALANCE if balance is None else balance for name, balance in stored.items()
+    }
 
 
 def name_accounts(keys: int) -> list[str]:
@@ -82,7 +92,10 @@ def name_accounts(keys: int) -> list[str]:
 def _mixed(read: str, write: str, supply: Supply) -> Script:
     while True:
         keys = [supply.key(supply.generation) for _ in range(supply.random.randint(1, MAX_STEPS))]
-        steps = [Step(read, key) if supply.random.random() < 0.5 else Step(write, key, supply.value()) for key in keys]
+        steps = [
+            Step(read, key) if supply.random.random() < 0.5 else Step(write, key, supply.value())
+            for key in keys
+        ]
         yield Transaction(*steps)
 
 
@@ -95,7 +108,10 @@ def _bank(supply: Supply) -> Script:
 
 
 def _long_fork(supply: Supply) -> Script:
-    """Each key is written once. Two readers of the newest keys must not see two writes in opposite orders."""
+    """Each key is written once.
+
+    Two readers of the newest keys must not see two writes in opposite orders.
+    """
     while True:
         value = supply.advance()
         yield Transaction(Step("write", f"k{value}", value))
@@ -119,8 +135,12 @@ def _read_accounts(keys: int, key: str) -> Audit:
 _LISTS = ("transaction", "read_list", "append")
 _REGISTERS = ("transaction", "read", "write")
 WORKLOADS = {
-    "list-append": Workload("list-append", _LISTS, partial(_mixed, "read_list", "append"), _read_list),
-    "rw-register": Workload("rw-register", _REGISTERS, partial(_mixed, "read", "write"), _read_register),
+    "list-append": Workload(
+        "list-append", _LISTS, partial(_mixed, "read_list", "append"), _read_list
+    ),
+    "rw-register": Workload(
+        "rw-register", _REGISTERS, partial(_mixed, "read", "write"), _read_register
+    ),
     "bank": Workload("bank", _REGISTERS, _bank, _read_accounts),
     "long-fork": Workload("rw-register", _REGISTERS, _long_fork, _read_register),
 }

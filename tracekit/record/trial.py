@@ -1,4 +1,6 @@
-"""The course of a test against servers that are ready: load under faults, recovery, and the final reads."""
+"""The course of a test against servers that are ready: load under faults, recovery, and the final
+reads.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,8 @@ from tracekit.record.signals import interruptible
 from tracekit.record.workloads import Workload
 
 FIRST_SUCCESS_S = 15.0
-"""How long the clients may fail at the start, beyond the duration and their timeouts, before the test is given up."""
+"""How long the clients may fail at the start, beyond the duration and their timeouts, before the
+test is given up."""
 HURRIED_RECOVERY_S = 5.0
 """How long the servers get to recover after Ctrl-C."""
 
@@ -72,27 +75,41 @@ class Trial:
                 self._finish(HURRIED_RECOVERY_S)
             raise
         except TracekitError:
-            self._read_back()  # A server has crashed or is stuck, but the others may show what that cost.
+            # A server has crashed or is stuck, but the others may show what that cost.
+            self._read_back()
             raise
         self._finish(WAIT_LIMIT_S)
 
     def _require_proxies(self) -> None:
         for fault in NETWORK_FAULTS:
-            if fault in self.load.faults and self.cluster and not host_of(self.cluster).network.links:
+            if (
+                fault in self.load.faults
+                and self.cluster
+                and not host_of(self.cluster).network.links
+            ):
                 raise TracekitError(
                     "TK500",
-                    f"a {fault} would have no effect, because the nodes do not connect through tracekit",
+                    f"a {fault} would have no effect, because the nodes do not connect through "
+                    "tracekit",
                     at="--faults",
-                    help="in command(), give each node self.proxy(other) as the address of each other node",
+                    help=(
+                        "in command(), give each node self.proxy(other) as the address of each "
+                        "other node"
+                    ),
                 )
 
     def _run_load(self) -> None:
         load = self.load
         seed = self.history.seed
         clients = count(load.clients, "client")
-        self.say(f"recording {clients} for {load.duration:g} s with --seed {seed}; Ctrl-C keeps what was recorded")
+        self.say(
+            f"recording {clients} for {load.duration:g} s with --seed {seed}; "
+            "Ctrl-C keeps what was recorded"
+        )
         grace_s = 2 * load.timeout
-        with running(self.clients, load.workload, keys=load.keys, rate=load.rate, grace=grace_s, seed=seed) as gate:
+        with running(
+            self.clients, load.workload, keys=load.keys, rate=load.rate, grace=grace_s, seed=seed
+        ) as gate:
             if not load.faults:
                 time.sleep(load.duration)
             elif self.history.has_succeeded.wait(FIRST_SUCCESS_S + load.duration + grace_s):
@@ -102,11 +119,17 @@ class Trial:
                     "TK504",
                     "no operation succeeded in time, so no fault was injected",
                     found=next(iter(self.history.errors.copy()), "no call returned"),
-                    help="check the client and the cluster's is_ready, or allow more time with --timeout",
+                    help=(
+                        "check the client and the cluster's is_ready, or allow more time with "
+                        "--timeout"
+                    ),
                 )
 
     def _follow(self, schedule: Schedule, gate: Gate) -> None:
-        """Injects one fault at a time. The cluster recovers in between, so a slow one gets through fewer turns."""
+        """Injects one fault at a time.
+
+        The cluster recovers in between, so a slow one gets through fewer turns.
+        """
         end = time.monotonic() + schedule.duration
         nodes = self.cluster.nodes if self.cluster else []
         last_healed = time.monotonic()
@@ -127,7 +150,8 @@ class Trial:
 
     def _recovers_by(self, deadline: float) -> bool:
         if self.cluster:
-            with suppress(TracekitError):  # The next wait reports a server that has crashed or stays down.
+            # The next wait reports a server that has crashed or stays down.
+            with suppress(TracekitError):
                 self.cluster.wait_until_ready(seconds=deadline - time.monotonic())
         return time.monotonic() < deadline
 

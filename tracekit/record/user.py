@@ -1,4 +1,6 @@
-"""Loads a user's own client and cluster: ``tracekit record file.py`` or ``tracekit record file.py:NAME``."""
+"""Loads a user's own client and cluster: ``tracekit record file.py`` or
+``tracekit record file.py:NAME``.
+"""
 
 from __future__ import annotations
 
@@ -42,9 +44,11 @@ def _load_connect(text: str) -> Any:
 
 
 def load(text: str) -> System:
-    """Builds a system whose clients are ``NAME(endpoint)``, with the workloads that the class has methods for.
+    """Builds a system whose clients are ``NAME(endpoint)``, with the workloads that the class has
+    methods for.
 
-    The file is executed like any Python program. NAME may be left out if the file has only one client.
+    The file is executed like any Python program. NAME may be left out if the file has only one
+    client.
 
     Raises
     ------
@@ -69,7 +73,9 @@ def load(text: str) -> System:
 
 @contextmanager
 def explaining_errors(cluster: Any) -> Iterator[None]:
-    """Turns an exception from a method of a user's cluster class into TracekitError TK505, with the line."""
+    """Turns an exception from a method of a user's cluster class into TracekitError TK505, with the
+    line.
+    """
     try:
         yield
     except TracekitError:
@@ -82,7 +88,9 @@ def explaining_errors(cluster: Any) -> Iterator[None]:
             if frame.f_globals.get("__name__") == cluster.__module__:
                 place = f"{frame.f_code.co_filename}:{line}"
         found = describe_error(error)
-        raise TracekitError("TK505", "cannot run the cluster", at=place, found=found, help=_ADVICE) from None
+        raise TracekitError(
+            "TK505", "cannot run the cluster", at=place, found=found, help=_ADVICE
+        ) from None
 
 
 def _workloads_of(client: type) -> dict[str, Workload]:
@@ -96,7 +104,9 @@ def _workloads_of(client: type) -> dict[str, Workload]:
 def _own_classes(defined: Mapping[str, Any]) -> dict[str, type]:
     """Leaves out the classes that the file has imported."""
     classes = {name: value for name, value in defined.items() if isinstance(value, type)}
-    return {name: value for name, value in classes.items() if value.__module__ == defined["__name__"]}
+    return {
+        name: value for name, value in classes.items() if value.__module__ == defined["__name__"]
+    }
 
 
 def _choose_client(text: str, defined: Mapping[str, Any]) -> type:
@@ -108,11 +118,22 @@ def _choose_client(text: str, defined: Mapping[str, Any]) -> type:
 
     client = defined.get(name)
     if not isinstance(client, type):
-        problem = f"the file has no class {name}" if name else f"the file has {len(candidates) or 'no'} client classes"
-        raise _unusable(text, problem, listed([f"{file}:{one}" for one in candidates or ["NAME"]], "or"))
+        problem = (
+            f"the file has no class {name}"
+            if name
+            else f"the file has {len(candidates) or 'no'} client classes"
+        )
+        raise _unusable(
+            text, problem, listed([f"{file}:{one}" for one in candidates or ["NAME"]], "or")
+        )
     if not _workloads_of(client):
-        needs = [f"{listed(workload.methods)} for --workload {label}" for label, workload in ALL_WORKLOADS.items()]
-        raise _unusable(text, f"{name} does not have all the methods of any workload", "\n".join(needs))
+        needs = [
+            f"{listed(workload.methods)} for --workload {label}"
+            for label, workload in ALL_WORKLOADS.items()
+        ]
+        raise _unusable(
+            text, f"{name} does not have all the methods of any workload", "\n".join(needs)
+        )
     return client
 
 
@@ -135,4 +156,6 @@ def _is_cluster(value: object) -> bool:
 
 
 def _unusable(text: str, found: str, want: str | None = None) -> TracekitError:
-    return TracekitError("TK505", "cannot use the client", at=text, found=found, want=want, help=_ADVICE)
+    return TracekitError(
+        "TK505", "cannot use the client", at=text, found=found, want=want, help=_ADVICE
+    )

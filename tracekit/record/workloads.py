@@ -1,4 +1,7 @@
-"""Workloads: the calls that each client makes. No value is written twice, so every read identifies its write."""
+"""Workloads: the calls that each client makes.
+
+No value is written twice, so every read identifies its write.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,8 @@ CONDITIONAL = frozenset({"cas", "acquire", "release"})
 """Calls that return whether they succeeded."""
 
 LIST_LENGTH = 30
-"""Average appends per key before fresh keys are used. Reading ever longer lists would take O(n²) space."""
+"""Average appends per key before fresh keys are used. Reading ever longer lists would take O(n²)
+space."""
 
 
 @dataclass(frozen=True)
@@ -38,14 +42,19 @@ class Request(Protocol):
     value: Any
 
     def make(self, client: Any, prefix: str) -> Outcome:
-        """Executes the request. `prefix` is prepended to keys, if they share a namespace with other data."""
+        """Executes the request.
+
+        `prefix` is prepended to keys, if they share a namespace with other data.
+        """
 
     def columns(self, value: Any) -> dict[str, Any]:
         """The columns of an event, given the value of the request or of its outcome."""
 
 
 class Call:
-    """The call ``client.method(key, *arguments)``, with the `f` and `value` that the history records for it."""
+    """The call ``client.method(key, *arguments)``, with the `f` and `value` that the history
+    records for it.
+    """
 
     def __init__(self, method: str, key: str, *arguments: Any) -> None:
         self.method = method
@@ -69,7 +78,9 @@ class Call:
 
 @dataclass
 class _Progress:
-    """Counts the values that all clients have taken, so that they move on to fresh keys together."""
+    """Counts the values that all clients have taken, so that they move on to fresh keys
+    together.
+    """
 
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     last: int = 0
@@ -85,7 +96,10 @@ class Supply:
         self._progress = _Progress()
 
     def split(self, clients: int) -> list[Supply]:
-        """Returns a supply for each client. Its values and choices do not depend on how fast the others are."""
+        """Returns a supply for each client.
+
+        Its values and choices do not depend on how fast the others are.
+        """
         shares = []
         for number in range(1, clients + 1):
             share = copy.copy(self)
@@ -133,7 +147,8 @@ class Workload:
     model: the model that the history is checked against.
     methods: what a client needs.
     script: yields the calls of one client.
-    final_read: builds the request that reads a key back, given ``--keys`` and the key. None if nothing is stored.
+    final_read: builds the request that reads a key back, given ``--keys`` and the key. None if
+        nothing is stored.
     """
 
     model: str
@@ -170,8 +185,9 @@ def _append(supply: Supply) -> Script:
 
 
 def _lock(supply: Supply) -> Script:
-    # An acquire without a response may succeed at any later time. Unless its client keeps releasing, the lock is stuck.
-    # Each acquire has its own token, so that a late release cannot end a later hold.
+    # An acquire without a response may succeed at any later time. Unless its client keeps
+    # releasing, the lock is stuck. Each acquire has its own token, so that a late release cannot
+    # end a later hold.
     indeterminate: list[tuple[str, int]] = []
     while True:
         hold = supply.key(), supply.value()
@@ -190,14 +206,24 @@ def _lock(supply: Supply) -> Script:
 def _queue(supply: Supply) -> Script:
     while True:
         yield Call("enqueue", supply.key(), supply.value())
-        for _ in range(supply.random.randint(1, 2)):  # more dequeues than enqueues keep the queues short
+        # more dequeues than enqueues keep the queues short
+        for _ in range(supply.random.randint(1, 2)):
             yield Call("dequeue", supply.key())
 
 
 WORKLOADS = {
-    "register": Workload("register:initial=null", ("read", "write"), _register, lambda _, key: Call("read", key)),
-    "cas": Workload("cas-register:initial=null", ("read", "write", "cas"), _cas, lambda _, key: Call("read", key)),
-    "append": Workload("log", ("append", "read_list"), _append, lambda _, key: Call("read_list", key)),
+    "register": Workload(
+        "register:initial=null", ("read", "write"), _register, lambda _, key: Call("read", key)
+    ),
+    "cas": Workload(
+        "cas-register:initial=null",
+        ("read", "write", "cas"),
+        _cas,
+        lambda _, key: Call("read", key),
+    ),
+    "append": Workload(
+        "log", ("append", "read_list"), _append, lambda _, key: Call("read_list", key)
+    ),
     "lock": Workload("mutex", ("acquire", "release"), _lock),
     "queue": Workload("queue", ("enqueue", "dequeue"), _queue, lambda _, key: Call("dequeue", key)),
 }

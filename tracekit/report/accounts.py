@@ -18,7 +18,9 @@ MIN_LIKENESS = 0.3
 """Lines with less of a template's words are listed only on request."""
 
 
-def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: int = SHOWN_INPUTS) -> list[str]:
+def describe_accounts(
+    accounts: Sequence[Account], verbose: bool = False, most: int = SHOWN_INPUTS
+) -> list[str]:
     """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed.
 
     most: more inputs than this are added up if they were read in the same way.
@@ -28,16 +30,27 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: 
         lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
-        harmless = [shape for shape in account.shapes if verbose and not shape.fields and not account.is_described]
+        harmless = [
+            shape
+            for shape in account.shapes
+            if verbose and not shape.fields and not account.is_described
+        ]
         lines += [_describe_shape("may matter", shape) for shape in shown]
         lines += [_describe_shape("harmless", shape) for shape in harmless[:SHOWN_HARMLESS]]
         if len(shapes) > len(shown):
-            lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
+            lines.append(
+                f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them"
+            )
         if len(harmless) > SHOWN_HARMLESS:
             lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
         if dismissals := [shape.dismiss for shape in shown if shape.dismiss]:
             lines += ["if these lines do not matter, add this to the mapping:", *dismissals]
-    return [*lines, *_describe_templates(accounts), *_describe_unmatched(accounts, verbose), *_notes(accounts)]
+    return [
+        *lines,
+        *_describe_templates(accounts),
+        *_describe_unmatched(accounts, verbose),
+        *_notes(accounts),
+    ]
 
 
 def _describe_shape(label: str, shape: Shape) -> str:
@@ -60,7 +73,9 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
 def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
     """Yields the lines that are most like a template, since that may be too narrow."""
     shapes: dict[str, Shape] = {}
-    for shape in (shape for account in accounts if account.is_described for shape in account.shapes):
+    for shape in (
+        shape for account in accounts if account.is_described for shape in account.shapes
+    ):
         if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
             key = re.sub(r"[\W\d]+", " ", shape.example)
             earlier = shapes.get(key)
@@ -71,19 +86,32 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
 
 
 def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:
-    """Adds up many inputs that were read in the same way, unless they have lines that may matter."""
+    """Adds up many inputs that were read in the same way, unless they have lines that may
+    matter.
+    """
     groups: dict[object, list[Account]] = {}
     for number, account in enumerate(accounts):
         harmless = not any(shape.fields for shape in account.shapes)
-        groups.setdefault((account.reader, account.unit) if harmless else number, []).append(account)
-    return [one for group in groups.values() for one in (group if len(group) <= most else [_sum(group)])]
+        groups.setdefault((account.reader, account.unit) if harmless else number, []).append(
+            account
+        )
+    return [
+        one for group in groups.values() for one in (group if len(group) <= most else [_sum(group)])
+    ]
 
 
 def _sum(accounts: Sequence[Account]) -> Account:
     total, used, ignored = (
         sum(getattr(account, name) for account in accounts) for name in ("total", "used", "ignored")
     )
-    return replace(accounts[0], source=count(len(accounts), "file"), total=total, used=used, ignored=ignored, shapes=())
+    return replace(
+        accounts[0],
+        source=count(len(accounts), "file"),
+        total=total,
+        used=used,
+        ignored=ignored,
+        shapes=(),
+    )
 
 
 def _totals(account: Account) -> str:

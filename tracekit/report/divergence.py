@@ -1,7 +1,7 @@
 """Finds where and how two runs diverge, for the terminal and the HTML report.
 
-The runs are aligned at the last global state that both passed through. The first difference is the earliest one that no
-other difference caused. Later events are not aligned.
+The runs are aligned at the last global state that both passed through. The first difference is the
+earliest one that no other difference caused. Later events are not aligned.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ class Fork:
     common: how many of its events both runs have.
     last: the last of those events, in the first run.
     following: its next event in each run, or None if it has no more.
-    inherited: whether a next event receives a message that was sent after the runs had diverged elsewhere.
+    inherited: whether a next event receives a message that was sent after the runs had diverged
+        elsewhere.
     when: the time of the earlier next event; see `_event_time`.
     fields: the fields in which the next events differ, if they have the same kind and name.
     """
@@ -56,13 +57,20 @@ class Divergence:
         self.runs = runs
         self.names = names
         common = common_beginning(runs[0].happens_before, runs[1].happens_before)
-        self.common = {name: common.get(name, 0) for run in runs for name in run.trace.processes if name != NEMESIS}
+        self.common = {
+            name: common.get(name, 0)
+            for run in runs
+            for name in run.trace.processes
+            if name != NEMESIS
+        }
         self.total = sum(common.values())
         self.forks = [self._fork(process, number) for process, number in self.common.items()]
 
     @cached_property
     def first(self) -> Fork | None:
-        """The earliest difference that no other difference caused, or None if the runs are identical."""
+        """The earliest difference that no other difference caused, or None if the runs are
+        identical.
+        """
         forks = [fork for fork in self.forks if any(fork.following)]
         return min(forks, key=lambda fork: (fork.inherited, fork.when), default=None)
 
@@ -90,7 +98,10 @@ class Divergence:
         return f"The first difference is at {fork.process}. {' '.join(next_events)}{fields}"
 
     def steps(self, side: int) -> list[WitnessEvent]:
-        """The next events of one run that no other difference caused. The first difference comes last."""
+        """The next events of one run that no other difference caused.
+
+        The first difference comes last.
+        """
         independent = [fork for fork in self.forks if not fork.inherited and fork is not self.first]
         forks = [*independent[:8], self.first] if self.first else []
         return [event for fork in forks if (event := fork.following[side])]
@@ -111,7 +122,8 @@ class Divergence:
     def _is_inherited(self, run: Execution, row: int) -> bool:
         trace = run.trace
         return any(
-            run.program_order.index[sent] >= self.common.get(trace.processes[trace.process[sent]], 0)
+            run.program_order.index[sent]
+            >= self.common.get(trace.processes[trace.process[sent]], 0)
             for sent in run.happens_before.senders(row)
         )
 
@@ -135,9 +147,19 @@ def _event(run: Execution, row: int | None) -> WitnessEvent | None:
 
 
 def _differing_fields(*events: tuple[Execution, int]) -> tuple[str, ...]:
-    """Describes each differing field: ``raft.term (2 vs. 3)``. Events of different kinds are not compared."""
-    one, other = (run.trace.fields(row) | {"kind": Kind(run.trace.kind[row])} for run, row in events)
-    names = [name for name in one | other if name not in INCIDENTAL and one.get(name) != other.get(name)]
+    """Describes each differing field: ``raft.term (2 vs. 3)``.
+
+    Events of different kinds are not compared.
+    """
+    one, other = (
+        run.trace.fields(row) | {"kind": Kind(run.trace.kind[row])} for run, row in events
+    )
+    names = [
+        name for name in one | other if name not in INCIDENTAL and one.get(name) != other.get(name)
+    ]
     if {"kind", "name"} & set(names):
         return ()
-    return tuple(f"{name} ({one.get(name, 'none')!s:.40} vs. {other.get(name, 'none')!s:.40})" for name in names)
+    return tuple(
+        f"{name} ({one.get(name, 'none')!s:.40} vs. {other.get(name, 'none')!s:.40})"
+        for name in names
+    )

@@ -13,7 +13,9 @@ if TYPE_CHECKING:
 
 
 def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:
-    """The event, whether it is allowed, the reasons, and the part of the order that they mention."""
+    """The event, whether it is allowed, the reasons, and the part of the order that they
+    mention.
+    """
     subject = explanation.subject
     check = clean(explanation.check)
     lines = [_line(subject, len(subject.event)), ""]
@@ -21,8 +23,17 @@ def explanation_text(explanation: Explanation, width: int = 100, style: Style = 
         lines += [f"{style('VIOLATED', 'violated')}   {check}", ""]
         lines += [f"  {line}".rstrip() for line in finding(explanation.violation, width - 2, style)]
     else:
-        lines += [f"{style('ALLOWED', 'holds')}    by {check}" if check else style("NO EXPLANATION", "unknown"), ""]
-        lines += [f"  {line}" for sentence in explanation.sentences for line in wrapped(clean(sentence), width - 2)]
+        lines += [
+            f"{style('ALLOWED', 'holds')}    by {check}"
+            if check
+            else style("NO EXPLANATION", "unknown"),
+            "",
+        ]
+        lines += [
+            f"  {line}"
+            for sentence in explanation.sentences
+            for line in wrapped(clean(sentence), width - 2)
+        ]
     if explanation.order:
         widest = max(len(step.event) for step in explanation.order)
         lines += ["", "  The operations take effect in this order:"]
@@ -35,4 +46,6 @@ def explanation_text(explanation: Explanation, width: int = 100, style: Style = 
 
 
 def _line(step: WitnessEvent, widest: int) -> str:
-    return clean(f"{step.event:<{widest}}   {step.text}" + (f"   ({step.source})" if step.source else ""))
+    return clean(
+        f"{step.event:<{widest}}   {step.text}" + (f"   ({step.source})" if step.source else "")
+    )

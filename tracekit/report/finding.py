@@ -1,4 +1,6 @@
-"""Renders one violation as text: what happened, the rule it breaks, and the numbered events that show it."""
+"""Renders one violation as text: what happened, the rule it breaks, and the numbered events that
+show it.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,9 @@ def sentences(summary: str) -> tuple[str, str]:
 
 
 def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
-    """The lines of a violation: its summary and cause, its steps with their links, and its consequence."""
+    """The lines of a violation: its summary and cause, its steps with their links, and its
+    consequence.
+    """
     lines = wrapped(clean(violation.summary), width)
     lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
     if violation.broken_assumption:
@@ -35,13 +39,18 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
     lines += [""] if violation.argument else []
     for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
         lines += [f"  {first}", *(f"    {line}" for line in more)]
-    lines += ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
+    lines += (
+        ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
+    )
     lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
     return lines
 
 
 def _steps(violation: Violation, width: int, style: Style) -> list[str]:
-    """One line per step: ``2  n2:77  stores it      message 207 from n1``. What does not fit goes on the next line."""
+    """One line per step: ``2  n2:77  stores it      message 207 from n1``.
+
+    What does not fit goes on the next line.
+    """
     steps = violation.story
     names = [clean(step.event) for step in steps]
     texts = [clean(step.text + (f"   ({step.source})" if step.source else "")) for step in steps]
@@ -68,6 +77,10 @@ def _steps(violation: Violation, width: int, style: Style) -> list[str]:
 def _quotation(step: Step, width: int) -> list[str]:
     """The step's line of the log. One that is too long for two lines loses its end."""
     lines = textwrap.wrap(
-        clean(step.logged or ""), max(width - 2, 20), break_on_hyphens=False, max_lines=2, placeholder=" …"
+        clean(step.logged or ""),
+        max(width - 2, 20),
+        break_on_hyphens=False,
+        max_lines=2,
+        placeholder=" …",
     )
     return [f"| {line}" for line in lines]

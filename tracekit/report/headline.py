@@ -1,4 +1,7 @@
-"""The line beside the verdict. For a pass it names what holds, because nothing else was shown to."""
+"""The line beside the verdict.
+
+For a pass it names what holds, because nothing else was shown to.
+"""
 
 from __future__ import annotations
 
@@ -34,20 +37,30 @@ TELLING_UNITS = ("operations", "keys", "transactions", "elections", "commits")
 
 
 def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
-    """The `tally`, or for a pass what holds and how strong that is. with_sizes: also say how much was examined."""
+    """The `tally`, or for a pass what holds and how strong that is.
+
+    with_sizes: also say how much was examined.
+    """
     if result.verdict is not Verdict.HOLDS:
         return tally(result.required)
-    return "; ".join([name_held(result, with_sizes=with_sizes), *about_operations(result.operation_count)])
+    return "; ".join(
+        [name_held(result, with_sizes=with_sizes), *about_operations(result.operation_count)]
+    )
 
 
 def name_held(result: RunResult, *, with_sizes: bool) -> str:
     """Names the required checks that hold, whatever the verdict is."""
     held = [check for check in result.required if check.verdict is Verdict.HOLDS]
-    return what_holds([check.check for check in held], held if with_sizes else (), result.rule_counts)
+    return what_holds(
+        [check.check for check in held], held if with_sizes else (), result.rule_counts
+    )
 
 
 def caveats(result: RunResult) -> str:
-    """Only what limits a pass: ``3 of 17 Raft rules; 25 of 643 operations succeeded``. It may be empty."""
+    """Only what limits a pass: ``3 of 17 Raft rules; 25 of 643 operations succeeded``.
+
+    It may be empty.
+    """
     partial = [_rules(rules) for rules in result.rule_counts if 0 < rules.held < rules.total]
     return "; ".join([*partial, *about_operations(result.operation_count)])
 
@@ -69,14 +82,21 @@ def about_operations(operations: OperationCount | None) -> list[str]:
             share += f", {during:,} during faults" if during else ", none during faults"
         phrases.append(share)
     elif during is not None:
-        phrases.append(f"{count(during, 'operation') if during else 'no operation'} succeeded during faults")
+        phrases.append(
+            f"{count(during, 'operation') if during else 'no operation'} succeeded during faults"
+        )
     if unchecked := operations.unchecked:
-        phrases.append(f"{count(unchecked, 'call')} not checked: no model knows {'it' if unchecked == 1 else 'them'}")
+        phrases.append(
+            f"{count(unchecked, 'call')} not checked: no model knows "
+            f"{'it' if unchecked == 1 else 'them'}"
+        )
     return phrases
 
 
 def tally(required: Sequence[CheckResult]) -> str:
-    """``linearizable, 17 Raft rules, vector clocks``, or ``1 of 15 required checks violated, 1 unknown``."""
+    """``linearizable, 17 Raft rules, vector clocks``, or
+    ``1 of 15 required checks violated, 1 unknown``.
+    """
     judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
     if not judged:
         return "no required check found anything to examine"
@@ -86,13 +106,21 @@ def tally(required: Sequence[CheckResult]) -> str:
     checks = count(len(judged), "required check")
     if violated:
         return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
-    return f"{undecided} of {checks} unknown" if undecided else what_holds([check.check for check in judged])
+    return (
+        f"{undecided} of {checks} unknown"
+        if undecided
+        else what_holds([check.check for check in judged])
+    )
 
 
-def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = (), rule_counts: Sequence[RuleCount] = ()) -> str:
-    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then clocks.
+def what_holds(
+    names: Sequence[str], counted: Sequence[CheckResult] = (), rule_counts: Sequence[RuleCount] = ()
+) -> str:
+    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then
+    clocks.
 
-    counted: their results, to add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
+    counted: their results, to add how much was examined:
+        ``17 Raft rules (7 elections, 1,747 commits)``.
     rule_counts: to say how many rules the protocols have: ``3 of 17 Raft rules``.
     """
     strongest = [name for name in names if not any(name in implied(other) for other in names)]
@@ -108,7 +136,11 @@ def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = (), rule_c
             own = [members[0] if len(members) == 1 else _rules(rules)]
         elif family in FAMILIES:
             own = [name.partition(".")[2] for name in members]
-        elif len(members) == 1 or family in BACKGROUND or (family == "monitor" and len(members) <= NAMED_MONITORS):
+        elif (
+            len(members) == 1
+            or family in BACKGROUND
+            or (family == "monitor" and len(members) <= NAMED_MONITORS)
+        ):
             own = [CHECK_NAMES.get(name, name) for name in members]
         else:
             own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]
@@ -124,7 +156,9 @@ def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = (), rule_c
 def _size(checks: Sequence[CheckResult]) -> str:
     """One or two numbers that show how much a family examined."""
     units = examined(checks)
-    return ", ".join([units[unit] for unit in TELLING_UNITS if unit in units][:2] or list(units.values())[:2])
+    return ", ".join(
+        [units[unit] for unit in TELLING_UNITS if unit in units][:2] or list(units.values())[:2]
+    )
 
 
 def _family(name: str) -> str:

@@ -1,4 +1,7 @@
-"""Draws a few events in a terminal, with a column per process and a line per event. Causes are above their effects."""
+"""Draws a few events in a terminal, with a column per process and a line per event.
+
+Causes are above their effects.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +25,17 @@ MIN_TEXT_WIDTH = 24
 
 
 def neighbourhood(execution: Execution, row: int, before: int = 12, after: int = 8) -> Rows:
-    """The rows of an event, the last `before` events in its past and the first `after` in its future, in causal order.
+    """The rows of an event, the last `before` events in its past and the first `after` in its
+    future, in causal order.
 
     Events are ranked by Lamport timestamp. O(events in the past and the future).
     """
     order = execution.happens_before
     past = order.linearized(_first_of_each(execution, order.past(row)[::-1], before))
     future = order.linearized(_first_of_each(execution, order.future(row), after))
-    return np.concatenate([past[max(len(past) - before, 0) :], [row], future[:after]]).astype(np.int64)
+    return np.concatenate([past[max(len(past) - before, 0) :], [row], future[:after]]).astype(
+        np.int64
+    )
 
 
 def _first_of_each(execution: Execution, rows: Rows, count: int) -> Rows:
@@ -41,7 +47,11 @@ def _first_of_each(execution: Execution, rows: Rows, count: int) -> Rows:
 
 
 def lanes(
-    execution: Execution, rows: Sequence[int] | Rows, centre: int = -1, style: Style = plain, width: int = 100
+    execution: Execution,
+    rows: Sequence[int] | Rows,
+    centre: int = -1,
+    style: Style = plain,
+    width: int = 100,
 ) -> str:
     """Draws the events as lanes.
 
@@ -59,8 +69,14 @@ def lanes(
     names = _shorten_names([clean(trace.processes[code]) for code in used[:MAX_LANES]])
     if len(used) > MAX_LANES:
         names[-1] = "others"
-    ends = {k: max(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k) for k in lane.values()}
-    begins = {k: min(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k) for k in lane.values()}
+    ends = {
+        k: max(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k)
+        for k in lane.values()
+    }
+    begins = {
+        k: min(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k)
+        for k in lane.values()
+    }
     lane_width = max(len(name) for name in names) + 2
     events = [clean(trace.event(row)) for row in rows]
     label = max(len(name) for name in events) + 2
@@ -69,20 +85,35 @@ def lanes(
     for i, row in enumerate(rows):
         own_lane = lane[int(trace.process[row])]
         cells = [
-            _mark(execution, row, centre) if k == own_lane else "│" if begins[k] <= i <= ends[k] else " "
+            _mark(execution, row, centre)
+            if k == own_lane
+            else "│"
+            if begins[k] <= i <= ends[k]
+            else " "
             for k in range(len(names))
         ]
         drawn = "".join(f"{cell:<{lane_width}}" for cell in cells)
         name = style(events[i], "name") if row == centre else events[i]
-        out.append(f"  {name}{' ' * (label - len(events[i]))}{drawn}{_describe(execution, row, rows, room)}".rstrip())
+        out.append(
+            f"  {name}{' ' * (label - len(events[i]))}{drawn}{_describe(execution, row, rows, room)}".rstrip()
+        )
     return "\n".join(out)
 
 
 def _shorten_names(names: Sequence[str]) -> list[str]:
-    """Shortens names to fit above a lane. Keeps their ends if their beginnings would be ambiguous."""
-    cut = [name if len(name) <= MAX_NAME_LENGTH else f"{name[: MAX_NAME_LENGTH - 1]}…" for name in names]
+    """Shortens names to fit above a lane.
+
+    Keeps their ends if their beginnings would be ambiguous.
+    """
+    cut = [
+        name if len(name) <= MAX_NAME_LENGTH else f"{name[: MAX_NAME_LENGTH - 1]}…"
+        for name in names
+    ]
     if len(set(cut)) < len(set(names)):
-        cut = [name if len(name) <= MAX_NAME_LENGTH else f"…{name[1 - MAX_NAME_LENGTH :]}" for name in names]
+        cut = [
+            name if len(name) <= MAX_NAME_LENGTH else f"…{name[1 - MAX_NAME_LENGTH :]}"
+            for name in names
+        ]
     return cut
 
 
@@ -94,7 +125,11 @@ def _describe(execution: Execution, row: int, shown: Sequence[int], room: int) -
     """Describes an event. A receive also names its send, unless that is on the line above."""
     order = execution.happens_before
     text = execution.text(row)
-    senders = [s for s in order.senders(row).tolist() if not shown or s != shown[max(shown.index(row) - 1, 0)]]
+    senders = [
+        s
+        for s in order.senders(row).tolist()
+        if not shown or s != shown[max(shown.index(row) - 1, 0)]
+    ]
     if senders:
         text += f"   from {', '.join(execution.trace.event(s) for s in senders[:3])}"
     text = clean(text)

@@ -14,14 +14,20 @@ SHOWN = 200
 
 
 def listing(execution: Execution, rows: Rows) -> str:
-    """Lists events with their time in seconds since the run began. Without times, they are in causal order.
+    """Lists events with their time in seconds since the run began.
+
+    Without times, they are in causal order.
 
     If there are more than `SHOWN` events, consecutive events of a process share a line.
     """
     trace = execution.trace
     times = seconds(execution.trace)
     first, last = (rows, rows) if len(rows) <= SHOWN else _consecutive_groups(execution, rows)
-    order = execution.happens_before.linearized(first) if times is None else first[order_by(times.values[first])]
+    order = (
+        execution.happens_before.linearized(first)
+        if times is None
+        else first[order_by(times.values[first])]
+    )
     ends = dict(zip(first.tolist(), last.tolist(), strict=True))
     width = max((len(clean(trace.event(row))) for row in order[:SHOWN].tolist()), default=0) + 2
     lines = []
@@ -38,7 +44,11 @@ def listing(execution: Execution, rows: Rows) -> str:
             more = int(execution.program_order.index[end] - execution.program_order.index[row])
             text += f", and {count(more, 'more event')} up to {trace.event(end)}"
         source = trace.source(row)
-        lines.append(clean(f"  {trace.event(row):<{width}}{time}{text}" + (f"   ({source})" if source else "")))
+        lines.append(
+            clean(
+                f"  {trace.event(row):<{width}}{time}{text}" + (f"   ({source})" if source else "")
+            )
+        )
     if len(order) > SHOWN:
         lines.append(f"  and {len(order) - SHOWN:,} more")
     return "\n".join(lines)
@@ -49,6 +59,8 @@ def _consecutive_groups(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
     process = execution.trace.process
     position = execution.program_order.index
     ordered = rows[order_by(process[rows], position[rows])]
-    begins = (np.diff(process[ordered], prepend=-1) != 0) | (np.diff(position[ordered], prepend=-1) != 1)
+    begins = (np.diff(process[ordered], prepend=-1) != 0) | (
+        np.diff(position[ordered], prepend=-1) != 1
+    )
     starts = np.flatnonzero(begins)
     return ordered[starts], ordered[np.append(starts[1:], len(ordered)) - 1]

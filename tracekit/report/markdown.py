@@ -14,7 +14,8 @@ from rich.theme import Theme
 
 from tracekit.base.pages.manual import LINK
 
-THEME = Theme({"markdown.code": "cyan"})  # rich's own has a black background, whatever the terminal's is
+# rich's own has a black background, whatever the terminal's is
+THEME = Theme({"markdown.code": "cyan"})
 PADDING = re.compile(r" +((?:\x1b\[[\d;]*m)*)$", re.MULTILINE)
 
 
@@ -58,9 +59,14 @@ class _Page(Markdown):
 
 
 def render(text: str, width: int) -> str:
-    """The text with terminal styles. A link within the manual becomes its text, since a terminal cannot follow it."""
+    """The text with terminal styles.
+
+    A link within the manual becomes its text, since a terminal cannot follow it.
+    """
     text = re.sub(f"(?<!!){LINK.pattern}", r"\1", text)
     output = io.StringIO()
-    console = Console(file=output, width=width, force_terminal=True, color_system="standard", theme=THEME)
+    console = Console(
+        file=output, width=width, force_terminal=True, color_system="standard", theme=THEME
+    )
     console.print(_Page(text, hyperlinks=False), crop=False)
     return PADDING.sub(r"\1", output.getvalue()).strip("\n")

@@ -1,4 +1,6 @@
-"""Words what the checks examined and measured, and chooses the few facts that are worth showing unasked."""
+"""Words what the checks examined and measured, and chooses the few facts that are worth showing
+unasked.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,10 @@ MAX_REASON = 114
 
 
 def examined(checks: Iterable[CheckResult]) -> dict[str, str]:
-    """How much was examined, by unit: ``7 elections``. For several checks, it takes the maximum of each unit."""
+    """How much was examined, by unit: ``7 elections``.
+
+    For several checks, it takes the maximum of each unit.
+    """
     most: dict[str, int] = {}
     for check in checks:
         for unit, number in check.examined.items():
@@ -30,32 +35,47 @@ def extent(checks: Iterable[CheckResult]) -> str:
 
 
 def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
-    """All measurements by family, with the reasons of undecided ones. Reasons are shortened unless `verbose`."""
+    """All measurements by family, with the reasons of undecided ones.
+
+    Reasons are shortened unless `verbose`.
+    """
     facts = [(_family(c), c.remark) for c in result.checks if c.remark]
     facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
     for c in _off_the_ladder(result):
         number = count(c.violations_total, "violation") if c.violations_total else ""
         verdict = "holds" if c.verdict is Verdict.HOLDS else "is violated"
         detail = number or extent([c])
-        facts.append((_family(c), f"{c.check.partition('.')[2]} {verdict}" + (f" ({detail})" if detail else "")))
+        facts.append(
+            (
+                _family(c),
+                f"{c.check.partition('.')[2]} {verdict}" + (f" ({detail})" if detail else ""),
+            )
+        )
     families = list(dict.fromkeys(family for family, _ in facts))
-    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
+    # Several checks may report the same fact.
+    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))
 
 
 def notable(result: RunResult) -> list[str]:
     """The remarkable facts, each once, the most important first."""
-    says_more = any(c.check in RELATED and not c.required and (c or c.violations) for c in result.checks)
+    says_more = any(
+        c.check in RELATED and not c.required and (c or c.violations) for c in result.checks
+    )
     ladder = [fact for _, fact in _ladder(result) if says_more]
     broken = [
         f"{c.check} is violated, but not required"
         for c in _off_the_ladder(result)
         if c.verdict is Verdict.VIOLATED and c.check not in RELATED
     ]
-    is_all_there_is = not any(c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required)
+    is_all_there_is = not any(
+        c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required
+    )
     remarks = [
         c.remark
         for c in result.checks
-        if c.remark and (c.remarkable or (is_all_there_is and c.required)) and not (ladder and c.check == STALENESS)
+        if c.remark
+        and (c.remarkable or (is_all_there_is and c.required))
+        and not (ladder and c.check == STALENESS)
     ]
     return list(dict.fromkeys([*ladder, *broken, *remarks]))
 
@@ -63,10 +83,14 @@ def notable(result: RunResult) -> list[str]:
 def faults(result: RunResult) -> str:
     """``18 partitions, 3 processes crashed, 239 messages lost or in flight``, or nothing."""
     checks = {c.check: c for c in result.checks}
-    cap, model, delivery = map(checks.get, ("theory.cap", "theory.system-model", "channel.delivery"))
-    if model is None:  # No fault is recorded, so a message without a receive may only be missing from the log.
+    cap, model, delivery = map(
+        checks.get, ("theory.cap", "theory.system-model", "channel.delivery")
+    )
+    # No fault is recorded, so a message without a receive may only be missing from the log.
+    if model is None:
         return ""
-    partitions = 0 if cap is None or cap.remarkable else cap.facts.get("partitions", 0)  # or its remark counts them
+    # or its remark counts them
+    partitions = 0 if cap is None or cap.remarkable else cap.facts.get("partitions", 0)
     phrases = [count(partitions, "partition")] if partitions else []
     for way, names in model.facts.get("failed", {}).items():
         if names and way == "Byzantine":
@@ -94,10 +118,14 @@ def _ladder(result: RunResult) -> list[tuple[str, str]]:
 
 
 def _off_the_ladder(result: RunResult) -> list[CheckResult]:
-    """The decided checks that are not required, and about which neither a remark nor the ladder says anything."""
+    """The decided checks that are not required, and about which neither a remark nor the ladder
+    says anything.
+    """
 
     def on_ladder(c: CheckResult) -> bool:
-        return c.implied_by is not None or (c.check in RELATED and (bool(c) or _family(c) == "isolation"))
+        return c.implied_by is not None or (
+            c.check in RELATED and (bool(c) or _family(c) == "isolation")
+        )
 
     decided = [c for c in result.checks if c.verdict in (Verdict.HOLDS, Verdict.VIOLATED)]
     return [c for c in decided if not (c.required or c.remark or on_ladder(c))]

@@ -17,7 +17,11 @@ from tracekit.results import Verdict
 if TYPE_CHECKING:
     import pandas as pd
 
-MARKS = {Verdict.HOLDS: ("✓", "#22804a"), Verdict.VIOLATED: ("✗", RED), Verdict.UNKNOWN: ("?", "#946f00")}
+MARKS = {
+    Verdict.HOLDS: ("✓", "#22804a"),
+    Verdict.VIOLATED: ("✗", RED),
+    Verdict.UNKNOWN: ("?", "#946f00"),
+}
 
 
 @immutable_value
@@ -41,16 +45,24 @@ class Page:
 
 
 def summary(result: RunResult) -> str:
-    """Renders a result as script-free HTML: a mark per required check, the first violation's sketch, and the text."""
+    """Renders a result as script-free HTML: a mark per required check, the first violation's
+    sketch, and the text.
+    """
     marks = "".join(
-        f'<span title="{html.escape(c.check)}: {c.verdict}" style="display: inline-block; width: 1.5em; margin: 1px; '
-        f'text-align: center; color: white; background: {MARKS[c.verdict][1]}">{MARKS[c.verdict][0]}</span>'
+        f'<span title="{html.escape(c.check)}: {c.verdict}" style="display: inline-block; '
+        "width: 1.5em; margin: 1px; text-align: center; color: white; "
+        f'background: {MARKS[c.verdict][1]}">{MARKS[c.verdict][0]}</span>'
         for c in result.required
         if c.verdict in MARKS
     )
-    first = next((violation for c in causes_first(result.required) for violation in c.violations), None)
+    first = next(
+        (violation for c in causes_first(result.required) for violation in c.violations), None
+    )
     picture = sketch(first, result.execution) if first else ""
-    return f"<p>{marks}</p>{picture}<pre>{html.escape(render(result))}\n\nreport: tracekit.show(result)</pre>"
+    return (
+        f"<p>{marks}</p>{picture}<pre>{html.escape(render(result))}\n\n"
+        "report: tracekit.show(result)</pre>"
+    )
 
 
 def data_frame(result: RunResult) -> pd.DataFrame:
@@ -58,7 +70,15 @@ def data_frame(result: RunResult) -> pd.DataFrame:
     import pandas as pd
 
     rows = [
-        (c.check, str(c.verdict), c.required, c.violations_total or len(c.violations), extent([c]), gist(c), c.seconds)
+        (
+            c.check,
+            str(c.verdict),
+            c.required,
+            c.violations_total or len(c.violations),
+            extent([c]),
+            gist(c),
+            c.seconds,
+        )
         for c in result.checks
     ]
     columns = ["check", "verdict", "required", "violations", "examined", "summary", "seconds"]

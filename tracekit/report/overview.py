@@ -19,13 +19,16 @@ SHOWN = 30
 
 
 def overview(execution: Execution, width: int = 100) -> str:
-    """One line per process: its events, sends, receives and crashes, and a bar chart of its events over time. O(n).
+    """One line per process: its events, sends, receives and crashes, and a bar chart of its events
+    over time. O(n).
 
     width: the terminal's width in characters.
     """
     trace = execution.trace
     processes = len(trace.processes)
-    counts = {kind: np.bincount(trace.process[trace.is_kind(kind)], minlength=processes) for kind in Kind}
+    counts = {
+        kind: np.bincount(trace.process[trace.is_kind(kind)], minlength=processes) for kind in Kind
+    }
     total = np.bincount(trace.process, minlength=processes)
     busiest = np.sort(order_by(-total)[:SHOWN])
     widest = max([7, *(len(clean(trace.processes[p])) for p in busiest)])
@@ -35,14 +38,20 @@ def overview(execution: Execution, width: int = 100) -> str:
     known = axis >= 0
     np.add.at(heights, (trace.process[known], axis[known]), 1)
     peak = int(heights[busiest].max(initial=1))
-    head = f"  {'process':<{widest}}{'events':>9}{'sends':>9}{'receives':>10}{'crashes':>8}   {name}"
+    head = (
+        f"  {'process':<{widest}}{'events':>9}{'sends':>9}{'receives':>10}{'crashes':>8}   {name}"
+    )
     lines = [head]
     for p in busiest.tolist():
         numbers = f"{total[p]:>9,}{counts[Kind.SEND][p]:>9,}{counts[Kind.RECEIVE][p]:>10,}{counts[Kind.CRASH][p]:>8,}"
-        lines.append(f"  {clean(trace.processes[p]):<{widest}}{numbers}   {_bars(heights[p], peak)}".rstrip())
+        lines.append(
+            f"  {clean(trace.processes[p]):<{widest}}{numbers}   {_bars(heights[p], peak)}".rstrip()
+        )
     if processes > SHOWN:
         rest = int(total.sum() - total[busiest].sum())
-        lines.append(f"  {processes - SHOWN:,} more processes are not shown, with {count(rest, 'event')}")
+        lines.append(
+            f"  {processes - SHOWN:,} more processes are not shown, with {count(rest, 'event')}"
+        )
     return "\n".join([*lines, "", f"  {caption}"])
 
 
@@ -52,7 +61,9 @@ def _bars(heights: NDArray[np.int64], peak: int) -> str:
 
 
 def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, str]:
-    """The bar of each event (-1 if it has no time), the chart's heading, and a caption with its range."""
+    """The bar of each event (-1 if it has no time), the chart's heading, and a caption with its
+    range.
+    """
     trace = execution.trace
     for name in ("true_time_ns", "time_ns"):
         column = trace.get(name)
@@ -62,7 +73,9 @@ def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, s
     return _bin(positions, "file order", columns, seconds=False)
 
 
-def _bin(column: Column, name: str, columns: int, *, seconds: bool) -> tuple[NDArray[np.int64], str, str]:
+def _bin(
+    column: Column, name: str, columns: int, *, seconds: bool
+) -> tuple[NDArray[np.int64], str, str]:
     present = column.present
     if not present.any():
         return np.full(len(column), -1, np.int64), name, "no events"
@@ -71,5 +84,9 @@ def _bin(column: Column, name: str, columns: int, *, seconds: bool) -> tuple[NDA
     share = (column.values.astype(np.float64) - low) / max(high - low, 1)
     bins = np.where(present, np.clip(share * columns, 0, columns - 1), -1).astype(np.int64)
     if seconds:
-        return bins, f"over {(high - low) / 1e9:,.3f} s", f"{name} from {low / 1e9:,.3f} s to {high / 1e9:,.3f} s"
+        return (
+            bins,
+            f"over {(high - low) / 1e9:,.3f} s",
+            f"{name} from {low / 1e9:,.3f} s to {high / 1e9:,.3f} s",
+        )
     return bins, name, count(high - low + 1, "row")

@@ -1,4 +1,6 @@
-"""Renders a result for a terminal: a healthy run in ten lines, a violated one on about one screen."""
+"""Renders a result for a terminal: a healthy run in ten lines, a violated one on about one
+screen.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,14 @@ from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import about_operations, name_held, verdict_line
-from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
+from tracekit.report.measurements import (
+    NOTHING_EXAMINED,
+    extent,
+    faults,
+    measured,
+    notable,
+    undecided,
+)
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.guesses import Guess, guesses_among
@@ -34,7 +43,9 @@ RECORDED = (Assumed.MODEL, Assumed.REAL_TIME, Assumed.ORDER, Assumed.SESSIONS)
 """The subjects of the assumptions that a healthy run lists only if they are guesses or caveats."""
 
 
-def render(result: RunResult, style: Style = plain, verbose: bool = False, width: int = WIDTH) -> str:
+def render(
+    result: RunResult, style: Style = plain, verbose: bool = False, width: int = WIDTH
+) -> str:
     """Renders a result as text, without the command's closing line.
 
     Parameters
@@ -52,9 +63,15 @@ def render(result: RunResult, style: Style = plain, verbose: bool = False, width
 def outline(result: RunResult) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
     failed = _failed_checks(result)
-    first = f"Result {result.verdict.upper()}: {verdict_line(result)}, {count(result.trace.events, 'event')}"
+    first = (
+        f"Result {result.verdict.upper()}: {verdict_line(result)}, "
+        f"{count(result.trace.events, 'event')}"
+    )
     lines = [clean(first)]
-    lines += [textwrap.shorten(clean(f"{c.check}: {gist(c)}"), WIDTH + 16, placeholder=" ...") for c in failed[:3]]
+    lines += [
+        textwrap.shorten(clean(f"{c.check}: {gist(c)}"), WIDTH + 16, placeholder=" ...")
+        for c in failed[:3]
+    ]
     lines += [f"and {len(failed) - 3} more"] if len(failed) > 3 else []
     return "<" + "\n  ".join(lines) + ">"
 
@@ -66,25 +83,40 @@ def headline(result: RunResult) -> str:
 
 
 def gist(check: CheckResult) -> str:
-    """One sentence: the first violation, or else why the verdict is unknown, or else the measurement."""
-    return sentences(check.violations[0].summary)[0] if check.violations else next(iter(check.reasons), check.remark)
+    """One sentence: the first violation, or else why the verdict is unknown, or else the
+    measurement.
+    """
+    return (
+        sentences(check.violations[0].summary)[0]
+        if check.violations
+        else next(iter(check.reasons), check.remark)
+    )
 
 
 def _failed_checks(result: RunResult) -> list[CheckResult]:
     required = causes_first(result.required)
-    return [c for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for c in required if c.verdict is verdict]
+    return [
+        c
+        for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN)
+        for c in required
+        if c.verdict is verdict
+    ]
 
 
 def explain(check: CheckResult, result: RunResult) -> str:
     """Renders one violated or unknown check as self-contained plain text."""
     violated = check.verdict is Verdict.VIOLATED
-    text = _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
+    text = (
+        _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
+    )
     return f"{text}\n\n{_assumptions_block(result, False, WIDTH)}"
 
 
 def render_violation(violation: Violation, style: Style, width: int) -> str:
     """Renders one violation under the name of its check."""
-    return _violated_block(CheckResult(violations=(violation,), check=violation.check), style, width, 1)
+    return _violated_block(
+        CheckResult(violations=(violation,), check=violation.check), style, width, 1
+    )
 
 
 def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
@@ -94,7 +126,9 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
     holds = [c for c in required if c.verdict is Verdict.HOLDS]
     blocks = [_head(result, width)]
     if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
-        blocks.append(_verdict_block(result.verdict, verdict_line(result, with_sizes=True), style, width))
+        blocks.append(
+            _verdict_block(result.verdict, verdict_line(result, with_sizes=True), style, width)
+        )
     blocks += _violated_blocks(violated, style, width, verbose, brief)
     blocks += [
         _unknown_block(checks[0], style, width)
@@ -103,11 +137,17 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         for family, checks in _by_family(unknown)
     ]
     if verbose:
-        blocks += ["\n".join(_line(c, style, width) for c in result.checks), *waterfalls(result, width, style)]
+        blocks += [
+            "\n".join(_line(c, style, width) for c in result.checks),
+            *waterfalls(result, width, style),
+        ]
         blocks += [_measurements_block(result, width), _assumptions_block(result, verbose, width)]
         return "\n\n".join(filter(None, blocks))
     requests = waterfalls(result, width, style)
-    closing = ["" if brief else _undecided_line(result, width), _assumptions_block(result, verbose, width)]
+    closing = [
+        "" if brief else _undecided_line(result, width),
+        _assumptions_block(result, verbose, width),
+    ]
     if result.verdict is Verdict.HOLDS and not requests:
         full = _healthy(result, blocks, closing, width)
         if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
@@ -116,7 +156,11 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
         short = _healthy(result, [blocks[0], without_sizes], closing, width)
         return short if len(short.splitlines()) <= HEALTHY_LINES else full
-    also = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width) if holds and not result else ""
+    also = (
+        _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
+        if holds and not result
+        else ""
+    )
     if brief:
         room = 2
     elif result.verdict is Verdict.VIOLATED:
@@ -143,20 +187,37 @@ def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> st
 def _violated_blocks(
     violated: Sequence[CheckResult], style: Style, width: int, verbose: bool, brief: bool
 ) -> list[str]:
-    """The causes in full, as far as there is room, and each of their consequences in one sentence."""
+    """The causes in full, as far as there is room, and each of their consequences in one
+    sentence.
+    """
     if verbose:
         return [_violated_block(check, style, width, len(check.violations)) for check in violated]
     names = {check.check for check in violated}
-    causes = [check for check in violated if check.consequence_of not in names or check is violated[0]]
+    causes = [
+        check for check in violated if check.consequence_of not in names or check is violated[0]
+    ]
     in_full = causes[:1] if brief else causes
-    blocks = [_violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS) for check in in_full]
+    blocks = [
+        _violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS) for check in in_full
+    ]
     others = (check for check in violated if check not in in_full)
-    return [*blocks, "\n".join(_brief_violated_block(check, style, width, names) for check in others)]
+    return [
+        *blocks,
+        "\n".join(_brief_violated_block(check, style, width, names) for check in others),
+    ]
 
 
-def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()) -> str:
-    lines = [line for text in texts for line in ([text] if text in to_paste else wrapped(clean(text), width - LABEL))]
-    return "\n".join(f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines))
+def _labelled_block(
+    label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()
+) -> str:
+    lines = [
+        line
+        for text in texts
+        for line in ([text] if text in to_paste else wrapped(clean(text), width - LABEL))
+    ]
+    return "\n".join(
+        f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines)
+    )
 
 
 def _head(result: RunResult, width: int) -> str:
@@ -165,27 +226,46 @@ def _head(result: RunResult, width: int) -> str:
     name = trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
     title = clean(f"{name}   {trace.title}")
     fits = len(title) + len(events) + 3 <= width
-    lines = [f"{title}{events:>{width - len(title)}}"] if fits else wrapped(f"{title}   {events}", width)
+    lines = (
+        [f"{title}{events:>{width - len(title)}}"]
+        if fits
+        else wrapped(f"{title}   {events}", width)
+    )
     for reason, number in trace.set_aside_counts.items():
         if trace.accounts and skip_kind(reason) is SkipKind.OTHER_OUTPUT:  # READ has these lines
             continue
-        entries = (SetAside(s["place"], reason, s["text"]) for s in trace.set_aside_first if s["reason"] == reason)
+        entries = (
+            SetAside(s["place"], reason, s["text"])
+            for s in trace.set_aside_first
+            if s["reason"] == reason
+        )
         first = next((f", first at {entry.place_with_value}" for entry in entries), "")
         ignored = f"  {count(number, 'line')} {reason}"
         label = "lost" if skip_kind(reason) is SkipKind.LOST else "skipped"
         skipped = f"  {label}: {number:,} × {reason}{first}"
-        lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
+        lines += wrapped(
+            clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width
+        )
     return "\n".join(lines)
 
 
 def _by_family(checks: Iterable[CheckResult]) -> list[tuple[str, list[CheckResult]]]:
-    return [(family, list(members)) for family, members in groupby(checks, key=lambda c: c.check.partition(".")[0])]
+    return [
+        (family, list(members))
+        for family, members in groupby(checks, key=lambda c: c.check.partition(".")[0])
+    ]
 
 
 def _notable_block(result: RunResult, width: int, room: int) -> str:
-    """The faults and the remarkable facts, as far as they fit in some lines. The first fact is always shown."""
+    """The faults and the remarkable facts, as far as they fit in some lines.
+
+    The first fact is always shown.
+    """
     facts = notable(result)
-    clauses = [*filter(None, [faults(result)]), *(clause for fact in facts for clause in fact.split("; "))]
+    clauses = [
+        *filter(None, [faults(result)]),
+        *(clause for fact in facts for clause in fact.split("; ")),
+    ]
     least = len(clauses) - sum(fact.count("; ") + 1 for fact in facts) + bool(facts)
     for number in range(len(clauses), 0, -1):
         text = "; ".join(clauses[:number]) + ("" if number == len(clauses) else "; -v shows more")
@@ -198,12 +278,17 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
 def _undecided_line(result: RunResult, width: int) -> str:
     """One line for all the checks that are not required and that this recording cannot decide.
 
-    Whoever describes a few lines expects most checks to be undecided, and wants to know which were not.
+    Whoever describes a few lines expects most checks to be undecided, and wants to know which were
+    not.
     """
     if any(account.is_described for account in result.trace.accounts):
-        checked = [check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE]
+        checked = [
+            check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE
+        ]
         if not checked:
-            return _labelled_block("NOT CHECKED", [one for one in result.not_checked if "(describe " in one], width)
+            return _labelled_block(
+                "NOT CHECKED", [one for one in result.not_checked if "(describe " in one], width
+            )
         return _labelled_block("CHECKED", [", ".join(checked)], width) if len(checked) > 1 else ""
     names = undecided(result)
     families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
@@ -232,18 +317,30 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     blocks = []
     is_quiet = bool(result) and not verbose
     if result.trace.accounts:
-        dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
+        dismissals = {
+            shape.dismiss for account in result.trace.accounts for shape in account.shapes
+        }
         lines = describe_accounts(result.trace.accounts, verbose, 2 if is_quiet else SHOWN_INPUTS)
-        templates = {clean(line) for line in lines if line.partition(" × ")[0].replace(",", "").isdecimal()}
+        templates = {
+            clean(line) for line in lines if line.partition(" × ")[0].replace(",", "").isdecimal()
+        }
         blocks.append(_labelled_block("READ", lines, width, dismissals | templates))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
     told = {violation.broken_assumption for violation in result.violations}
-    broken = [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]
+    broken = [
+        one
+        for one in result.broken_assumptions
+        if verbose or not any(one in sentence for sentence in told)
+    ]
     if broken:
         blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
     assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
-    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing beyond what is recorded or declared"], width))
+    blocks.append(
+        _labelled_block(
+            "ASSUMES", [assumptions or "nothing beyond what is recorded or declared"], width
+        )
+    )
     if verbose and result.not_checked:
         blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again and not is_quiet:
@@ -255,7 +352,10 @@ def describe_cuts(result: RunResult) -> list[str]:
     """How a large run was cut, with one line for each cut."""
     lines = []
     for cut in result.cuts:
-        families = [(family, list(names)) for family, names in groupby(cut.checks, lambda c: c.partition(".")[0])]
+        families = [
+            (family, list(names))
+            for family, names in groupby(cut.checks, lambda c: c.partition(".")[0])
+        ]
         names = [
             name
             for family, some in families
@@ -270,22 +370,41 @@ def describe_cuts(result: RunResult) -> list[str]:
 def _assumptions(result: RunResult, verbose: bool, is_quiet: bool) -> list[str]:
     """What the verdicts assume, with the choices of a draft in one phrase.
 
-    Unless `verbose`, it leaves out what only measurements assume. is_quiet: also leave out what the recording states.
+    Unless `verbose`, it leaves out what only measurements assume. is_quiet: also leave out what the
+    recording states.
     """
     optional = {one for c in result.checks if not c.required for one in c.rests_on}
-    optional -= {one for c in result.checks if c.required or c.verdict is Verdict.VIOLATED for one in c.rests_on}
-    phrases = [one for one in result.rests_on if verbose or one not in optional or not result.required]
+    optional -= {
+        one
+        for c in result.checks
+        if c.required or c.verdict is Verdict.VIOLATED
+        for one in c.rests_on
+    }
+    phrases = [
+        one for one in result.rests_on if verbose or one not in optional or not result.required
+    ]
     phrases = [one for one in phrases if not (is_quiet and _is_recorded(one))]
     drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
     others = [phrase for phrase in phrases if phrase not in drafted]
-    return [f"in the drafted mapping, {', '.join(drafted.values())}", *others] if drafted else others
+    return (
+        [f"in the drafted mapping, {', '.join(drafted.values())}", *others] if drafted else others
+    )
 
 
 def _is_recorded(assumption: str) -> bool:
-    """Whether an assumption only names its source, as ``order: message ids`` and ``model: kv (declared)`` do."""
-    is_plain = re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption) is not None
+    """Whether an assumption only names its source, as ``order: message ids`` and
+    ``model: kv (declared)`` do.
+    """
+    is_plain = (
+        re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption)
+        is not None
+    )
     is_declared = assumption.endswith("(declared)")
-    return is_plain and (is_declared or code_of(assumption) in RECORDED) and not isinstance(assumption, Guess)
+    return (
+        is_plain
+        and (is_declared or code_of(assumption) in RECORDED)
+        and not isinstance(assumption, Guess)
+    )
 
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
@@ -293,7 +412,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     head = f"{'VIOLATED':<{LABEL}}{check.check}"
     gap = width - len(head) - len(reference)
     suffix = f"{' ' * gap}{reference}" if gap >= 3 else ""
-    lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{suffix}"]
+    lines = [
+        f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{suffix}"
+    ]
     lines += [] if suffix else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
     if check.later_than:
         later = f"later than {check.later_than}, and not known to follow from it"
@@ -301,7 +422,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     for violation in check.violations[:shown]:
         lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
     lines += (
-        ["", *(f"  {line}" for line in wrapped(clean(check.common_cause), width - 2))] if check.common_cause else []
+        ["", *(f"  {line}" for line in wrapped(clean(check.common_cause), width - 2))]
+        if check.common_cause
+        else []
     )
     hidden = check.violations_total - min(shown, len(check.violations))
     if hidden > 0:
@@ -319,16 +442,27 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     return "\n".join(line.rstrip() for line in lines)
 
 
-def _brief_violated_block(check: CheckResult, style: Style, width: int, shown: Container[str]) -> str:
-    """A violated check with only the first sentence of its first violation. shown: the checks that are listed."""
+def _brief_violated_block(
+    check: CheckResult, style: Style, width: int, shown: Container[str]
+) -> str:
+    """A violated check with only the first sentence of its first violation.
+
+    shown: the checks that are listed.
+    """
     notes = [f"{check.violations_total:,} times"] if check.violations_total > 1 else []
     notes += [f"a consequence of {check.consequence_of}"] if check.consequence_of in shown else []
     notes += [f"later than {check.later_than}"] if check.later_than in shown else []
     head = f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}"
     is_short = LABEL + len(check.check) + 3 + len(", ".join(notes)) <= width
-    lines = [f"{head}   {', '.join(notes)}".rstrip()] if is_short else [head, *wrapped(", ".join(notes), width)]
+    lines = (
+        [f"{head}   {', '.join(notes)}".rstrip()]
+        if is_short
+        else [head, *wrapped(", ".join(notes), width)]
+    )
     for violation in check.violations[:1]:
-        lines += [f"  {line}" for line in wrapped(clean(sentences(violation.summary)[0]), width - 2)]
+        lines += [
+            f"  {line}" for line in wrapped(clean(sentences(violation.summary)[0]), width - 2)
+        ]
     return "\n".join(lines)
 
 
@@ -349,20 +483,28 @@ def _unknown_block(check: CheckResult, style: Style, width: int) -> str:
     return "\n".join(lines)
 
 
-def _unknown_family_block(family: str, checks: Sequence[CheckResult], style: Style, width: int) -> str:
+def _unknown_family_block(
+    family: str, checks: Sequence[CheckResult], style: Style, width: int
+) -> str:
     """Several unknown checks of one family, grouped by reason."""
     why: dict[str, list[str]] = {}
     for check in checks:
         reason = "; ".join(check.reasons) or NOTHING_EXAMINED
         why.setdefault(reason, []).append(check.check.partition(".")[2])
     lines = [
-        f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{style(clean(family), 'name')}   {len(checks)} rules"
+        (
+            f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{style(clean(family), 'name')}   "
+            f"{len(checks)} rules"
+        )
     ]
     for reason, names in why.items():
         lines += ["", *(f"  {line}" for line in wrapped(", ".join(names), width - 2))]
         first, *rest = wrapped(clean(reason), width - 9)
         lines += [f"    why: {first}", *(f"         {line}" for line in rest)]
-    lines += [f"  try: {clean(what)}" for what in dict.fromkeys(what for check in checks for what in check.tried)]
+    lines += [
+        f"  try: {clean(what)}"
+        for what in dict.fromkeys(what for check in checks for what in check.tried)
+    ]
     return "\n".join(lines)
 
 
@@ -374,5 +516,9 @@ def _line(check: CheckResult, style: Style, width: int) -> str:
     label = style(verdict.upper(), check.verdict) + " " * (LABEL - len(verdict))
     facts = f"{clean(check.check):<34} {extent([check])}{role}   {check.seconds:.3f} s"
     first, *rest = [facts] if LABEL + len(facts) <= width else wrapped(facts, width - LABEL)
-    rest += [style(line, "dim") for line in wrapped(clean(check.method), width - LABEL)] if check.method else []
+    rest += (
+        [style(line, "dim") for line in wrapped(clean(check.method), width - LABEL)]
+        if check.method
+        else []
+    )
     return "\n".join([label + first, *(" " * LABEL + line for line in rest)])

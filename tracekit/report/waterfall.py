@@ -1,4 +1,6 @@
-"""Renders a request as text: a bar for each span on its critical path, with the span's self time."""
+"""Renders a request as text: a bar for each span on its critical path, with the span's self
+time.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +23,12 @@ def waterfalls(result: RunResult, width: int, style: Style = plain) -> list[str]
         for story in check.suspected
         if story.moment is not None and story.moment.get("picture") == "waterfall"
     ]
-    distinct = {story.events[0].event: story for story in requests}  # The slowest request may also be the failed one.
+    # The slowest request may also be the failed one.
+    distinct = {story.events[0].event: story for story in requests}
     return [
-        "\n".join([*wrapped(clean(story.summary), width), "", *waterfall(story.moment, width, style)])
+        "\n".join(
+            [*wrapped(clean(story.summary), width), "", *waterfall(story.moment, width, style)]
+        )
         for story in distinct.values()
         if story.moment is not None
     ]
@@ -42,7 +47,10 @@ def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> l
         length = max(min(round(span["end"] * room / total_ns), room) - first, 1)
         bar = " " * first + "█" * length
         own = duration(span["own"]) if span["own"] else ""
-        text = f"  {name:<{indent - 2}}{style(f'{bar:<{room}}', 'violated' if span['failed'] else 'holds')}{own:>10}"
+        text = (
+            "  "
+            f"{name:<{indent - 2}}{style(f'{bar:<{room}}', 'violated' if span['failed'] else 'holds')}{own:>10}"
+        )
         lines.append(text + (style("  failed", "violated") if span["failed"] else ""))
     if picture["others"]:
         lines.append(f"  {count(picture['others'], 'more span')} took less time")
@@ -51,5 +59,7 @@ def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> l
 
 def _shorten_name(name: str) -> str:
     return (
-        name if len(name) <= MAX_NAME_WIDTH else f"{name[: MAX_NAME_WIDTH // 2 + 1]}…{name[2 - MAX_NAME_WIDTH // 2 :]}"
+        name
+        if len(name) <= MAX_NAME_WIDTH
+        else f"{name[: MAX_NAME_WIDTH // 2 + 1]}…{name[2 - MAX_NAME_WIDTH // 2 :]}"
     )

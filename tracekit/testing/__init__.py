@@ -1,7 +1,11 @@
-"""tracekit in your tests: assertions, and a recording of concurrent calls. See docs/guides/pytest.md.
+"""tracekit in your tests: assertions, and a recording of concurrent calls.
 
-- ``recording.py`` is what a test holds. ``proxy.py`` wraps a client and writes its calls to a ``journal.py``.
-- ``conventions.py`` interprets those calls as operations of a model; ``stores.py`` helps with Redis and memcached.
+See docs/guides/pytest.md.
+
+- ``recording.py`` is what a test holds. ``proxy.py`` wraps a client and writes its calls to a
+  ``journal.py``.
+- ``conventions.py`` interprets those calls as operations of a model; ``stores.py`` helps with Redis
+  and memcached.
 - ``stateful.py`` lets Hypothesis choose calls and their interleaving.
 - ``hooks.py`` is the part of the pytest plugin that is loaded when a test uses it.
 """

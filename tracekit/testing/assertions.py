@@ -25,31 +25,48 @@ def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings])
 
     Raises
     ------
-    CheckFailed: an AssertionError with the terminal's explanation, if a required check is violated or unknown, or if
-        a pattern or `expect` found nothing to examine.
+    CheckFailed: an AssertionError with the terminal's explanation, if a required check is violated
+        or unknown, or if a pattern or `expect` found nothing to examine.
     """
-    settings["checks"] = globs = (*(glob for given in patterns for glob in names(given)), *patterns_of(settings))
+    settings["checks"] = globs = (
+        *(glob for given in patterns for glob in names(given)),
+        *patterns_of(settings),
+    )
     try:
         result = analyze(source, **settings)
     except TracekitError as error:  # it names its place; our frames would only bury it
         raise error.with_traceback(None) from error.__cause__
     asked = {glob: frozenset(select_checks(glob, monitors=result)) for glob in globs}
-    examined = {check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE}
+    examined = {
+        check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE
+    }
     for name, checks in asked.items():
         if not checks & examined and result.verdict is not Verdict.VIOLATED:
             step = f"`{shell.command('explain', min(checks))}` says what it needs."
-            raise CheckFailed(f"{name} is unknown, because the run has no events for it to examine.\n{step}", result)
+            raise CheckFailed(
+                f"{name} is unknown, because the run has no events for it to examine.\n{step}",
+                result,
+            )
     result.raise_for_violation()
     return result
 
 
 def examined_nothing(failure: CheckFailed) -> bool:
-    """Whether a run failed only because nothing in it could have been wrong, such as a run with only writes."""
+    """Whether a run failed only because nothing in it could have been wrong, such as a run with
+    only writes.
+    """
     if failure.result is None or failure.result.verdict is not Verdict.UNKNOWN:
         return False
-    return all(code_of(why) is Why.NOTHING_EXAMINED for check in failure.result.required for why in check.reasons)
+    return all(
+        code_of(why) is Why.NOTHING_EXAMINED
+        for check in failure.result.required
+        for why in check.reasons
+    )
 
 
 def assert_linearizable(history: Source, **settings: Unpack[Settings]) -> Result:
-    """Asserts that a history is linearizable: ``assert_linearizable(history, model="kv")``. See `assert_holds`."""
+    """Asserts that a history is linearizable: ``assert_linearizable(history, model="kv")``.
+
+    See `assert_holds`.
+    """
     return assert_holds(history, LINEARIZABLE, **settings)

@@ -1,4 +1,5 @@
-"""Calls of methods as operations of a model: which argument is the key, and what an answer or an exception means.
+"""Calls of methods as operations of a model: which argument is the key, and what an answer or an
+exception means.
 
 A wrong guess could give a wrong verdict. So a call that fits no convention is an error.
 """
@@ -60,17 +61,37 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
     implied = _implied_model(calls, operations) if model is None else None
     if (model or implied) == "counter":
         operations = [_with_number(op) if op.f in READS else op for op in operations]
-    keyless = [call for call, op in zip(calls, operations, strict=True) if op.key is None and not call.literal]
+    keyless = [
+        call
+        for call, op in zip(calls, operations, strict=True)
+        if op.key is None and not call.literal
+    ]
     if keyless and any(op.key is not None for op in operations):
-        step = f"name its first parameter `key`, or {BY_HAND};\nif it changes nothing, use wrap(client, METHOD=None)"
+        step = (
+            f"name its first parameter `key`, or {BY_HAND};\n"
+            "if it changes nothing, use wrap(client, METHOD=None)"
+        )
         raise keyless[0].error_of("other calls have a key, but this one seems to have none", step)
     keys = key_texts([operation.key for operation in operations]).to_pylist()
     events = []
     for number, (call, op, key) in enumerate(zip(calls, operations, keys, strict=True)):
-        event = {"process": op.client, "op": number, "f": op.f, "key": key, "source": call.source, "line": call.line}
+        event = {
+            "process": op.client,
+            "op": number,
+            "f": op.f,
+            "key": key,
+            "source": call.source,
+            "line": call.line,
+        }
         events.append((op.start, event | {"kind": "invoke", "value": json_text(op.value)}))
         if op.end is not None:
-            events.append((op.end, event | {"kind": op.outcome, "value": json_text(op.answer), "error": call.error}))
+            events.append(
+                (
+                    op.end,
+                    event
+                    | {"kind": op.outcome, "value": json_text(op.answer), "error": call.error},
+                )
+            )
     whole = {op.client: {"start": True, "end": True} for op in calls}
     builder = TraceBuilder(run=Run(coverage=whole).inferring(with_counts(implied)))
     for (index, time_ns), event in sorted(events, key=lambda pair: pair[0]):
@@ -79,7 +100,9 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
 
 
 def with_counts(model: Any) -> Any:
-    """Adds to a model of counters that a method's response is the count, even where it equals the argument."""
+    """Adds to a model of counters that a method's response is the count, even where it equals the
+    argument.
+    """
     if not isinstance(model, str) or "returns=" in model:
         return model
     name, _, options = model.partition(":")
@@ -88,7 +111,10 @@ def with_counts(model: Any) -> Any:
 
 
 def _implied_model(calls: Sequence[Call], operations: Sequence[Operation]) -> str | None:
-    """The model of a store with counters or with commands that kv lacks. None leaves it to be inferred."""
+    """The model of a store with counters or with commands that kv lacks.
+
+    None leaves it to be inferred.
+    """
     called = frozenset(op.f for op in operations)
     stores = {call.store for call in calls}
     store = MEMCACHED if MEMCACHED in stores else REDIS
@@ -98,7 +124,14 @@ def _implied_model(calls: Sequence[Call], operations: Sequence[Operation]) -> st
         return "counter"
     if called == {"add"} and all(type(op.answer) is bool for op in operations):
         return "set"
-    special = {*COUNTING, "replace", "getset", "getdel", "exists", *(("append",) if any(stores) else ())}
+    special = {
+        *COUNTING,
+        "replace",
+        "getset",
+        "getdel",
+        "exists",
+        *(("append",) if any(stores) else ()),
+    }
     return store if called & special and MODELS[store].knows(called) else None
 
 
@@ -111,7 +144,9 @@ def _with_number(read: Operation) -> Operation:
 
 def _operation(call: Call, model: str | None) -> Operation:
     if "arguments" in call.unrecordable:
-        raise call.error_of(call.unrecordable["arguments"], f"use numbers, strings, lists and dicts, or {BY_HAND}")
+        raise call.error_of(
+            call.unrecordable["arguments"], f"use numbers, strings, lists and dicts, or {BY_HAND}"
+        )
     f = call.f
     outcome = call.outcome
     answer = call.answer
@@ -124,7 +159,9 @@ def _operation(call: Call, model: str | None) -> Operation:
     else:
         key = call.arguments.get("key")
         values = [value for name, value in call.arguments.items() if name != "key"]
-    if "answer" in call.unrecordable and not (builtin and f in (*WRITES, *COUNTING, "delete", "acquire", "release")):
+    if "answer" in call.unrecordable and not (
+        builtin and f in (*WRITES, *COUNTING, "delete", "acquire", "release")
+    ):
         raise call.error_of(f"{call.unrecordable['answer']} as its result", BY_HAND)
     value = values[0] if len(values) == 1 else values or None
     return Operation(call.client, f, key, value, call.invoked, call.completed, outcome, answer)
@@ -143,18 +180,30 @@ def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[An
         wanted = VALUES[f]
     else:
         step = (
-            f'use wrap(client, {call.f}="write") if it always writes, "setnx" if it writes only a new key '
-            f'and returns whether it did,\n"inc" if it increments, or wrap(client, {call.f}=None) if it changes nothing'
+            f'use wrap(client, {call.f}="write") if it always writes, '
+            '"setnx" if it writes only a new key and returns whether it did,\n'
+            f'"inc" if it increments, or wrap(client, {call.f}=None) if it changes nothing'
         )
-        raise call.error_of(f"no built-in model has the operation {call.f}", f"{step};\nor require a model of your own")
-    if len(given) == wanted + 1 and not any(name in KEYS for name in names[1:]) and names[0] not in NO_KEYS:
+        raise call.error_of(
+            f"no built-in model has the operation {call.f}",
+            f"{step};\nor require a model of your own",
+        )
+    if (
+        len(given) == wanted + 1
+        and not any(name in KEYS for name in names[1:])
+        and names[0] not in NO_KEYS
+    ):
         return given[0], given[1:]
     if len(given) != wanted:
         want = ", ".join(["key", *((), ("value",), ("old", "new"))[wanted]])
-        raise call.error_of(f"the call does not match {f}({want}), with or without the key", BY_HAND)
+        raise call.error_of(
+            f"the call does not match {f}({want}), with or without the key", BY_HAND
+        )
     if f == "put" and model is None:
         step = 'choose one with recorder.require(model="queue") or model="register"'
-        raise call.error_of("put without a key could be a queue operation or a register operation", step)
+        raise call.error_of(
+            "put without a key could be a queue operation or a register operation", step
+        )
     return None, given
 
 

@@ -1,7 +1,7 @@
 """The part of the pytest plugin that only tests which use tracekit load.
 
-Calls are checked when the test function returns, and again at teardown if there are more. pytest would count a failure
-in teardown alone as an error next to a passed test.
+Calls are checked when the test function returns, and again at teardown if there are more. pytest
+would count a failure in teardown alone as an error next to a passed test.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ class RecordedTest:
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtest_call(self) -> Generator[None, None, None]:
-        """Checks calls before teardown as well, where pytest would count a violation as "1 passed, 1 error".
+        """Checks calls before teardown as well, where pytest would count a violation as "1 passed,
+        1 error".
 
         Logs of processes wait for teardown: fixtures may still be writing them.
         """
@@ -72,7 +73,9 @@ class RecordedTest:
 
 
 def write_reports(item: pytest.Item, error: BaseException) -> None:
-    """Writes the report and the trace of each failed check in an exception, and adds their paths to its message."""
+    """Writes the report and the trace of each failed check in an exception, and adds their paths to
+    its message.
+    """
     for failure in _failures(error):
         if failure.result is None or failure.result.execution is None:
             continue
@@ -83,7 +86,8 @@ def write_reports(item: pytest.Item, error: BaseException) -> None:
             path = _folder(item.config) / f"{name}.html"
             failure.result.write_html(path)
             write_parquet(failure.result.execution.trace, path.with_suffix(".parquet"))
-        except Exception as problem:  # in a hook it would end the whole session, and hide the finding
+        except Exception as problem:
+            # in a hook it would end the whole session, and hide the finding
             failure.add_note(f"\nThe HTML report could not be written: {problem}")
         else:
             item.user_properties.append(("tracekit-report", str(path)))
@@ -101,7 +105,13 @@ def _failures(error: BaseException) -> Iterator[CheckFailed]:
 def _folder(config: pytest.Config) -> Path:
     """The folder for reports: that of the JUnit file, which CI keeps, or else pytest's cache."""
     if junit := config.getoption("xmlpath", None):
-        folder = (config.invocation_params.dir / Path(os.path.expandvars(junit)).expanduser()).parent
+        folder = (
+            config.invocation_params.dir / Path(os.path.expandvars(junit)).expanduser()
+        ).parent
         folder.mkdir(parents=True, exist_ok=True)
         return folder
-    return config.cache.mkdir("tracekit") if hasattr(config, "cache") else Path(tempfile.mkdtemp(prefix="tracekit-"))
+    return (
+        config.cache.mkdir("tracekit")
+        if hasattr(config, "cache")
+        else Path(tempfile.mkdtemp(prefix="tracekit-"))
+    )

@@ -1,7 +1,8 @@
 """The calls of all threads, tasks and processes of a test, in one file whose order is real time.
 
-A line is appended before each call and another after it. Appends are atomic, so if one call's last line precedes
-another's first, it returned before the other began. No clocks are compared, and no lock can be held across a fork.
+A line is appended before each call and another after it. Appends are atomic, so if one call's last
+line precedes another's first, it returned before the other began. No clocks are compared, and no
+lock can be held across a fork.
 """
 
 from __future__ import annotations
@@ -43,10 +44,12 @@ class Call:
 
     Attributes
     ----------
-    f: the name of the method, or what it was renamed to. arguments: by parameter, in the order of the signature.
+    f: the name of the method, or what it was renamed to. arguments: by parameter, in the order of
+        the signature.
     literal: f, key and value were given by hand, so no convention applies.
     source, line: where it was called.
-    invoked, completed: the number of the journal's line, and the wall clock in ns; None: it has not returned.
+    invoked, completed: the number of the journal's line, and the wall clock in ns; None: it has not
+        returned.
     error, raised: the exception in words, and the names of its classes.
     unrecordable: why `arguments` or `answer` is missing.
     store: `REDIS` or `MEMCACHED` if the client is one of theirs.
@@ -71,14 +74,19 @@ class Call:
         """The error TK322, which says that the meaning of this call is not clear."""
         given = "..."
         if "arguments" not in self.unrecordable:
-            given = ", ".join(reprlib.repr(value) for name, value in self.arguments.items() if name != "noreply")
+            given = ", ".join(
+                reprlib.repr(value) for name, value in self.arguments.items() if name != "noreply"
+            )
         at = f"{self.source}:{self.line}" if self.source else self.client
         return TracekitError("TK322", summary, at=at, found=f"{self.f}({given})", help=step)
 
 
 @dataclass(frozen=True)
 class Journal:
-    """The journal file, which must exist, and the test's process id. It keeps nothing open, so it can be pickled."""
+    """The journal file, which must exist, and the test's process id.
+
+    It keeps nothing open, so it can be pickled.
+    """
 
     path: Path
     pid: int
@@ -97,20 +105,41 @@ class Journal:
         op = os.urandom(8).hex()
         source, line = place
         caller = (client, client) if client else self._caller()
-        entry = {"op": op, "caller": caller, "f": f, "literal": literal, "source": source, "line": line}
+        entry = {
+            "op": op,
+            "caller": caller,
+            "f": f,
+            "literal": literal,
+            "source": source,
+            "line": line,
+        }
         self._append(entry | {"store": store}, "arguments", arguments)
         return op
 
-    def complete(self, op: str, answer: Any = None, error: BaseException | None = None, failed: bool = False) -> None:
-        """Notes that a call returned or raised. After an exception it may have taken effect, unless `Rejected`."""
+    def complete(
+        self, op: str, answer: Any = None, error: BaseException | None = None, failed: bool = False
+    ) -> None:
+        """Notes that a call returned or raised.
+
+        After an exception it may have taken effect, unless `Rejected`.
+        """
         failed = failed or isinstance(error, Rejected)
-        entry: dict[str, Any] = {"op": op, "outcome": "fail" if failed else "ok" if error is None else "info"}
+        entry: dict[str, Any] = {
+            "op": op,
+            "outcome": "fail" if failed else "ok" if error is None else "info",
+        }
         if error is not None:
-            entry |= {"error": plain(describe_error(error)), "raised": [kind.__name__ for kind in type(error).__mro__]}
+            entry |= {
+                "error": plain(describe_error(error)),
+                "raised": [kind.__name__ for kind in type(error).__mro__],
+            }
         self._append(entry, "answer", answer)
 
     def calls(self) -> list[Call]:
-        """All calls so far, in the order they began. O(n). Raises TracekitError TK323 if the file is damaged."""
+        """All calls so far, in the order they began.
+
+        O(n). Raises TracekitError TK323 if the file is damaged.
+        """
         calls: dict[str, Call] = {}
         clients: dict[str, str] = {}
         used: Counter[str] = Counter()
@@ -151,7 +180,8 @@ class Journal:
     def _append(self, entry: dict[str, Any], name: str, value: Any) -> None:
         try:
             entry[name] = plain(value)
-        except (TypeError, RecursionError) as error:  # raised here, it would end a thread and not the test
+        except (TypeError, RecursionError) as error:
+            # raised here, it would end a thread and not the test
             entry |= {name: None, "unrecordable": {name: str(error)}}
         line = json.dumps(entry | {"time": time.time_ns()}).encode() + b"\n"
         with suppress(FileNotFoundError):  # the recording is over
@@ -171,7 +201,9 @@ class Journal:
         if not task and thread is threading.main_thread():
             name = "main" if os.getpid() == self.pid else "process"
         identity = _CALLERS.setdefault(task or thread, os.urandom(8).hex())
-        return f"{os.getpid()} {identity}", kind if UNNAMED.match(name) or name == "nemesis" else name
+        return f"{os.getpid()} {identity}", kind if UNNAMED.match(
+            name
+        ) or name == "nemesis" else name
 
 
 def place_of(site: FrameType) -> Place:

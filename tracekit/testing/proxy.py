@@ -15,12 +15,25 @@ from tracekit.testing.journal import MEMCACHED, REDIS, Journal, Place, place_of
 from tracekit.testing.stores import LIFETIMES_NS
 
 NO_OPERATIONS = frozenset(
-    {"open", "connect", "close", "aclose", "disconnect", "ping", "join", "task_done", "qsize", "empty", "full"}
+    {
+        "open",
+        "connect",
+        "close",
+        "aclose",
+        "disconnect",
+        "ping",
+        "join",
+        "task_done",
+        "qsize",
+        "empty",
+        "full",
+    }
 )
 WAITING = ("timeout", "deadline", "block", "blocking")
 """Parameters that say how long to wait, and not what to do."""
 
-# A conditional write keeps its meaning if it is renamed to a plain one, whose response would not be checked.
+# A conditional write keeps its meaning if it is renamed to a plain one, whose response would not be
+# checked.
 PLAIN_WRITES = ("write", "put", "set")
 CONDITIONAL_WRITES = ("setnx", "getset")
 
@@ -31,7 +44,9 @@ SILENT_BY_DEFAULT = ("set", "add", "replace", "append", "delete")
 class Proxy:
     """See `Recording.wrap`."""
 
-    def __init__(self, target: Any, journal: Journal, client: str | None, names: Mapping[str, str | None]) -> None:
+    def __init__(
+        self, target: Any, journal: Journal, client: str | None, names: Mapping[str, str | None]
+    ) -> None:
         vars(self).update(__wrapped__=target, _tracekit=(journal, client, names))
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -48,7 +63,9 @@ class Proxy:
             f = "setnx"
         elif name in CONDITIONAL_WRITES and f in PLAIN_WRITES:
             f = name
-        silent = store == MEMCACHED and name in SILENT_BY_DEFAULT and _skips_replies(self.__wrapped__)
+        silent = (
+            store == MEMCACHED and name in SILENT_BY_DEFAULT and _skips_replies(self.__wrapped__)
+        )
         return Method(found, f, journal, client, store=store, noreply=silent)
 
     def __setattr__(self, name: str, value: Any) -> None:
@@ -81,7 +98,9 @@ class Proxy:
 
     async def __aenter__(self) -> Any:
         target = self.__wrapped__
-        entered = await (self.__call("__aenter__", "acquire") if _is_lock(target) else target.__aenter__())
+        entered = await (
+            self.__call("__aenter__", "acquire") if _is_lock(target) else target.__aenter__()
+        )
         return self if entered is target else entered
 
     async def __aexit__(self, *exception: Any) -> Any:
@@ -119,17 +138,25 @@ def _store_of(target: Any) -> str:
     if all(hasattr(target, name) for name in ("execute_command", "setnx")):
         return REDIS
     of_sets = any(hasattr(target, name) for name in ("setnx", "remove", "discard", "contains"))
-    return MEMCACHED if all(hasattr(target, name) for name in ("get", "set", "add")) and not of_sets else ""
+    return (
+        MEMCACHED
+        if all(hasattr(target, name) for name in ("get", "set", "add")) and not of_sets
+        else ""
+    )
 
 
 def _skips_replies(target: Any) -> bool:
     return bool(
-        getattr(target, "default_noreply", None) or getattr(target, "default_kwargs", {}).get("default_noreply")
+        getattr(target, "default_noreply", None)
+        or getattr(target, "default_kwargs", {}).get("default_noreply")
     )
 
 
 class Method:
-    """A recorded method. If it returns an awaitable or a future, the operation ends when that does."""
+    """A recorded method.
+
+    If it returns an awaitable or a future, the operation ends when that does.
+    """
 
     def __init__(
         self,
@@ -173,7 +200,9 @@ class Method:
             self.journal.complete(op, answer)
         return answer
 
-    async def _call_when_awaited(self, place: Place, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    async def _call_when_awaited(
+        self, place: Place, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Any:
         """A coroutine begins when it is awaited, and belongs to the task that does so."""
         return await self.call(place, args, kwargs)
 
@@ -191,15 +220,28 @@ class Method:
         self.journal.complete(op, future.result() if error is None else None, error)
 
 
-def _arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
-    """The given arguments in the order of the signature, keyed by name, or by position if they have none."""
+def _arguments(
+    function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]
+) -> dict[str, Any]:
+    """The given arguments in the order of the signature, keyed by name, or by position if they have
+    none.
+    """
     try:
         parameters = list(inspect.signature(function).parameters.values())
     except (TypeError, ValueError):  # written in C
         parameters = []
-    names = [parameter.name for parameter in parameters if parameter.kind < parameter.VAR_POSITIONAL]
-    given = {names[place] if place < len(names) else str(place): value for place, value in enumerate(args)}
-    given |= {parameter.name: kwargs[parameter.name] for parameter in parameters if parameter.name in kwargs} | kwargs
+    names = [
+        parameter.name for parameter in parameters if parameter.kind < parameter.VAR_POSITIONAL
+    ]
+    given = {
+        names[place] if place < len(names) else str(place): value
+        for place, value in enumerate(args)
+    }
+    given |= {
+        parameter.name: kwargs[parameter.name]
+        for parameter in parameters
+        if parameter.name in kwargs
+    } | kwargs
     return {name: _lifetime(name, value) for name, value in given.items() if name not in WAITING}
 
 

@@ -1,4 +1,6 @@
-"""Recording: what the threads, tasks and processes of one test did, joined and checked at its end."""
+"""Recording: what the threads, tasks and processes of one test did, joined and checked at its
+end.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +45,11 @@ class Pending:
 
 
 class Recording:
-    """Records a test, and checks it at the end of a ``with`` block. pytest's fixture `recorder` is one.
+    """Records a test, and checks it at the end of a ``with`` block. pytest's fixture `recorder` is
+    one.
 
-    Child processes can use it and its wrapped clients, after a fork or by pickling. Other programs use `inherited`.
+    Child processes can use it and its wrapped clients, after a fork or by pickling. Other programs
+    use `inherited`.
 
     Parameters
     ----------
@@ -53,7 +57,8 @@ class Recording:
 
     Attributes
     ----------
-    folder: a temporary folder. Every ``*.jsonl`` file in it is read as the log of a process. With ``lines=``,
+    folder: a temporary folder. Every ``*.jsonl`` file in it is read as the log of a process. With
+        ``lines=``,
         so is every ``*.log`` file.
     """
 
@@ -79,16 +84,23 @@ class Recording:
 
     @classmethod
     def inherited(cls) -> Self:
-        """The recording of the test that started this program. Raises TracekitError TK323 if there is none."""
+        """The recording of the test that started this program.
+
+        Raises TracekitError TK323 if there is none.
+        """
         if VARIABLE not in os.environ or not Path(os.environ[VARIABLE], JOURNAL).is_file():
             step = (
-                f"start this program from a test that uses the recorder fixture, or set {VARIABLE} to recorder.folder"
+                "start this program from a test that uses the recorder fixture, "
+                f"or set {VARIABLE} to recorder.folder"
             )
             raise TracekitError("TK323", "no test is recording", at=VARIABLE, help=step)
         return cls.__new__(cls)._attach(Path(os.environ[VARIABLE]), pid=0)
 
     def require(self, **settings: Unpack[Settings]) -> None:
-        """Says what to check, with the keywords of `tracekit.analyze`. By default, calls must be linearizable."""
+        """Says what to check, with the keywords of `tracekit.analyze`.
+
+        By default, calls must be linearizable.
+        """
         settings_of(settings)
         self._settings.update(settings)
         self._checked_bytes = -1
@@ -96,10 +108,13 @@ class Recording:
     def wrap(self, client: T, name: str | None = None, /, **methods: str | None) -> T:
         """Returns a proxy for `client` that records its public methods as operations.
 
-        All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method that `client` lacks.
+        All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method
+        that `client` lacks.
 
-        name: the client's name. By default, each thread, task and process that calls it is a client.
-        methods: the model's name for a method, as in ``fetch="read"``, or None if the method is not an operation.
+        name: the client's name. By default, each thread, task and process that calls it is a
+            client.
+        methods: the model's name for a method, as in ``fetch="read"``, or None if the method is not
+            an operation.
 
         | Call | Recorded as |
         | --- | --- |
@@ -115,10 +130,12 @@ class Recording:
         | A call returns an awaitable or a future | The operation ends when that completes. |
         | `connect`, `close`, `ping`, `join`, `qsize`, `len()`, `in` | Not recorded |
 
-        The arguments `timeout` and `block` are ignored. Values are compared as JSON, bytes count as strings, and
-        ``b"1"`` equals ``1``. Your own model gets the method names unchanged, and its key is the parameter `key`.
+        The arguments `timeout` and `block` are ignored. Values are compared as JSON, bytes count as
+        strings, and ``b"1"`` equals ``1``. Your own model gets the method names unchanged, and its
+        key is the parameter `key`.
 
-        For redis-py, pymemcache and python-memcached, a test may use the calls from one of these rows:
+        For redis-py, pymemcache and python-memcached, a test may use the calls from one of these
+        rows:
 
         | Store | Calls |
         | --- | --- |
@@ -127,20 +144,28 @@ class Recording:
         | Redis lists | Either lpush or rpush, and either lpop or rpop. The length that a push returns is not checked. |
         | memcached | get, set, add, replace, append, incr, decr, delete, gets, cas |
 
-        Each call takes one key and one value. A key that may expire during the test is an error, and so is a call that
-        does not wait for its reply. Create pymemcache's client with ``default_noreply=False``.
+        Each call takes one key and one value. A key that may expire during the test is an error,
+        and so is a call that does not wait for its reply. Create pymemcache's client with
+        ``default_noreply=False``.
         """
         for method in methods:
             if not hasattr(client, method):
                 near = nearest(method, dir(client))
-                step = f"write recorder.require({method}=...)" if method in Settings.__annotations__ else None
+                step = (
+                    f"write recorder.require({method}=...)"
+                    if method in Settings.__annotations__
+                    else None
+                )
                 summary = f"{type(client).__name__} has no method {method}"
                 raise TracekitError("TK322", summary, at="wrap", near=near, help=step)
         return cast(T, Proxy(client, self._journal, name, methods))
 
     @contextmanager
     def operation(self, f: str, key: Any = None, value: Any = None) -> Iterator[Pending]:
-        """Records a block as one operation. If it raises anything but `Rejected`, its outcome is unknown."""
+        """Records a block as one operation.
+
+        If it raises anything but `Rejected`, its outcome is unknown.
+        """
         pending = Pending()
         place = place_of(sys._getframe(2))
         op = self._journal.invoke(None, f, {"key": key, "value": value}, place, literal=True)
@@ -152,7 +177,10 @@ class Recording:
         self._journal.complete(op, pending.answer, failed=pending.failed)
 
     def process(self, name: str, run: Run | None = None) -> Recorder:
-        """A `Recorder` for the events and messages of one node. `check` closes it; a child process closes its own."""
+        """A `Recorder` for the events and messages of one node.
+
+        `check` closes it; a child process closes its own.
+        """
         recorder = Recorder(self.folder / f"{quote(name, safe='')}.jsonl", name, run)
         self._recorders.append(recorder)
         return recorder
@@ -177,9 +205,14 @@ class Recording:
         return sum(path.stat().st_size for path in (self._journal.path, *self.logs))
 
     def trace(self) -> Trace:
-        """All that was recorded so far. Raises TracekitError TK322 for a call whose meaning is not clear."""
+        """All that was recorded so far.
+
+        Raises TracekitError TK322 for a call whose meaning is not clear.
+        """
         model = self._settings.get("model")
-        history = history_of(self._journal.calls(), None if model is None else str(model).partition(":")[0].strip())
+        history = history_of(
+            self._journal.calls(), None if model is None else str(model).partition(":")[0].strip()
+        )
         logs: list[Path | Trace] = [*sorted(self.folder.glob("*.jsonl"))]
         if self._settings.get("lines"):
             logs.append(self._read_described())
@@ -191,12 +224,19 @@ class Recording:
 
     def _read_described(self) -> Trace:
         if not self._described_logs:
-            step = f"have each process write to NAME.log in recorder.folder, which is also ${VARIABLE}"
-            raise TracekitError("TK101", "there is no log for the lines to describe", at="lines=", help=step)
+            step = (
+                f"have each process write to NAME.log in recorder.folder, which is also ${VARIABLE}"
+            )
+            raise TracekitError(
+                "TK101", "there is no log for the lines to describe", at="lines=", help=step
+            )
         return execution_of(self._described_logs, {"lines": self._settings["lines"]}).trace
 
     def check(self) -> Result:
-        """Checks the calls so far. Raises `CheckFailed` unless the run holds, and also if no call has succeeded."""
+        """Checks the calls so far.
+
+        Raises `CheckFailed` unless the run holds, and also if no call has succeeded.
+        """
         self._close_recorders()
         self._checked_bytes = self._size
         trace = self.trace()
@@ -205,17 +245,28 @@ class Recording:
         if "model" in settings and not all(call.literal for call in self._journal.calls()):
             settings["model"] = with_counts(settings["model"])
         if not len(trace):
-            raise CheckFailed("nothing was recorded; make your calls on the object that recorder.wrap(client) returns")
+            raise CheckFailed(
+                "nothing was recorded; make your calls on the object that recorder.wrap(client) "
+                "returns"
+            )
         if not self.logs and not trace.is_kind(Kind.OK).any():
-            errors = (f"; the first error was {call.error}" for call in self._journal.calls() if call.error)
-            raise CheckFailed(f"no recorded call succeeded, so there is nothing to check{next(errors, '')}")
+            errors = (
+                f"; the first error was {call.error}"
+                for call in self._journal.calls()
+                if call.error
+            )
+            raise CheckFailed(
+                f"no recorded call succeeded, so there is nothing to check{next(errors, '')}"
+            )
         only_calls = not self.logs and not transactional(execution_of(trace, settings))
         if only_calls and not patterns_of(settings) and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)
         return assert_holds(trace, **settings)
 
     def check_so_far(self) -> None:
-        """Like `check`, except that a run which has nothing to examine yet passes, and still counts as unchecked."""
+        """Like `check`, except that a run which has nothing to examine yet passes, and still counts
+        as unchecked.
+        """
         try:
             self.check()
         except CheckFailed as failure:

@@ -1,7 +1,8 @@
 """Workloads from Hypothesis, which chooses the calls and how they interleave, and shrinks both.
 
-Shrinking needs failures that repeat. So the calls are asyncio tasks, and their loop moves only when a rule says so.
-The idea: Claessen et al., Finding Race Conditions in Erlang with QuickCheck and PULSE, ICFP 2009.
+Shrinking needs failures that repeat. So the calls are asyncio tasks, and their loop moves only when
+a rule says so. The idea: Claessen et al., Finding Race Conditions in Erlang with QuickCheck and
+PULSE, ICFP 2009.
 """
 
 from __future__ import annotations
@@ -22,7 +23,9 @@ __tracebackhide__ = True
 
 
 class Workload(RuleBasedStateMachine):
-    """A Hypothesis state machine whose rules `start` calls on wrapped clients. Each example is checked at its end.
+    """A Hypothesis state machine whose rules `start` calls on wrapped clients.
+
+    Each example is checked at its end.
 
     Parameters
     ----------
@@ -34,7 +37,8 @@ class Workload(RuleBasedStateMachine):
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
-        # To explain a failure, Hypothesis traces every line of every check, slowly, and then blames one of them.
+        # To explain a failure, Hypothesis traces every line of every check, slowly, and then blames
+        # one of them.
         usual = cls.TestCase.settings
         phases = [phase for phase in usual.phases if phase is not hypothesis.Phase.explain]
         cls.TestCase.settings = hypothesis.settings(usual, phases=phases)
@@ -47,7 +51,10 @@ class Workload(RuleBasedStateMachine):
         self._handling = sys.exception()
 
     def start(self, call: Coroutine[Any, Any, Any]) -> None:
-        """Lets a new client begin a call at the next `tick`. If it raises anything but `Rejected`, the test fails."""
+        """Lets a new client begin a call at the next `tick`.
+
+        If it raises anything but `Rejected`, the test fails.
+        """
         self._tasks.append(self._runner.get_loop().create_task(call))
 
     @precondition(lambda self: self._tasks)
@@ -59,11 +66,14 @@ class Workload(RuleBasedStateMachine):
         loop.run_forever()
 
     def teardown(self) -> None:
-        """Lets the calls end, and checks their history, unless a rule has raised or Hypothesis has given up."""
+        """Lets the calls end, and checks their history, unless a rule has raised or Hypothesis has
+        given up.
+        """
         try:
             if sys.exception() is self._handling:
                 self._finish()
-                # An example without a response that could be wrong is not a failure: Hypothesis starts with those.
+                # An example without a response that could be wrong is not a failure: Hypothesis
+                # starts with those.
                 if self.recorder.logs or self.recorder.succeeded:
                     self.recorder.check_so_far()
         finally:

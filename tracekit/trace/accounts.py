@@ -1,4 +1,6 @@
-"""What became of each line of an input: it was used, ignored because the user said so, or not understood."""
+"""What became of each line of an input: it was used, ignored because the user said so, or not
+understood.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,8 @@ NEAR = "the line nearly matches a template"
 GLUED = "templates match two parts of the line"
 """The reasons for which a line of a described log is skipped."""
 UNMATCHED = "unmatched"
-"""The fact of a note or guess about a value in a mapping that matches no line: the mapping, the option, the value."""
+"""The fact of a note or guess about a value in a mapping that matches no line: the mapping, the
+option, the value."""
 
 
 @immutable_value
@@ -26,10 +29,12 @@ class Shape:
     Attributes
     ----------
     example, place: the first such line, and its ``file:line``.
-    fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No check that reads
-        one of these fields can pass. A harmless shape has none.
-    dismiss: the mapping line that says to ignore these lines, if a mapping is in use and it is safe to suggest.
-    likeness: the largest share of a template's words that the lines have, if templates describe the log.
+    fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No
+        check that reads one of these fields can pass. A harmless shape has none.
+    dismiss: the mapping line that says to ignore these lines, if a mapping is in use and it is safe
+        to suggest.
+    likeness: the largest share of a template's words that the lines have, if templates describe the
+        log.
     """
 
     example: str
@@ -70,7 +75,9 @@ class TemplateUse:
 
 @immutable_value
 class Account:
-    """The lines or records of one input. `total` is counted apart from the reader, which therefore cannot lose any.
+    """The lines or records of one input.
+
+    `total` is counted apart from the reader, which therefore cannot lose any.
 
     Attributes
     ----------
@@ -123,28 +130,39 @@ def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
     uses: dict[str, TemplateUse] = {}
     for use in (use for account in accounts for use in account.templates):
         earlier = uses.get(use.line)
-        uses[use.line] = replace(earlier, count=earlier.count + use.count) if earlier and earlier.count else use
+        uses[use.line] = (
+            replace(earlier, count=earlier.count + use.count) if earlier and earlier.count else use
+        )
     return list(uses.values())
 
 
 def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> tuple[str, ...]:
-    """Drops the statements that a value matches no line, if it matches one in another log of the run."""
+    """Drops the statements that a value matches no line, if it matches one in another log of the
+    run.
+    """
 
     def stands(statement: str) -> bool:
         subject = facts_of(statement).get(UNMATCHED)
         logs = [account for account in accounts if subject and account.reader == subject[0]]
-        return all(any(facts_of(note).get(UNMATCHED) == subject for note in log.notes) for log in logs)
+        return all(
+            any(facts_of(note).get(UNMATCHED) == subject for note in log.notes) for log in logs
+        )
 
     return tuple(filter(stands, statements))
 
 
 def joint_accounts(accounts: Sequence[Account]) -> tuple[Account, ...]:
     """Returns the accounts of a run's logs, with the notes that are true of the whole run."""
-    return tuple(replace(account, notes=about_whole_run(account.notes, accounts)) for account in accounts)
+    return tuple(
+        replace(account, notes=about_whole_run(account.notes, accounts)) for account in accounts
+    )
 
 
 def accounts_from_json(entries: Any) -> tuple[Account, ...]:
-    """Reads the accounts that a converted file stores. Raises ValueError if they have another form."""
+    """Reads the accounts that a converted file stores.
+
+    Raises ValueError if they have another form.
+    """
     try:
         return tuple(
             Account(
@@ -170,5 +188,12 @@ def _use_from_json(entry: Any) -> TemplateUse:
 
 
 def _shape_from_json(entry: Any) -> Shape:
-    """The line that dismisses a shape is left out, because the converted file is read without the mapping."""
-    return Shape(str(entry["example"]), str(entry["place"]), int(entry["count"]), tuple(map(str, entry["fields"])))
+    """The line that dismisses a shape is left out, because the converted file is read without the
+    mapping.
+    """
+    return Shape(
+        str(entry["example"]),
+        str(entry["place"]),
+        int(entry["count"]),
+        tuple(map(str, entry["fields"])),
+    )

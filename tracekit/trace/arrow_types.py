@@ -19,7 +19,9 @@ INSTANTS = ("time_ns", "true_time_ns")
 
 
 def schema_spelling(names: Sequence[str], known: Collection[str] = FIELD) -> list[str]:
-    """Respells headings such as ``Process`` or ``Time NS``, unless the required columns are spelled exactly."""
+    """Respells headings such as ``Process`` or ``Time NS``, unless the required columns are spelled
+    exactly.
+    """
     if set(REQUIRED) <= set(names):
         return list(names)
     by_letters = {letters_of(name): name for name in known}
@@ -50,10 +52,14 @@ def as_column(array: pa.Array) -> AnyColumn:
 
 
 def as_strings(array: pa.Array) -> pa.Array:
-    """Converts a type that no check reads, such as a date or a nested one, so that it can still be shown."""
+    """Converts a type that no check reads, such as a date or a nested one, so that it can still be
+    shown.
+    """
     if pa.types.is_temporal(array.type):
         return array.cast(pa.string())
-    return pa.array([None if v is None else json.dumps(v, default=repr) for v in array.to_pylist()], pa.string())
+    return pa.array(
+        [None if v is None else json.dumps(v, default=repr) for v in array.to_pylist()], pa.string()
+    )
 
 
 def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
@@ -61,15 +67,21 @@ def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
     field = FIELD.get(name)
     if field is None:
         return None
-    if name in INSTANTS and (types.is_timestamp(kind) or types.is_duration(kind)) and kind.unit != "ns":
+    if (
+        name in INSTANTS
+        and (types.is_timestamp(kind) or types.is_duration(kind))
+        and kind.unit != "ns"
+    ):
         return pa.timestamp("ns", kind.tz) if types.is_timestamp(kind) else pa.duration("ns")
     if field.type is Type.TEXT and name != "kind" and types.is_integer(kind):
         return pa.string()
     if name == "value" and (types.is_floating(kind) or types.is_boolean(kind)):
         return pa.string()
-    if field.type in (Type.INT, Type.TEXT_OR_INT) and types.is_floating(kind):  # pandas' integers with gaps
+    # pandas' integers with gaps
+    if field.type in (Type.INT, Type.TEXT_OR_INT) and types.is_floating(kind):
         return pa.int64()
-    if name in INSTANTS and is_text(kind) and not types.is_null(kind):  # as JavaScript writes 64-bit integers
+    # as JavaScript writes 64-bit integers
+    if name in INSTANTS and is_text(kind) and not types.is_null(kind):
         return pa.int64()
     return None
 
@@ -80,17 +92,29 @@ def _is_unusual(kind: pa.DataType) -> bool:
         return not is_text(kind)
     if types.is_nested(kind):
         return any(_is_unusual(kind.field(position).type) for position in range(kind.num_fields))
-    return _is_binary(kind) or types.is_decimal(kind) or types.is_string_view(kind) or hasattr(kind, "storage_type")
+    return (
+        _is_binary(kind)
+        or types.is_decimal(kind)
+        or types.is_string_view(kind)
+        or hasattr(kind, "storage_type")
+    )
 
 
 def _is_binary(kind: pa.DataType) -> bool:
     types = pa.types
-    is_bytes = (types.is_binary, types.is_large_binary, types.is_binary_view, types.is_fixed_size_binary)
+    is_bytes = (
+        types.is_binary,
+        types.is_large_binary,
+        types.is_binary_view,
+        types.is_fixed_size_binary,
+    )
     return any(test(kind) for test in is_bytes)
 
 
 def plain(array: pa.Array) -> pa.Array:
-    """Converts bytes and UUIDs to strings, and decimals to integers or to strings that keep every digit."""
+    """Converts bytes and UUIDs to strings, and decimals to integers or to strings that keep every
+    digit.
+    """
     kind = array.type
     types = pa.types
     if not _is_unusual(kind):
@@ -109,7 +133,9 @@ def plain(array: pa.Array) -> pa.Array:
         return array.cast(pa.string())
     except pa.ArrowInvalid:
         encoded = array.cast(pa.large_binary()).dictionary_encode()
-        texts = [value.decode("utf-8", "backslashreplace") for value in encoded.dictionary.to_pylist()]
+        texts = [
+            value.decode("utf-8", "backslashreplace") for value in encoded.dictionary.to_pylist()
+        ]
         return pa.array(texts, pa.string()).take(encoded.indices)
 
 
@@ -117,7 +143,9 @@ def _plain_members(array: pa.Array) -> pa.Array:
     kind = array.type
     absent = array.is_null()
     if pa.types.is_struct(kind):
-        return pa.StructArray.from_arrays([*map(plain, array.flatten())], [field.name for field in kind], mask=absent)
+        return pa.StructArray.from_arrays(
+            [*map(plain, array.flatten())], [field.name for field in kind], mask=absent
+        )
     if pa.types.is_map(kind):
         offsets = pa.array(np.asarray(array.offsets), mask=np.append(np.asarray(absent), False))
         return pa.MapArray.from_arrays(offsets, plain(array.keys), plain(array.items))
@@ -137,11 +165,17 @@ def _from_decimals(array: pa.Array) -> pa.Array:
 
 
 def _from_uuids(array: pa.Array) -> pa.Array:
-    data = np.frombuffer(array.buffers()[1] or b"", np.uint8)[array.offset * UUID_BYTES :][: len(array) * UUID_BYTES]
+    data = np.frombuffer(array.buffers()[1] or b"", np.uint8)[array.offset * UUID_BYTES :][
+        : len(array) * UUID_BYTES
+    ]
     digits = np.frombuffer(data.tobytes().hex().encode(), np.uint8).reshape(-1, 2 * UUID_BYTES)
     written = np.insert(digits, [8, 12, 16, 20], ord("-"), axis=1)
-    texts = pa.Array.from_buffers(pa.binary(written.shape[1]), len(array), [None, pa.py_buffer(written.tobytes())])
-    return texts.cast(pa.string()).take(pa.array(np.arange(len(array)), mask=np.asarray(array.is_null())))
+    texts = pa.Array.from_buffers(
+        pa.binary(written.shape[1]), len(array), [None, pa.py_buffer(written.tobytes())]
+    )
+    return texts.cast(pa.string()).take(
+        pa.array(np.arange(len(array)), mask=np.asarray(array.is_null()))
+    )
 
 
 def _without_nan(array: pa.Array) -> pa.Array:

@@ -1,4 +1,7 @@
-"""Builds a valid Trace from the raw columns of a file or a recorder. Unusable input is skipped and counted."""
+"""Builds a valid Trace from the raw columns of a file or a recorder.
+
+Unusable input is skipped and counted.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,8 @@ SLICE = 1 << 16
 MAX_COLUMNS = 100_000
 """The limit on the columns of a table. A spreadsheet has at most 16,384."""
 MAX_PROCESSES = 10_000_000
-"""The limit on the processes in a file. Each takes some hundred bytes, however few events it has."""
+"""The limit on the processes in a file. Each takes some hundred bytes, however few events it
+has."""
 
 NO_PROCESS = "the row has no process"
 UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
@@ -50,15 +54,17 @@ def assemble(
     ----------
     columns: under the schema's names, all of the same length. `process` and `kind` are required.
     at: the location to name in errors.
-    processes: the declared order of vector components. If empty, processes are in order of appearance, and there can be
-        no vector clocks.
+    processes: the declared order of vector components. If empty, processes are in order of
+        appearance, and there can be no vector clocks.
     set_aside: what the caller has already skipped.
-    unsigned: the columns that were unsigned in the file, where a negative value here was 2^63 or more.
+    unsigned: the columns that were unsigned in the file, where a negative value here was 2^63 or
+        more.
 
     Raises
     ------
-    TracekitError: TK103 if a required column is missing, TK104 if a column has the wrong type, TK106 if nothing names
-        the components of vector clocks, TK117 if there are too many processes.
+    TracekitError: TK103 if a required column is missing, TK104 if a column has the wrong type,
+        TK106 if nothing names the components of vector clocks, TK117 if there are too many
+        processes.
     """
     columns = _with_steps(columns)
     _require(columns, at)
@@ -67,7 +73,10 @@ def assemble(
             "TK106",
             "vector clocks are recorded, but their components are not named",
             at=at,
-            want="metadata tracekit.processes, a JSON list of process names in the order of the components",
+            want=(
+                "metadata tracekit.processes, a JSON list of process names in the order of the "
+                "components"
+            ),
             help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
         )
     log = _SkipLog(columns, path or at)
@@ -122,7 +131,11 @@ def assemble(
 
 def advances(process: NDArray[np.int32], begin: NDArray[np.int64], end: NDArray[np.int64]) -> bool:
     """Whether each row begins strictly after the previous row of its process has ended. O(n)."""
-    return bool(kernels("order", work=len(process)).advances(process, begin, end, int(process.max(initial=0)) + 1))
+    return bool(
+        kernels("order", work=len(process)).advances(
+            process, begin, end, int(process.max(initial=0)) + 1
+        )
+    )
 
 
 def file_order(process: NDArray[np.int32], processes: int) -> NDArray[np.int64]:
@@ -165,14 +178,20 @@ class _SkipLog:
         self.counts[reason] = len(rows)
         for row in rows[: SetAsides.KEPT]:
             value = column.at(int(row))
-            self.first.append(SetAside(self.place(int(row)), reason, "" if value is None else str(value)[:120], name))
+            self.first.append(
+                SetAside(
+                    self.place(int(row)), reason, "" if value is None else str(value)[:120], name
+                )
+            )
 
     def result(self) -> SetAsides:
         return SetAsides(self.counts, tuple(self.first[: SetAsides.KEPT]))
 
 
 def _with_steps(columns: Mapping[str, AnyColumn]) -> Mapping[str, AnyColumn]:
-    """Parses `txn` if it is JSON, which it may be because tables cannot hold lists of mixed types."""
+    """Parses `txn` if it is JSON, which it may be because tables cannot hold lists of mixed
+    types.
+    """
     texts = columns.get("txn")
     if not isinstance(texts, Column) or texts.texts is None or _empty(texts):
         return columns
@@ -195,7 +214,11 @@ def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
         field = FIELD.get(name)
         if field and not _FITS[field.type](column):
             raise TracekitError(
-                "TK104", f"column {name} has the wrong type", at=at, found=describe(column), want=str(field.type)
+                "TK104",
+                f"column {name} has the wrong type",
+                at=at,
+                found=describe(column),
+                want=str(field.type),
             )
 
 
@@ -213,10 +236,14 @@ def limit_columns(columns: int, at: str) -> None:
 
 
 def validate_columns(names: Sequence[str], at: str, code: str = "TK104") -> None:
-    """Raises TracekitError like `limit_columns`, or with this code if two columns have the same name."""
+    """Raises TracekitError like `limit_columns`, or with this code if two columns have the same
+    name.
+    """
     limit_columns(len(names), at)
     if twice := [name for name, number in Counter(names).items() if number > 1]:
-        raise TracekitError(code, f"two columns are named {twice[0]}", at=at, help="rename or remove one of them")
+        raise TracekitError(
+            code, f"two columns are named {twice[0]}", at=at, help="rename or remove one of them"
+        )
 
 
 def other_header(at: str) -> TracekitError:
@@ -241,12 +268,17 @@ def describe(column: AnyColumn) -> str:
 
 
 def _empty(column: AnyColumn) -> bool:
-    """Whether a column has no values. It then fits any type, since writers often do not know an empty column's."""
+    """Whether a column has no values.
+
+    It then fits any type, since writers often do not know an empty column's.
+    """
     return not column.present.any()
 
 
 def _is_int(column: AnyColumn) -> bool:
-    return isinstance(column, Column) and column.texts is None and column.dtype in (np.int64, np.int32)
+    return (
+        isinstance(column, Column) and column.texts is None and column.dtype in (np.int64, np.int32)
+    )
 
 
 def _is_text(column: AnyColumn) -> bool:
@@ -255,14 +287,18 @@ def _is_text(column: AnyColumn) -> bool:
 
 def _list_of(member: Callable[[AnyColumn], bool]) -> Callable[[AnyColumn], bool]:
     return lambda c: (
-        isinstance(c, ListColumn) and isinstance(c.items, Column) and (len(c.items) == 0 or member(c.items))
+        isinstance(c, ListColumn)
+        and isinstance(c.items, Column)
+        and (len(c.items) == 0 or member(c.items))
     )
 
 
 _FITS: dict[Type, Callable[[AnyColumn], bool]] = {
     Type.TEXT: lambda c: _is_text(c) or _empty(c),
     Type.INT: lambda c: _is_int(c) or _empty(c),
-    Type.FLOAT: lambda c: (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c) or _empty(c),
+    Type.FLOAT: lambda c: (
+        (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c) or _empty(c)
+    ),
     Type.BOOL: lambda c: (isinstance(c, Column) and c.dtype == np.bool_) or _empty(c),
     Type.TEXT_OR_INT: lambda c: _is_text(c) or _is_int(c) or _empty(c),
     Type.VECTOR: lambda c: _list_of(_is_int)(c) or _empty(c),
@@ -281,7 +317,11 @@ def _text(column: AnyColumn) -> Column:
     if column.texts is None:  # a required column without any values
         import pyarrow as pa
 
-        return Column(np.full(len(column), -1, np.int32), np.zeros(len(column), np.bool_), pa.array([], pa.string()))
+        return Column(
+            np.full(len(column), -1, np.int32),
+            np.zeros(len(column), np.bool_),
+            pa.array([], pa.string()),
+        )
     return column
 
 
@@ -307,22 +347,31 @@ def _in_order_of_appearance(column: Column) -> list[str]:
 
 
 def _kind_codes(column: Column) -> NDArray[np.int8]:
-    table = np.array([KINDS.get(text.strip().lower(), -1) for text in _texts(column)] + [-1], np.int8)
+    table = np.array(
+        [KINDS.get(text.strip().lower(), -1) for text in _texts(column)] + [-1], np.int8
+    )
     codes: NDArray[np.int8] = table[column.values]
     return codes
 
 
-def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log: _SkipLog) -> dict[str, AnyColumn]:
+def _drop_invalid_clocks(
+    columns: Mapping[str, AnyColumn], components: int, log: _SkipLog
+) -> dict[str, AnyColumn]:
     """Returns the clock columns that change when impossible timestamps are removed."""
     changed: dict[str, AnyColumn] = {}
     lamport = columns.get("lamport")
     if isinstance(lamport, Column) and _is_int(lamport) and lamport.values.min(initial=0) < 0:
         bad = lamport.present & (lamport.values < 0)
-        if log.fields(bad, "a Lamport timestamp is negative or at least 2^63", lamport, "lamport").any():
+        if log.fields(
+            bad, "a Lamport timestamp is negative or at least 2^63", lamport, "lamport"
+        ).any():
             changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
     for name in VECTORS:
         vectors = columns.get(name)
-        if isinstance(vectors, ListColumn) and (bad := _invalid_vectors(name, vectors, components, log)).any():
+        if (
+            isinstance(vectors, ListColumn)
+            and (bad := _invalid_vectors(name, vectors, components, log)).any()
+        ):
             changed[name] = ListColumn(vectors.offsets, vectors.items, vectors.present & ~bad)
     return changed
 
@@ -343,13 +392,19 @@ def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _Skip
         wrong = union(wrong, np.flatnonzero(~vectors.items.valid))
     if len(wrong):
         negative[np.searchsorted(offsets, wrong, side="right") - 1] = True
-        log.fields(negative, "a vector clock has an entry that is negative, missing or at least 2^63", vectors, name)
+        log.fields(
+            negative,
+            "a vector clock has an entry that is negative, missing or at least 2^63",
+            vectors,
+            name,
+        )
     is_invalid: Bool = long | negative
     return is_invalid
 
 
 MAX_TIME_NS = 1 << 62
-"""146 years in ns. Smaller times can be subtracted safely, and some recorders write extreme values for "no time"."""
+"""146 years in ns. Smaller times can be subtracted safely, and some recorders write extreme values
+for "no time"."""
 
 
 def _drop_out_of_range(
@@ -360,13 +415,18 @@ def _drop_out_of_range(
     for name in unsigned:
         column = columns.get(name)
         if isinstance(column, Column) and name != "lamport":
-            bad = log.fields(column.present & (column.values < 0), f"{name} is 2^63 or above", column, name)
+            bad = log.fields(
+                column.present & (column.values < 0), f"{name} is 2^63 or above", column, name
+            )
             changed[name] = Column(column.values, column.present & ~bad)
     for name in ("time_ns", "true_time_ns"):
         column = changed.get(name, columns.get(name))
         if not isinstance(column, Column) or not _is_int(column):
             continue
-        if column.values.min(initial=0) > -MAX_TIME_NS and column.values.max(initial=0) < MAX_TIME_NS:
+        if (
+            column.values.min(initial=0) > -MAX_TIME_NS
+            and column.values.max(initial=0) < MAX_TIME_NS
+        ):
             continue
         bad = column.present & ((column.values <= -MAX_TIME_NS) | (column.values >= MAX_TIME_NS))
         log.fields(bad, f"{name} is more than 146 years (2^62 ns) from 0", column, name)

@@ -1,4 +1,7 @@
-"""Builds a Trace from single events or whole columns. It is meant for recorders and for readers of small formats."""
+"""Builds a Trace from single events or whole columns.
+
+It is meant for recorders and for readers of small formats.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,10 @@ class TraceBuilder:
         return self.count
 
     def add(self, fields: Mapping[str, Any]) -> int:
-        """Appends one event and returns its row. `process` and `kind` are required, and None means absent."""
+        """Appends one event and returns its row.
+
+        `process` and `kind` are required, and None means absent.
+        """
         row = self.count
         columns = self._columns
         for name, value in fields.items():
@@ -66,14 +72,19 @@ class TraceBuilder:
         inferred: tuple[str, ...] = (),
         columns: Mapping[str, AnyColumn] | None = None,
     ) -> Trace:
-        """Returns the trace of all events added so far. `columns` adds whole columns, with a value for each event.
+        """Returns the trace of all events added so far.
 
-        Raises TracekitError like `assemble`, and TK104 for a value that no column can hold or whose type differs from
-        that of earlier values.
+        `columns` adds whole columns, with a value for each event.
+
+        Raises TracekitError like `assemble`, and TK104 for a value that no column can hold or whose
+        type differs from that of earlier values.
         """
         columns = {
             **(columns or {}),
-            **{name: self._column(name, rows, values, at) for name, (rows, values) in self._columns.items()},
+            **{
+                name: self._column(name, rows, values, at)
+                for name, (rows, values) in self._columns.items()
+            },
         }
         if not self.count:
             columns = {"process": _no_text(), "kind": _no_text()}
@@ -99,8 +110,13 @@ class TraceBuilder:
         where[rows] = np.arange(len(rows))
         return from_arrow(array.take(pa.array(where, mask=where < 0)))
 
-    def _column_error(self, name: str, rows: list[int], values: list[Any], at: str) -> TracekitError:
-        """Returns the error for the first value that a column cannot hold, found by bisection. O(n log n)."""
+    def _column_error(
+        self, name: str, rows: list[int], values: list[Any], at: str
+    ) -> TracekitError:
+        """Returns the error for the first value that a column cannot hold, found by bisection.
+
+        O(n log n).
+        """
         good = 0
         bad = len(values)
         while bad - good > 1:
@@ -115,15 +131,19 @@ class TraceBuilder:
         found = f"{_quote(value)} ({type(value).__name__})"
         if good and type(value) is not type(first):
             found += f", after {_quote(first)} ({type(first).__name__}) at event {rows[0]}"
-        types = "the same type in every event: int64, float64, bool, string, or a list of one of these"
+        types = (
+            "the same type in every event: int64, float64, bool, string, or a list of one of these"
+        )
         return TracekitError(
             "TK104",
             f"column {name} cannot hold this value",
             at=f"{at}, event {rows[good]}",
             found=found,
             want=str(FIELD[name].type) if name in FIELD else types,
-            help="if a column has numbers of 2^63 or more, or values that are neither numbers nor strings, record all "
-            "of its values as strings; see tracekit explain trace-format",
+            help=(
+                "if a column has numbers of 2^63 or more, or values that are neither numbers nor "
+                "strings, record all of its values as strings; see tracekit explain trace-format"
+            ),
         )
 
 

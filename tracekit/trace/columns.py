@@ -27,13 +27,15 @@ class Column:
 
     Attributes
     ----------
-    values: shape (n,), of type int64, float64 or bool. It is int32 for the codes of strings, and for the entries of
-        vector clocks that fit. A value is meaningless where ``valid`` is false; a code is -1 there.
+    values: shape (n,), of type int64, float64 or bool. It is int32 for the codes of strings, and
+        for the entries of vector clocks that fit. A value is meaningless where ``valid`` is false;
+        a code is -1 there.
     valid: shape (n,), true where the row has a value. None if every row has one.
     texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
 
-    The arrays may be stored packed (see `pack`). Each access then takes O(n), unless the caller still holds the array.
-    Code outside tracekit gets an array that stays unpacked, and may change it in place.
+    The arrays may be stored packed (see `pack`). Each access then takes O(n), unless the caller
+    still holds the array. Code outside tracekit gets an array that stays unpacked, and may change
+    it in place.
     """
 
     values: Expanding[NDArray[Any]] = Expanding()  # noqa: RUF009
@@ -66,7 +68,10 @@ class Column:
         return np.ones(len(rows), np.bool_) if self.stored_valid is None else self.present[rows]
 
     def gather(self, rows: Int64, kind: type[Any]) -> NDArray[Any]:
-        """Returns the numbers in the given rows, with -1 where there is none. They must fit the type `kind`."""
+        """Returns the numbers in the given rows, with -1 where there is none.
+
+        They must fit the type `kind`.
+        """
         stored = self.stored_values
         values = stored.unwidened() if isinstance(stored, Packed) else stored
         if self.stored_valid is None:
@@ -117,7 +122,10 @@ class Column:
         return str(self.texts[int(code)].as_py())
 
     def take(self, rows: NDArray[Any] | slice) -> Column:
-        """Returns the given rows, in the given order. Codes keep their meaning. A slice is not copied."""
+        """Returns the given rows, in the given order.
+
+        Codes keep their meaning. A slice is not copied.
+        """
         valid = None if self.stored_valid is None else _take(self.present, rows)
         return Column(_take(self.values, rows), valid, self.texts)
 
@@ -126,7 +134,9 @@ class Column:
         mask = None if self.valid is None else ~self.valid
         if self.texts is None:
             return pa.array(self.values, mask=mask)
-        return pa.DictionaryArray.from_arrays(pa.array(self.values.astype(np.int32), mask=mask), self.texts)
+        return pa.DictionaryArray.from_arrays(
+            pa.array(self.values.astype(np.int32), mask=mask), self.texts
+        )
 
 
 @dataclass(frozen=True, eq=False)
@@ -136,7 +146,8 @@ class ListColumn:
     Attributes
     ----------
     offsets: int64, shape (n + 1,).
-    items: the members of all lists, concatenated. If the members are structs, a column for each field.
+    items: the members of all lists, concatenated. If the members are structs, a column for each
+        field.
     valid: as in `Column`.
     """
 
@@ -191,7 +202,10 @@ class ListColumn:
         return differ if valid is None else differ & valid[first] & valid[second]
 
     def take(self, rows: NDArray[Any] | slice) -> ListColumn:
-        """Returns the given rows, in the given order. A slice needs both ends, and its items are not copied."""
+        """Returns the given rows, in the given order.
+
+        A slice needs both ends, and its items are not copied.
+        """
         starts = self.offsets
         members: Int64 | slice
         if isinstance(rows, slice):
@@ -219,7 +233,10 @@ class ListColumn:
             items = items.cast(pa.int64()) if pa.types.is_int32(items.type) else items
         else:
             members = {name: column.to_arrow() for name, column in self.items.items()}
-            decoded = [m.dictionary_decode() if isinstance(m, pa.DictionaryArray) else m for m in members.values()]
+            decoded = [
+                m.dictionary_decode() if isinstance(m, pa.DictionaryArray) else m
+                for m in members.values()
+            ]
             items = pa.StructArray.from_arrays(decoded, names=list(members))
         mask = None if self.valid is None else pa.array(~self.valid)
         return pa.ListArray.from_arrays(pa.array(self.offsets.astype(np.int32)), items, mask=mask)
@@ -246,21 +263,27 @@ def pack(column: AnyColumn, narrow: bool) -> AnyColumn:
     if isinstance(column, ListColumn):
         return ListColumn(in_runs(column.offsets), column.items, present)
     fill = 0 if column.texts is None else -1
-    return Column(Packed(length, column.dtype, column.values[rows], rows, fill), present, column.texts)
+    return Column(
+        Packed(length, column.dtype, column.values[rows], rows, fill), present, column.texts
+    )
 
 
 class ColumnReader:
-    """Collects the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch once.
+    """Collects the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch
+    once.
 
     Parameters
     ----------
     kind: the column's Arrow type.
     rows: the total number of rows in all batches.
-    members: for lists, an upper bound on the total number of members. If None, they are collected in chunks.
+    members: for lists, an upper bound on the total number of members. If None, they are collected
+        in chunks.
     narrow: store integer members in 32 bits if they fit. Vector clocks take up most of a trace.
     """
 
-    def __init__(self, kind: pa.DataType, rows: int, members: int | None = None, narrow: bool = False) -> None:
+    def __init__(
+        self, kind: pa.DataType, rows: int, members: int | None = None, narrow: bool = False
+    ) -> None:
         self.kind = kind
         self.rows = rows
         self.next = (0, 0)
@@ -268,7 +291,8 @@ class ColumnReader:
         self.valid: Bool | None = None
         self.text = is_text(kind)
         self.lists: list[tuple[slice, slice, pa.Array | None]] = []
-        """For each batch of lists: its rows, the room for its members, and the members unless they are in `values`."""
+        """For each batch of lists: its rows, the room for its members, and the members unless they
+        are in `values`."""
         self.dictionaries: list[tuple[slice, pa.StringArray]] = []
         self.encoded_here = True
         self.offsets: Int64 | None = None
@@ -285,7 +309,9 @@ class ColumnReader:
         self.next = self.put(batch, *self.next)
 
     def put(self, batch: pa.Array, row: int, member: int) -> tuple[int, int]:
-        """Stores a batch from a row on, and returns where the next one goes. Threads may put batches in any order.
+        """Stores a batch from a row on, and returns where the next one goes.
+
+        Threads may put batches in any order.
 
         member: where the members of lists go. `finish` closes any gaps between batches.
         """
@@ -305,15 +331,22 @@ class ColumnReader:
         return rows.stop, member
 
     def _put_texts(self, batch: pa.Array, rows: slice) -> None:
-        """Stores codes into the batch's own dictionary, which is usually the same as the previous batch's."""
+        """Stores codes into the batch's own dictionary, which is usually the same as the previous
+        batch's.
+        """
         assert self.values is not None
-        encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
+        encoded = (
+            batch
+            if isinstance(batch, pa.DictionaryArray)
+            else call_function("dictionary_encode", [batch])
+        )
         self.values[rows] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = cast(texts, pa.string())
         with self.lock:
             self.encoded_here &= encoded is not batch
-            # Within a row group, Parquet's reader extends the dictionary, so the longer one serves both batches.
+            # Within a row group, Parquet's reader extends the dictionary, so the longer one serves
+            # both batches.
             if self.dictionaries:
                 above, shorter = self.dictionaries[-1]
                 if above.stop == rows.start and texts.slice(0, len(shorter)).equals(shorter):
@@ -344,10 +377,14 @@ class ColumnReader:
         assert self.values is not None
         if not self.text:
             return Column(self.values, self.valid)
-        dictionaries = [(rows.start, texts) for rows, texts in sorted(self.dictionaries, key=_first_row)]
+        dictionaries = [
+            (rows.start, texts) for rows, texts in sorted(self.dictionaries, key=_first_row)
+        ]
         texts = _merge_dictionaries(self.values, dictionaries)
         is_clean = (self.encoded_here or len(self.dictionaries) > 1) and not texts.null_count
-        return _text_column(*((self.values, texts) if is_clean else _without_null_text(self.values, texts)))
+        return _text_column(
+            *((self.values, texts) if is_clean else _without_null_text(self.values, texts))
+        )
 
     def _finish_lists(self, offsets: Int64) -> ListColumn:
         batches = sorted(self.lists, key=_first_row)
@@ -369,7 +406,9 @@ class ColumnReader:
             if valid is not None and flat is not None and flat.null_count:
                 valid[target] = _mask(flat)
         if values is not None:
-            return ListColumn(offsets, Column(values[:used], None if valid is None else valid[:used]), self.valid)
+            return ListColumn(
+                offsets, Column(values[:used], None if valid is None else valid[:used]), self.valid
+            )
         members = pa.chunked_array(chunks, type=None if chunks else self.kind.value_type)
         return ListColumn(offsets, _members(members), self.valid)
 
@@ -396,7 +435,11 @@ def _flat(array: pa.ChunkedArray) -> Column:
 
 def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
     """Does what indexing does. `take` is faster where it applies."""
-    return values.take(rows) if isinstance(rows, np.ndarray) and rows.dtype == np.intp else values[rows]
+    return (
+        values.take(rows)
+        if isinstance(rows, np.ndarray) and rows.dtype == np.intp
+        else values[rows]
+    )
 
 
 def concatenate_alike(columns: Sequence[Column]) -> Column:
@@ -408,15 +451,24 @@ def concatenate_alike(columns: Sequence[Column]) -> Column:
     texts = columns[0].texts
     if texts is not None and not all(texts.equals(column.texts) for column in columns[1:]):
         starts = accumulate(map(len, columns), initial=0)
-        texts = _merge_dictionaries(values, [(at, column.texts) for at, column in zip(starts, columns, strict=False)])
+        texts = _merge_dictionaries(
+            values, [(at, column.texts) for at, column in zip(starts, columns, strict=False)]
+        )
     return Column(values, valid, texts)
 
 
-def _merge_dictionaries(codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]) -> pa.Array:
-    """Returns one dictionary, and rewrites the codes to refer to it. Each given dictionary applies from its row on."""
+def _merge_dictionaries(
+    codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]
+) -> pa.Array:
+    """Returns one dictionary, and rewrites the codes to refer to it.
+
+    Each given dictionary applies from its row on.
+    """
     if len(dictionaries) < 2:
         return dictionaries[0][1] if dictionaries else pa.array([], pa.string())
-    pieces = pa.chunked_array([pa.DictionaryArray.from_arrays(_arange(len(texts)), texts) for _, texts in dictionaries])
+    pieces = pa.chunked_array(
+        [pa.DictionaryArray.from_arrays(_arange(len(texts)), texts) for _, texts in dictionaries]
+    )
     unified = pieces.unify_dictionaries().chunks
     ends = [start for start, _ in dictionaries[1:]] + [len(codes)]
     for (start, _), end, piece in zip(dictionaries, ends, unified, strict=True):
@@ -425,14 +477,22 @@ def _merge_dictionaries(codes: NDArray[np.int32], dictionaries: list[tuple[int, 
 
 
 def _arange(count: int) -> pa.Int32Array:
-    """Returns 0, 1, 2, ... through a buffer, because Arrow's own conversion imports pandas if it is installed."""
-    return pa.Array.from_buffers(pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))])
+    """Returns 0, 1, 2, ... through a buffer, because Arrow's own conversion imports pandas if it is
+    installed.
+    """
+    return pa.Array.from_buffers(
+        pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))]
+    )
 
 
-def _without_null_text(codes: NDArray[np.int32], texts: pa.Array) -> tuple[NDArray[np.int32], pa.Array]:
+def _without_null_text(
+    codes: NDArray[np.int32], texts: pa.Array
+) -> tuple[NDArray[np.int32], pa.Array]:
     """Encodes the strings again if the dictionary contains a null or a duplicate."""
     if texts.null_count or len(call_function("unique", [texts])) != len(texts):
-        again = pa.DictionaryArray.from_arrays(pa.array(codes, mask=codes < 0), texts).cast(pa.string())
+        again = pa.DictionaryArray.from_arrays(pa.array(codes, mask=codes < 0), texts).cast(
+            pa.string()
+        )
         again = again.dictionary_encode()
         codes = _fill_nulls(again.indices, -1).astype(np.int32)
         texts = again.dictionary
@@ -463,13 +523,17 @@ def numbers_of(array: pa.Array) -> NDArray[Any]:
     data = array.buffers()[1]
     if data is None:
         return np.zeros(len(array), np.int64)
-    # Use the buffer directly, because Arrow's own conversion imports pandas (0.4 s) if it is installed.
-    kind = np.dtype(str(array.type) if not pa.types.is_floating(array.type) else f"f{array.type.bit_width // 8}")
+    # Use the buffer directly, because Arrow's own conversion imports pandas (0.4 s) if it is
+    # installed.
+    kind = np.dtype(
+        str(array.type) if not pa.types.is_floating(array.type) else f"f{array.type.bit_width // 8}"
+    )
     return np.frombuffer(data, kind, count=array.offset + len(array))[array.offset :]
 
 
 def _fit_int32(numbers: NDArray[Any]) -> bool:
-    if 0 <= np.bitwise_or.reduce(numbers) < 2**31:  # One pass settles it unless a number is negative.
+    # One pass settles it unless a number is negative.
+    if 0 <= np.bitwise_or.reduce(numbers) < 2**31:
         return True
     return bool(numbers.min() >= -(2**31) and numbers.max() < 2**31)
 
@@ -489,7 +553,9 @@ def _bits(array: pa.Array, buffer: int) -> Bool:
     if data is None:
         return np.zeros(len(array), np.bool_)
     first, skipped = divmod(array.offset, 8)
-    bits = np.unpackbits(np.frombuffer(data, np.uint8)[first:], count=skipped + len(array), bitorder="little")
+    bits = np.unpackbits(
+        np.frombuffer(data, np.uint8)[first:], count=skipped + len(array), bitorder="little"
+    )
     return bits[skipped:].view(np.bool_)
 
 
@@ -505,16 +571,21 @@ def matching(texts: pa.Array, pattern: str) -> Bool:
 def is_text(kind: pa.DataType) -> bool:
     """Whether an Arrow type holds strings, dictionary-encoded or plain."""
     kind = kind.value_type if pa.types.is_dictionary(kind) else kind
-    return bool(pa.types.is_string(kind) or pa.types.is_large_string(kind) or pa.types.is_null(kind))
+    return bool(
+        pa.types.is_string(kind) or pa.types.is_large_string(kind) or pa.types.is_null(kind)
+    )
 
 
 def is_list(kind: pa.DataType) -> bool:
     """Whether an Arrow type holds lists. Maps do not count."""
-    return bool(pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind))
+    return bool(
+        pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind)
+    )
 
 
 def from_arrow(array: pa.Array | pa.ChunkedArray, narrow: bool = False) -> AnyColumn:
-    """Converts an Arrow array to a column. narrow: store the integers in lists in 32 bits if they fit.
+    """Converts an Arrow array to a column. narrow: store the integers in lists in 32 bits if they
+    fit.
 
     Raises
     ------
@@ -537,7 +608,8 @@ def supported(kind: pa.DataType) -> bool:
         inner = kind.value_type
         if types.is_struct(inner):
             return all(
-                supported(inner.field(i).type) and not is_list(inner.field(i).type) for i in range(inner.num_fields)
+                supported(inner.field(i).type) and not is_list(inner.field(i).type)
+                for i in range(inner.num_fields)
             )
         return supported(inner) and not is_list(inner)
     return (

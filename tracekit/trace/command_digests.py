@@ -15,8 +15,9 @@ MAX_READABLE = 40
 def digest_command(command: object) -> str:
     """Digests a command by its contents. Raises TypeError if they cannot be read.
 
-    A follower's command has crossed the network and the leader's has not. So the digest ignores what JSON changes:
-    whether a sequence is a tuple, the order and the type of keys, and whether a whole number is a float.
+    A follower's command has crossed the network and the leader's has not. So the digest ignores
+    what JSON changes: whether a sequence is a tuple, the order and the type of keys, and whether a
+    whole number is a float.
     """
     try:
         text = _spell(command)
@@ -59,7 +60,10 @@ def _spell_key(key: object) -> str:
 
 
 def _spell_object(value: object) -> str:
-    """Spells what pickle would save. Its bytes depend on which parts are shared, and a `repr` may hold an address."""
+    """Spells what pickle would save.
+
+    Its bytes depend on which parts are shared, and a `repr` may hold an address.
+    """
     recipe = value.__reduce_ex__(4)
     if isinstance(recipe, str):
         return recipe

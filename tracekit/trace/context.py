@@ -18,7 +18,8 @@ MAX_LENGTH = 1 << 16
 """Longer contexts are rejected. This is enough for thousands of processes."""
 
 MAX_CLOCK = 1 << 62
-"""No real clock gets this high. The limit keeps a forged value from overflowing the receiver's clock."""
+"""No real clock gets this high. The limit keeps a forged value from overflowing the receiver's
+clock."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,13 +41,23 @@ class Context:
     def text(self) -> str:
         """Returns the context as printable ASCII, suitable for an HTTP header."""
         entry = orjson.dumps(
-            {"process": self.process, "message": self.message, "lamport": self.lamport, "vclock": self.vclock}
+            {
+                "process": self.process,
+                "message": self.message,
+                "lamport": self.lamport,
+                "vclock": self.vclock,
+            }
         )
-        return entry.decode() if entry.isascii() else json.dumps(asdict(self), separators=(",", ":"))
+        return (
+            entry.decode() if entry.isascii() else json.dumps(asdict(self), separators=(",", ":"))
+        )
 
 
 def parse_context(text: object) -> Context | str:
-    """Returns the context that a message carries, or a short reason why it has none. Never raises. O(length)."""
+    """Returns the context that a message carries, or a short reason why it has none.
+
+    Never raises. O(length).
+    """
     if text is None:
         return "none"
     if not isinstance(text, (str, bytes)):
@@ -59,7 +70,9 @@ def parse_context(text: object) -> Context | str:
         return "not JSON"
     if not isinstance(entry, dict):
         return "no JSON object"
-    process, message, lamport, vclock = (entry.get(name) for name in ("process", "message", "lamport", "vclock"))
+    process, message, lamport, vclock = (
+        entry.get(name) for name in ("process", "message", "lamport", "vclock")
+    )
     if not _is_name(process) or process == NEMESIS:
         return "no process name"
     if not _is_name(message):
@@ -74,11 +87,17 @@ def parse_context(text: object) -> Context | str:
 
 
 def header_of(headers: Any) -> str | bytes | None:
-    """Returns the ``tracekit`` header from a mapping or from pairs, ignoring case, or None if it is missing."""
+    """Returns the ``tracekit`` header from a mapping or from pairs, ignoring case, or None if it is
+    missing.
+    """
     try:
         for name, value in headers.items() if hasattr(headers, "items") else headers or ():
             plain = name.decode("latin-1") if isinstance(name, bytes) else name
-            if isinstance(plain, str) and plain.lower() == HEADER and isinstance(value, (str, bytes)):
+            if (
+                isinstance(plain, str)
+                and plain.lower() == HEADER
+                and isinstance(value, (str, bytes))
+            ):
                 return value
     except (TypeError, ValueError):
         pass  # the argument is not a collection of headers

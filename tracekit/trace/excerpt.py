@@ -1,4 +1,6 @@
-"""The mark of an excerpt that `tracekit shrink` wrote: which violation it shows, and how to judge it."""
+"""The mark of an excerpt that `tracekit shrink` wrote: which violation it shows, and how to judge
+it.
+"""
 
 from __future__ import annotations
 
@@ -26,10 +28,12 @@ class Mark:
     ----------
     check, anomaly, event: the violation, and the name of the event that breaks the rule.
     original, events: the name of the original run, and how many events it has.
-    coverage: if the violation needs the original as proof, that run's `Run.coverage`, which then applies. Else None.
+    coverage: if the violation needs the original as proof, that run's `Run.coverage`, which then
+        applies. Else None.
     closes_gaps: whether the events that were left out count as not having happened.
     skew_ns, never, inevitable, causality: the `Options` under which the violation was found.
-    needs: the options that name Python code. They must be given again, since a recording never runs code.
+    needs: the options that name Python code. They must be given again, since a recording never runs
+        code.
     cause: the violation's cause as the original showed it, as plain JSON.
     """
 
@@ -61,7 +65,9 @@ class Mark:
         needs = f"; it needs {listed(self.needs)}" if self.needs else ""
         cause = "; the cause was found in the original" if self.cause else ""
         return Statement(
-            Assumed.COVERAGE, f"this is an excerpt of {run}, and {self.proof}{cause}{needs}", about="excerpt"
+            Assumed.COVERAGE,
+            f"this is an excerpt of {run}, and {self.proof}{cause}{needs}",
+            about="excerpt",
         )
 
     def applied(self, trace: Trace) -> Trace:
@@ -73,13 +79,22 @@ class Mark:
             return trace
         order = order_by(trace.process, trace.seq)
         seq = np.empty(len(trace), np.int64)
-        seq[order] = np.arange(len(trace)) - np.searchsorted(trace.process[order], trace.process[order])
+        seq[order] = np.arange(len(trace)) - np.searchsorted(
+            trace.process[order], trace.process[order]
+        )
         return replace(trace, seq=seq, columns={**trace.columns, RUN_SEQ: Column(trace.seq)})
 
     def stored_in(self, run: Run) -> Run:
         """The declarations with this mark, without the fields that have their defaults."""
-        values = {one.name: getattr(self, one.name) for one in fields(self) if getattr(self, one.name) != one.default}
-        plain = {name: list(value) if isinstance(value, tuple) else value for name, value in values.items()}
+        values = {
+            one.name: getattr(self, one.name)
+            for one in fields(self)
+            if getattr(self, one.name) != one.default
+        }
+        plain = {
+            name: list(value) if isinstance(value, tuple) else value
+            for name, value in values.items()
+        }
         return replace(run, other={**run.other, EXCERPT: plain})
 
 
@@ -92,10 +107,14 @@ def _are_strings(value: Any) -> bool:
 
 
 _SHAPES: Mapping[str, Callable[[Any], bool]] = {
-    **dict.fromkeys(("check", "anomaly", "event", "original"), lambda value: isinstance(value, str)),
+    **dict.fromkeys(
+        ("check", "anomaly", "event", "original"), lambda value: isinstance(value, str)
+    ),
     **dict.fromkeys(("events", "skew_ns"), _is_count),
     **dict.fromkeys(("never", "inevitable", "needs"), _are_strings),
-    "coverage": lambda value: isinstance(value, dict) and all(isinstance(ends, dict) for ends in value.values()),
+    "coverage": lambda value: (
+        isinstance(value, dict) and all(isinstance(ends, dict) for ends in value.values())
+    ),
     "closes_gaps": lambda value: isinstance(value, bool),
     "causality": lambda value: value in ("sessions", "messages", "both"),
     "cause": lambda value: isinstance(value, dict),
@@ -103,11 +122,16 @@ _SHAPES: Mapping[str, Callable[[Any], bool]] = {
 
 
 def mark_of(trace: Trace) -> Mark | None:
-    """The mark of an excerpt, or None for any other trace. Raises TracekitError TK107 if it is damaged."""
+    """The mark of an excerpt, or None for any other trace.
+
+    Raises TracekitError TK107 if it is damaged.
+    """
     if EXCERPT not in trace.run.other:
         return None
     raw = trace.run.other[EXCERPT]
-    known = {"check": None, "anomaly": None} | {k: raw[k] for k in _SHAPES if isinstance(raw, dict) and k in raw}
+    known = {"check": None, "anomaly": None} | {
+        k: raw[k] for k in _SHAPES if isinstance(raw, dict) and k in raw
+    }
     for name, value in known.items():
         if not _SHAPES[name](value):
             raise TracekitError(
@@ -117,5 +141,7 @@ def mark_of(trace: Trace) -> Mark | None:
                 found=f"{name}: {value!r:.80}",
                 help="run tracekit shrink on the original again",
             )
-    values: dict[str, Any] = {name: tuple(one) if isinstance(one, list) else one for name, one in known.items()}
+    values: dict[str, Any] = {
+        name: tuple(one) if isinstance(one, list) else one for name, one in known.items()
+    }
     return Mark(**values)

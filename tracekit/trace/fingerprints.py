@@ -35,7 +35,9 @@ def take_fingerprint(path: Path) -> Fingerprint | None:
     with suppress(OSError):
         if not isinstance(path, VirtualPath) and path.is_file():
             status = path.stat()
-            return Fingerprint(path, status.st_size, status.st_mtime_ns, _sum_ends(path, status.st_size))
+            return Fingerprint(
+                path, status.st_size, status.st_mtime_ns, _sum_ends(path, status.st_size)
+            )
     return None
 
 

@@ -1,7 +1,8 @@
-"""Guesses as data: what was chosen where the input does not say, and which other readings it points to.
+"""Guesses as data: what was chosen where the input does not say, and which other readings it points
+to.
 
-A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rests_on`. `tracekit.analysis.weighing`
-tries the alternatives, so that no guess decides a verdict.
+A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rests_on`.
+`tracekit.analysis.weighing` tries the alternatives, so that no guess decides a verdict.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ PASS = "holds"
 VIOLATION = "violated"
 
 RIVALS = "rivals"
-"""The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole run compare."""
+"""The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole
+run compare."""
 
 
 @immutable
@@ -39,7 +41,8 @@ class Alternative:
     reread: returns the log as this reading has it.
     options: the fields of `Options` that this reading sets.
     reverses: the verdicts that it may reverse.
-    fields: for a reading that cannot be tried, the fields that it changes. Only checks that read one are affected.
+    fields: for a reading that cannot be tried, the fields that it changes. Only checks that read
+        one are affected.
     """
 
     reading: str
@@ -67,7 +70,8 @@ class Guess(Statement):
     Attributes
     ----------
     chosen: what was chosen, such as ``model: kv``.
-    evidence: why, in a few words: ``inferred from the calls``, or ``assumed`` for a documented default.
+    evidence: why, in a few words: ``inferred from the calls``, or ``assumed`` for a documented
+        default.
     declare: the option or mapping line that declares it, such as ``--model kv``.
     alternatives: the other plausible readings. A guess without any stands, and is only printed.
     """
@@ -97,21 +101,33 @@ class Guess(Statement):
         return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self.frozen())
 
     def reduce_with_readings(self) -> tuple[Any, ...]:
-        """Tells `pickle` to keep the alternatives ready to be tried. Pickling fails if one of them cannot travel."""
+        """Tells `pickle` to keep the alternatives ready to be tried.
+
+        Pickling fails if one of them cannot travel.
+        """
         return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self)
 
     def with_alternatives(self, alternatives: Iterable[Alternative]) -> Guess:
         """The same choice among other readings."""
-        return Guess(self.code, self.chosen, self.evidence, self.declare, tuple(alternatives), **self.facts)
+        return Guess(
+            self.code, self.chosen, self.evidence, self.declare, tuple(alternatives), **self.facts
+        )
 
     def with_evidence(self, reword: Callable[[str], str]) -> Guess:
         """The same guess, with other words for its evidence and that of its alternatives."""
         others = [replace(other, evidence=reword(other.evidence)) for other in self.alternatives]
-        return Guess(self.code, self.chosen, reword(self.evidence), self.declare, others, **self.facts)
+        return Guess(
+            self.code, self.chosen, reword(self.evidence), self.declare, others, **self.facts
+        )
 
     def frozen(self) -> Guess:
-        """The guess as plain data, which outlives its input. Its alternatives can be named but not tried."""
-        return self.with_alternatives(replace(other, reread=None, options={}) for other in self.alternatives)
+        """The guess as plain data, which outlives its input.
+
+        Its alternatives can be named but not tried.
+        """
+        return self.with_alternatives(
+            replace(other, reread=None, options={}) for other in self.alternatives
+        )
 
     def to_json(self) -> dict[str, Any]:
         """The guess's part of the JSON contract."""
@@ -151,10 +167,13 @@ def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:
     return replace(changed, inferred=inferred)
 
 
-def joint_guesses(logs: Sequence[Trace], join: Callable[[Sequence[Trace]], Trace]) -> dict[str, Guess]:
+def joint_guesses(
+    logs: Sequence[Trace], join: Callable[[Sequence[Trace]], Trace]
+) -> dict[str, Guess]:
     """The guesses of several logs as guesses about their run, by sentence.
 
-    An alternative is tried in all the logs that offer it at once, because they were written in the same way.
+    An alternative is tried in all the logs that offer it at once, because they were written in the
+    same way.
     """
     first: dict[str, Guess] = {}
     offers: dict[str, dict[str, dict[Trace, Alternative]]] = {}
@@ -169,6 +188,11 @@ def joint_guesses(logs: Sequence[Trace], join: Callable[[Sequence[Trace]], Trace
         one = next(iter(by_log.values()))
         if not rereads:
             return one
-        return replace(one, reread=lambda: join([rereads[log]() if log in rereads else log for log in logs]))
+        return replace(
+            one, reread=lambda: join([rereads[log]() if log in rereads else log for log in logs])
+        )
 
-    return {text: guess.with_alternatives(map(joint, offers.get(text, {}).values())) for text, guess in first.items()}
+    return {
+        text: guess.with_alternatives(map(joint, offers.get(text, {}).values()))
+        for text, guess in first.items()
+    }

@@ -8,14 +8,23 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, combine_codes, factorize, inverse_permutation, order_by, unique
+from tracekit.base.arrays import (
+    Int64,
+    combine_codes,
+    factorize,
+    inverse_permutation,
+    order_by,
+    unique,
+)
 from tracekit.errors import TracekitError
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
 
 def number_by_time(run: Trace, logs: Sequence[Trace], shared: Sequence[str]) -> Trace:
-    """Counts `seq` anew for the `shared` processes, given the concatenation of the logs. Each log keeps its own order.
+    """Counts `seq` anew for the `shared` processes, given the concatenation of the logs.
+
+    Each log keeps its own order.
 
     Raises TracekitError TK208 if the times do not give one order.
     """
@@ -41,13 +50,16 @@ def _order(run: Trace, rows: Int64, log: Int64, logs: Sequence[Trace]) -> Int64:
     # A clock that steps back must not reorder a log's lines.
     own_times = [np.maximum.accumulate(times) for times in np.split(time.values[rows], cuts)]
     times = np.concatenate(own_times)
-    middles = np.concatenate([np.full(len(own), own[0] + (own[-1] - own[0]) // 2) for own in own_times])
+    middles = np.concatenate(
+        [np.full(len(own), own[0] + (own[-1] - own[0]) // 2) for own in own_times]
+    )
     order = order_by(times, middles)
     turns = np.flatnonzero(np.diff(log[order]))
     is_tie = np.diff(times[order])[turns] == 0
     if name == NEMESIS or (len(turns) == len(cuts) and np.diff(middles[order])[turns].all()):
         return order
-    # Only calls that do not overlap can show that the logs have one client, and not two with the same name.
+    # Only calls that do not overlap can show that the logs have one client, and not two with the
+    # same name.
     if is_tie.any() or not _is_one_call_at_a_time(run.kind[rows[order]]):
         raise _unordered(name, paths, "times that overlap, and no `seq`")
     return order
@@ -68,7 +80,9 @@ def _with_distinct_calls(run: Trace, log_of_row: Int64) -> Trace:
     begins = op.present & (run.kind == Kind.INVOKE)
     if len(unique(calls[begins])) == len(unique(calls_by_log[begins])):
         return run
-    return replace(run, columns={**run.columns, "op": replace(op, values=factorize(calls_by_log)[1])})
+    return replace(
+        run, columns={**run.columns, "op": replace(op, values=factorize(calls_by_log)[1])}
+    )
 
 
 def _unordered(process: str, paths: Sequence[str], found: str) -> TracekitError:
@@ -77,5 +91,8 @@ def _unordered(process: str, paths: Sequence[str], found: str) -> TracekitError:
         f"process {process} is in several logs, and nothing orders its events",
         at=", ".join(paths[:5]),
         found=found,
-        help="if it is one process, concatenate the files in order; otherwise give each process its own name",
+        help=(
+            "if it is one process, concatenate the files in order; "
+            "otherwise give each process its own name"
+        ),
     )

@@ -32,8 +32,8 @@ from tracekit.trace.vectors import VECTORS, reorder
 def as_log(trace: Trace) -> Trace:
     """Marks what a partial log shows to be missing as not covered, and says so in `inferred`.
 
-    A process is missing if a vector clock or a received message names it but it has no events. Its start is missing if
-    its `seq` does not begin at 0. The run's own declarations take precedence.
+    A process is missing if a vector clock or a received message names it but it has no events. Its
+    start is missing if its `seq` does not begin at 0. The run's own declarations take precedence.
     """
     return with_coverage(trace, first_seqs(trace), mentioned_processes(trace))
 
@@ -50,13 +50,20 @@ def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[st
         if names
     )
     coverage.update(trace.run.coverage)
-    return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, *notes))
+    return replace(
+        trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, *notes)
+    )
 
 
 def index_from_line_order(why: str = "") -> Statement:
-    """Says that a reader made up `index` from line order. `join` drops this statement together with the column."""
+    """Says that a reader made up `index` from line order.
+
+    `join` drops this statement together with the column.
+    """
     return Statement(
-        Assumed.READER, "events are in the order of their lines" + (f" ({why})" if why else ""), about="index"
+        Assumed.READER,
+        "events are in the order of their lines" + (f" ({why})" if why else ""),
+        about="index",
     )
 
 
@@ -79,18 +86,21 @@ def _without_index(trace: Trace, *notes: str) -> Trace:
 
 
 def join(traces: Sequence[Trace]) -> Trace:
-    """Concatenates the logs of an execution's processes. O(n) for n events, and O(n p) for their clocks.
+    """Concatenates the logs of an execution's processes.
+
+    O(n) for n events, and O(n p) for their clocks.
 
     - A process may appear in several logs only if their sequence numbers continue each other.
     - Skipped rows add up, and the result is complete only if every log is.
     - A process's own log overrides what other logs say about its `coverage`.
-    - An `index` orders the events of one recorder only. If several logs have one, it is dropped, and the trace says so.
+    - An `index` orders the events of one recorder only. If several logs have one, it is dropped,
+      and the trace says so.
     - Logs with the same file name keep their folders in `source`.
 
     Raises
     ------
-    TracekitError: TK207 if the vector clocks are too large, TK208 if a process is in two unrelated logs, TK209 if the
-        logs declare different runs.
+    TracekitError: TK207 if the vector clocks are too large, TK208 if a process is in two unrelated
+        logs, TK209 if the logs declare different runs.
     """
     return _join(traces, is_asked=False)
 
@@ -108,7 +118,9 @@ def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
         return traces[0]
     join_again = partial(_join, is_asked=is_asked)
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
-        fragments = [trace for trace in traces if trace.fragment and trace.fragment.combine is combine]
+        fragments = [
+            trace for trace in traces if trace.fragment and trace.fragment.combine is combine
+        ]
         return join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
     guesses = joint_guesses(traces, join_again)
     _refuse_spans(traces)
@@ -137,7 +149,9 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
     here = [name for trace in traces for name in first_seqs(trace)]
-    components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
+    components = dict.fromkeys(
+        name for trace in traces for name in trace.processes[: trace.components]
+    )
     owners = [name for name in dict.fromkeys(here) if name in components]
     processes, count = process_order(
         [*dict.fromkeys(here), *(name for trace in traces for name in trace.processes)],
@@ -146,13 +160,17 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
     place = {name: code for code, name in enumerate(processes)}
     codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
     names = dict.fromkeys(name for trace in traces for name in trace.columns)
-    inferred = dict.fromkeys(p for trace in traces for p in trace.inferred if not _is_about(p, "coverage"))
+    inferred = dict.fromkeys(
+        p for trace in traces for p in trace.inferred if not _is_about(p, "coverage")
+    )
     accounts = [account for trace in traces for account in trace.accounts]
     return as_log(
         Trace(
             processes=processes,
             components=count,
-            process=np.concatenate([code[trace.process] for code, trace in zip(codes, traces, strict=True)]),
+            process=np.concatenate(
+                [code[trace.process] for code, trace in zip(codes, traces, strict=True)]
+            ),
             seq=np.concatenate([trace.seq for trace in traces]),
             kind=np.concatenate([trace.kind for trace in traces]),
             columns={name: _column(name, traces, codes) for name in names},
@@ -160,9 +178,13 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
             set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
             complete=all(trace.complete for trace in traces),
             numbered=all(trace.numbered for trace in traces),
-            closed=frozenset(here).difference(*(first_seqs(trace) for trace in traces if not trace.complete)),
+            closed=frozenset(here).difference(
+                *(first_seqs(trace) for trace in traces if not trace.complete)
+            ),
             path=", ".join(Path(trace.path or "a trace").name for trace in traces),
-            inferred=about_whole_run((guesses.get(phrase, phrase) for phrase in inferred), accounts),
+            inferred=about_whole_run(
+                (guesses.get(phrase, phrase) for phrase in inferred), accounts
+            ),
             accounts=joint_accounts(accounts),
         )
     )
@@ -171,8 +193,12 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
 def in_sequence(earlier: Trace, later: Trace) -> Trace:
     """Concatenates two stretches of one log. The result has the metadata of the later one."""
     traces = earlier, later
-    components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
-    processes, count = process_order(list(dict.fromkeys(earlier.processes + later.processes)), list(components))
+    components = dict.fromkeys(
+        name for trace in traces for name in trace.processes[: trace.components]
+    )
+    processes, count = process_order(
+        list(dict.fromkeys(earlier.processes + later.processes)), list(components)
+    )
     place = {name: code for code, name in enumerate(processes)}
     codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
     return replace(
@@ -182,8 +208,12 @@ def in_sequence(earlier: Trace, later: Trace) -> Trace:
         process=np.append(codes[0][earlier.process], codes[1][later.process]),
         seq=np.append(earlier.seq, later.seq),
         kind=np.append(earlier.kind, later.kind),
-        columns={name: _column(name, traces, codes) for name in {**earlier.columns, **later.columns}},
-        kept=None if earlier.kept is None or later.kept is None else np.append(earlier.kept, later.kept),
+        columns={
+            name: _column(name, traces, codes) for name in {**earlier.columns, **later.columns}
+        },
+        kept=None
+        if earlier.kept is None or later.kept is None
+        else np.append(earlier.kept, later.kept),
     )
 
 
@@ -193,14 +223,24 @@ def _is_about(inferred: str, subject: str) -> bool:
 
 
 def _refuse_spans(traces: Sequence[Trace]) -> None:
-    """Refuses several files of spans. Each numbers its messages from 0, so their ids would collide."""
-    numbered = [t for t in traces if "span.id" in t and (ids := t.get("message")) is not None and ids.texts is None]
+    """Refuses several files of spans.
+
+    Each numbers its messages from 0, so their ids would collide.
+    """
+    numbered = [
+        t
+        for t in traces
+        if "span.id" in t and (ids := t.get("message")) is not None and ids.texts is None
+    ]
     if len(numbered) > 1:
         raise TracekitError(
             "TK240",
             "these span files cannot be joined",
             at=", ".join(t.path or "a trace" for t in numbered),
-            help="analyze them with --separate; tracekit explain TK240 says which files can be merged",
+            help=(
+                "analyze them with --separate; tracekit explain TK240 says which files can be "
+                "merged"
+            ),
         )
 
 
@@ -226,8 +266,14 @@ def in_folder(trace: Trace) -> Trace:
     source = trace.get("source")
     if source is None or source.texts is None:
         return trace
-    texts = [f"{path.parent.name}/{text}" if text == path.name else text for text in source.texts.to_pylist()]
-    return replace(trace, columns={**trace.columns, "source": replace(source, texts=pa.array(texts, pa.string()))})
+    texts = [
+        f"{path.parent.name}/{text}" if text == path.name else text
+        for text in source.texts.to_pylist()
+    ]
+    return replace(
+        trace,
+        columns={**trace.columns, "source": replace(source, texts=pa.array(texts, pa.string()))},
+    )
 
 
 def first_seqs(trace: Trace) -> dict[str, int]:
@@ -239,7 +285,9 @@ def first_seqs(trace: Trace) -> dict[str, int]:
 
 
 def mentioned_processes(trace: Trace) -> dict[str, None]:
-    """Returns the processes that must have had events: components of clocks, and senders of received messages."""
+    """Returns the processes that must have had events: components of clocks, and senders of
+    received messages.
+    """
     named = dict.fromkeys(trace.processes[: trace.components] if "vclock" in trace else ())
     peer = trace.get("peer")
     message = trace.get("message")
@@ -258,7 +306,10 @@ def _paths(traces: Iterable[Trace]) -> str:
 
 
 def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
-    """Requires a process's logs to continue each other, as rotated logs do. Otherwise two processes share a name."""
+    """Requires a process's logs to continue each other, as rotated logs do.
+
+    Otherwise two processes share a name.
+    """
     spans: dict[str, list[tuple[int, int, Trace]]] = {}
     for trace in traces:
         last = np.full(len(trace.processes), -1, np.int64)
@@ -285,7 +336,10 @@ def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
                     at=_paths((before, after)),
                     found=f"seq up to {end}, then from {start}",
                     want=f"seq continuing from {end + 1}, as in a rotated log",
-                    help="give each process its own name; a restarted process must continue its own log",
+                    help=(
+                        "give each process its own name; a restarted process must continue its own "
+                        "log"
+                    ),
                 )
 
 
@@ -308,37 +362,53 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
     # A column without values says nothing about its type, so it counts only if all are empty.
     some = [part if part is not None and part.present.any() else None for part in parts]
     parts = some if any(part is not None for part in some) else parts
-    shapes = {(type(part), type(getattr(part, "items", None))) for part in parts if part is not None}
+    shapes = {
+        (type(part), type(getattr(part, "items", None))) for part in parts if part is not None
+    }
     if len(shapes) == 1 and shapes.pop()[0] is ListColumn:
         return _concatenate_lists(parts, rows)
     arrays = [pa.nulls(n) if p is None else _scalars(p) for p, n in zip(parts, rows, strict=True)]
     kinds = {a.type for a in arrays} - {pa.null()}
-    kinds -= {pa.int32()} if pa.int64() in kinds else set()  # Only some logs' clocks are stored in 32 bits.
+    # Only some logs' clocks are stored in 32 bits.
+    kinds -= {pa.int32()} if pa.int64() in kinds else set()
     numbers = pa.float64() if kinds == {pa.int64(), pa.float64()} else pa.string()
     target = kinds.pop() if len(kinds) == 1 else numbers
     if pa.types.is_dictionary(target) or target == pa.string():
-        arrays = [a if pa.types.is_dictionary(a.type) else a.cast(pa.string()).dictionary_encode() for a in arrays]
+        arrays = [
+            a if pa.types.is_dictionary(a.type) else a.cast(pa.string()).dictionary_encode()
+            for a in arrays
+        ]
     else:
         arrays = [a.cast(target) for a in arrays]
     return from_arrow(pa.chunked_array(arrays))
 
 
 def _scalars(column: AnyColumn) -> pa.Array:
-    """Converts a column to Arrow. Lists become JSON, because another log has this field with another type."""
+    """Converts a column to Arrow.
+
+    Lists become JSON, because another log has this field with another type.
+    """
     if isinstance(column, Column):
         return column.to_arrow()
     return pa.array(
-        [None if (v := column.at(row)) is None else json.dumps(v, separators=(",", ":")) for row in range(len(column))],
+        [
+            None if (v := column.at(row)) is None else json.dumps(v, separators=(",", ":"))
+            for row in range(len(column))
+        ],
         pa.string(),
     )
 
 
 def _concatenate_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> ListColumn:
     lengths = [
-        np.diff(p.offsets) if isinstance(p, ListColumn) else np.zeros(n, int) for p, n in zip(parts, rows, strict=True)
+        np.diff(p.offsets) if isinstance(p, ListColumn) else np.zeros(n, int)
+        for p, n in zip(parts, rows, strict=True)
     ]
     present = np.concatenate(
-        [np.zeros(n, np.bool_) if p is None else p.present for p, n in zip(parts, rows, strict=True)]
+        [
+            np.zeros(n, np.bool_) if p is None else p.present
+            for p, n in zip(parts, rows, strict=True)
+        ]
     )
     some = [part for part in parts if isinstance(part, ListColumn)]
     sizes = [int(part.offsets[-1]) for part in some]
@@ -348,7 +418,9 @@ def _concatenate_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -
     else:
         members = [part.items for part in some if not isinstance(part.items, Column)]
         names = dict.fromkeys(name for member in members for name in member)
-        items = {name: concatenate([member.get(name) for member in members], sizes) for name in names}
+        items = {
+            name: concatenate([member.get(name) for member in members], sizes) for name in names
+        }
     offsets = np.concatenate([[0], np.cumsum(np.concatenate(lengths), dtype=np.int64)])
     return ListColumn(offsets, items, None if present.all() else present)
 
@@ -365,16 +437,23 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
         elif entry.name == "unsure":
             merged[entry.name] = joint_questions(traces)
         elif entry.name in ("byzantine", "undecidable", "unread", "broken_assumptions"):
-            merged[entry.name] = tuple(dict.fromkeys(member for members, _ in values for member in members))
+            merged[entry.name] = tuple(
+                dict.fromkeys(member for members, _ in values for member in members)
+            )
         elif isinstance(values[0][0], Mapping):
             merged[entry.name] = _common_entries(entry.name, values)
         else:
-            merged[entry.name] = _common_value(entry.name, [(v, trace) for v, trace in values if v is not None])
+            merged[entry.name] = _common_value(
+                entry.name, [(v, trace) for v, trace in values if v is not None]
+            )
     return Run(**merged)
 
 
 def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:
-    """Merges coverage. A process that has events is described only by the logs that contain them."""
+    """Merges coverage.
+
+    A process that has events is described only by the logs that contain them.
+    """
     coverage: dict[str, Mapping[str, bool]] = {}
     inferred = [any(_is_about(p, "coverage") for p in trace.inferred) for trace in traces]
     for trace, guessed in zip(traces, inferred, strict=True):
@@ -387,13 +466,18 @@ def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mappin
                     if ends.get("end", True):
                         continue
                 before = coverage.get(name, {})
-                coverage[name] = {end: ends.get(end, True) and before.get(end, True) for end in ("start", "end")}
+                coverage[name] = {
+                    end: ends.get(end, True) and before.get(end, True) for end in ("start", "end")
+                }
     return coverage
 
 
 def _common_entries(what: str, values: Sequence[tuple[Mapping[str, Any], Trace]]) -> dict[str, Any]:
     keys = dict.fromkeys(key for value, _ in values for key in value)
-    return {key: _common_value(f"{what}.{key}", [(v[key], t) for v, t in values if key in v]) for key in keys}
+    return {
+        key: _common_value(f"{what}.{key}", [(v[key], t) for v, t in values if key in v])
+        for key in keys
+    }
 
 
 def _common_value(what: str, values: Sequence[tuple[Any, Trace]]) -> Any:

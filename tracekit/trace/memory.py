@@ -1,4 +1,6 @@
-"""The amount of memory available, so that a large run is cut or refused before it brings the machine down."""
+"""The amount of memory available, so that a large run is cut or refused before it brings the
+machine down.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,8 @@ from pathlib import Path
 from tracekit.errors import TracekitError
 
 CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
-"""Where Linux publishes a container's limit. A process that exceeds it is killed without a MemoryError."""
+"""Where Linux publishes a container's limit. A process that exceeds it is killed without a
+MemoryError."""
 OWN_GROUP = Path("/proc/self/cgroup")
 LIMITS_V1 = ("memory.limit_in_bytes", "memory.stat")
 """The second includes the limits of groups above, which a container cannot see."""
@@ -38,18 +41,24 @@ _keeps_freed = False
 
 
 def installed() -> int:
-    """Returns the memory of the machine or container in bytes, or `sys.maxsize` if the system does not say."""
+    """Returns the memory of the machine or container in bytes, or `sys.maxsize` if the system does
+    not say.
+    """
     return _installed(tuple(CONTAINER), OWN_GROUP, int(time.monotonic()))
 
 
 @lru_cache(maxsize=1)
 def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int:
-    """Every small run asks several times, and a limit seldom changes. So the files are read once a second."""
+    """Every small run asks several times, and a limit seldom changes.
+
+    So the files are read once a second.
+    """
     limits = [sys.maxsize]
     if sys.platform == "win32":
         import ctypes
 
-        status = (ctypes.c_uint64 * 8)(64)  # MEMORYSTATUSEX starts with its size, and its second word is the total.
+        # MEMORYSTATUSEX starts with its size, and its second word is the total.
+        status = (ctypes.c_uint64 * 8)(64)
         if ctypes.windll.kernel32.GlobalMemoryStatusEx(status):
             limits.append(status[1])
     elif "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
@@ -61,7 +70,9 @@ def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int
 
 
 def _list_limit_files(top: Path, own_group: Path) -> list[Path]:
-    """Returns the files with the limits of this process's control groups, and of all groups above them."""
+    """Returns the files with the limits of this process's control groups, and of all groups above
+    them.
+    """
     lines = ["0::/"]
     with suppress(OSError):
         lines = os.fsdecode(own_group.read_bytes()).splitlines()
@@ -78,7 +89,10 @@ def _list_limit_files(top: Path, own_group: Path) -> list[Path]:
 
 
 def _locate_group(mount: Path, group: str) -> Path:
-    """Returns the folder of a group below the mount. A container may see only the end of the group's path there."""
+    """Returns the folder of a group below the mount.
+
+    A container may see only the end of the group's path there.
+    """
     parts = Path(group.lstrip("/")).parts
     endings = (Path(*parts[skipped:]) for skipped in range(len(parts)))
     return next((ending for ending in endings if os.path.isdir(mount / ending)), Path())  # noqa: PTH112 (never raises)
@@ -93,7 +107,11 @@ def _read_limit(path: Path) -> int:
 
 def allowed() -> int:
     """Returns what the machine, the container and ``ulimit`` allow, less a margin."""
-    return min(round(installed() * (1 - MARGIN)), _soft_limit("RLIMIT_AS") - RESERVED, _soft_limit("RLIMIT_DATA"))
+    return min(
+        round(installed() * (1 - MARGIN)),
+        _soft_limit("RLIMIT_AS") - RESERVED,
+        _soft_limit("RLIMIT_DATA"),
+    )
 
 
 def _soft_limit(name: str) -> int:
@@ -107,12 +125,17 @@ def _soft_limit(name: str) -> int:
 
 
 def set_limit(size: int) -> None:
-    """Makes an allocation beyond a size raise MemoryError, where the system would kill the process. Only on Linux."""
+    """Makes an allocation beyond a size raise MemoryError, where the system would kill the process.
+
+    Only on Linux.
+    """
     if sys.platform == "linux":
         with suppress(ImportError):
             import resource
 
-            resource.setrlimit(resource.RLIMIT_DATA, (size, resource.getrlimit(resource.RLIMIT_DATA)[1]))
+            resource.setrlimit(
+                resource.RLIMIT_DATA, (size, resource.getrlimit(resource.RLIMIT_DATA)[1])
+            )
 
 
 @contextmanager
@@ -133,7 +156,10 @@ def save_address_space() -> None:
     """
     if _soft_limit("RLIMIT_AS") < sys.maxsize:
         _tune_allocator(M_ARENA_MAX, 1)
-    for option, name, least in (("-v", "RLIMIT_AS", MINIMUM + RESERVED), ("-d", "RLIMIT_DATA", MINIMUM // 2)):
+    for option, name, least in (
+        ("-v", "RLIMIT_AS", MINIMUM + RESERVED),
+        ("-d", "RLIMIT_DATA", MINIMUM // 2),
+    ):
         limit = _soft_limit(name)
         if limit < least:
             error = too_large(f"ulimit {option}", f"a limit of {limit / 1e6:,.0f} MB")
@@ -142,10 +168,17 @@ def save_address_space() -> None:
 
 
 def keep_freed() -> None:
-    """From now on, freed memory stays in the process. That suits a loop which needs the same amount in every round."""
+    """From now on, freed memory stays in the process.
+
+    That suits a loop which needs the same amount in every round.
+    """
     global _keeps_freed
     _keeps_freed = True
-    for option, value in ((M_ARENA_MAX, 1), (M_TRIM_THRESHOLD, 1 << 30), (M_MMAP_THRESHOLD, 32 << 20)):
+    for option, value in (
+        (M_ARENA_MAX, 1),
+        (M_TRIM_THRESHOLD, 1 << 30),
+        (M_MMAP_THRESHOLD, 32 << 20),
+    ):
         _tune_allocator(option, value)
 
 
@@ -160,15 +193,26 @@ def is_lack_of_memory(error: BaseException) -> bool:
     """Whether an error says in some library's way that memory ran out."""
     if isinstance(error, MemoryError) or getattr(error, "errno", None) == errno.ENOMEM:
         return True
-    signs = ("failed to map segment", "cannot allocate memory", "can't start new thread", "out of memory", "bad_alloc")
+    signs = (
+        "failed to map segment",
+        "cannot allocate memory",
+        "can't start new thread",
+        "out of memory",
+        "bad_alloc",
+    )
     if any(sign in str(error).lower() for sign in signs):
         return True
     cause = error.__cause__ or error.__context__
-    return isinstance(error, OSError | ImportError) and cause is not None and is_lack_of_memory(cause)
+    return (
+        isinstance(error, OSError | ImportError) and cause is not None and is_lack_of_memory(cause)
+    )
 
 
 def release_freed(*, even_if_kept: bool = False) -> None:
-    """Gives freed memory back to the system. The allocator would keep it for threads that have ended."""
+    """Gives freed memory back to the system.
+
+    The allocator would keep it for threads that have ended.
+    """
     import pyarrow as pa  # The command line imports this module before it needs Arrow.
 
     if even_if_kept or not _keeps_freed:

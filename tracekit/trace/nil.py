@@ -16,9 +16,11 @@ CALLS_OF_NIL = ("read", "get", "write", "put", "dequeue", "pop", "peek", "poll")
 
 
 def spell_out_nil(trace: Trace) -> Trace:
-    """Writes ``null`` into the responses if all values are nil, so that the column does not count as empty.
+    """Writes ``null`` into the responses if all values are nil, so that the column does not count
+    as empty.
 
-    It is for sources that say nil explicitly, as Jepsen does. An empty cell of a table may be a lost value instead.
+    It is for sources that say nil explicitly, as Jepsen does. An empty cell of a table may be a
+    lost value instead.
     """
     value = trace.get("value")
     f = trace.get("f")
@@ -29,4 +31,6 @@ def spell_out_nil(trace: Trace) -> Trace:
     if not is_nil.any():
         return trace
     nil_or_absent = from_values(["null", None])
-    return replace(trace, columns={**trace.columns, "value": nil_or_absent.take(np.where(is_nil, 0, 1))})
+    return replace(
+        trace, columns={**trace.columns, "value": nil_or_absent.take(np.where(is_nil, 0, 1))}
+    )

@@ -12,8 +12,12 @@ from typing import BinaryIO
 from tracekit.errors import TracekitError
 
 
-def write_whole(path: str | os.PathLike[str], write: Callable[[BinaryIO], object], what: str = "the trace") -> None:
-    """Writes a temporary file next to `path` and then renames it. A pipe or a device is written directly.
+def write_whole(
+    path: str | os.PathLike[str], write: Callable[[BinaryIO], object], what: str = "the trace"
+) -> None:
+    """Writes a temporary file next to `path` and then renames it.
+
+    A pipe or a device is written directly.
 
     Parameters
     ----------
@@ -29,7 +33,8 @@ def write_whole(path: str | os.PathLike[str], write: Callable[[BinaryIO], object
             with Path(path).open("wb") as file:
                 write(file)
         else:
-            _replace(Path(os.path.realpath(path)), write)  # replace a symbolic link's target, not the link
+            # replace a symbolic link's target, not the link
+            _replace(Path(os.path.realpath(path)), write)
     except OSError as error:
         raise unwritable(what, path, error) from None
 

@@ -1,11 +1,13 @@
 """Arrays that are stored in little memory, and expanded only while somebody uses them.
 
-Most fields of a protocol are small numbers that few events record. In full they would take most of a trace's memory.
+Most fields of a protocol are small numbers that few events record. In full they would take most of
+a trace's memory.
 
-`Column.values` expands the array for as long as the caller holds it, so take it once, outside any loop. `Column.at`
-reads one cell without expanding anything.
+`Column.values` expands the array for as long as the caller holds it, so take it once, outside any
+loop. `Column.at` reads one cell without expanding anything.
 
-tracekit never changes a column, but its users may. When their code asks for an array, it is expanded for good.
+tracekit never changes a column, but its users may. When their code asks for an array, it is
+expanded for good.
 """
 
 from __future__ import annotations
@@ -28,29 +30,39 @@ MIN_PACKED = 1 << 18
 SPARSE = 4
 """Storing single cells with their indices pays if at most one in this many is needed."""
 MAX_EXPANSIONS = 32
-"""After this many expansions an array stays expanded, so that a loop over its cells takes linear time."""
+"""After this many expansions an array stays expanded, so that a loop over its cells takes linear
+time."""
 
 
 class Packed:
-    """An array that is stored in a narrower type, or by only some of its cells. Cells are read in the full type.
+    """An array that is stored in a narrower type, or by only some of its cells.
+
+    Cells are read in the full type.
 
     Parameters
     ----------
     length, dtype: those of the full array.
     cells: the values to store.
     rows: the increasing indices of `cells`, or None if they are the whole array.
-    fill: the value at all other indices. If it is None, a value holds until the next one, and `rows` starts with 0.
+    fill: the value at all other indices. If it is None, a value holds until the next one, and
+        `rows` starts with 0.
     """
 
     def __init__(
-        self, length: int, dtype: np.dtype[Any], cells: NDArray[Any], rows: NDArray[Any] | None, fill: int | None = 0
+        self,
+        length: int,
+        dtype: np.dtype[Any],
+        cells: NDArray[Any],
+        rows: NDArray[Any] | None,
+        fill: int | None = 0,
     ) -> None:
         self.length = length
         self.dtype = dtype
         self.cells = narrowed(cells)
         self.rows = rows
         self.fill = fill
-        self._rows = None if rows is None else rows.data  # `bisect` searches it much faster than NumPy would.
+        # `bisect` searches it much faster than NumPy would.
+        self._rows = None if rows is None else rows.data
         self._fill = dtype.type(fill or 0)
         self._expansions = 0
         self._latest: weakref.ref[NDArray[Any]] | None = None
@@ -76,7 +88,11 @@ class Packed:
         """Returns the full array, which is read-only and shared by all its current users. O(n)."""
         array = self._latest() if self._latest else None
         if array is None:
-            array = self.cells.astype(self.dtype) if self.rows is None else self._spread(self.rows, self.dtype)
+            array = (
+                self.cells.astype(self.dtype)
+                if self.rows is None
+                else self._spread(self.rows, self.dtype)
+            )
             array.flags.writeable = False  # A change would be lost without a word.
             self._latest = weakref.ref(array)
             self._expansions += 1
@@ -96,7 +112,10 @@ class Packed:
 
 
 def narrowed(values: NDArray[Any]) -> NDArray[Any]:
-    """Returns signed integers in the narrowest type that holds them, for storage only. Other arrays are unchanged."""
+    """Returns signed integers in the narrowest type that holds them, for storage only.
+
+    Other arrays are unchanged.
+    """
     if values.dtype.kind != "i":
         return values
     low = int(values.min(initial=0))
@@ -106,14 +125,20 @@ def narrowed(values: NDArray[Any]) -> NDArray[Any]:
 
 
 def indices(mask: NDArray[np.bool_]) -> NDArray[Any] | None:
-    """Returns where a mask is true, for `Packed.rows`. Returns None if that is too often for packing to pay."""
+    """Returns where a mask is true, for `Packed.rows`.
+
+    Returns None if that is too often for packing to pay.
+    """
     if np.count_nonzero(mask) * SPARSE > len(mask):
         return None
     return np.flatnonzero(mask).astype(np.int32 if len(mask) < 2**31 else np.int64)
 
 
 def in_runs(array: NDArray[Any]) -> NDArray[Any] | Packed:
-    """Packs a long array of integers that seldom change from one cell to the next. Returns others unchanged. O(n)."""
+    """Packs a long array of integers that seldom change from one cell to the next.
+
+    Returns others unchanged. O(n).
+    """
     starts = indices(np.append(True, array[1:] != array[:-1])) if len(array) >= MIN_PACKED else None
     return array if starts is None else Packed(len(array), array.dtype, array[starts], starts, None)
 
@@ -144,7 +169,8 @@ class packed_property(Generic[Array]):  # noqa: N801  # named like the decorator
 
 
 class Expanding(Generic[T]):
-    """An attribute, or a field of a dataclass, that may be given a `Packed` array, and is always read as a full one.
+    """An attribute, or a field of a dataclass, that may be given a `Packed` array, and is always
+    read as a full one.
 
     What was given is in the attribute of the same name with the prefix ``stored_``.
     """
@@ -160,15 +186,18 @@ class Expanding(Generic[T]):
 
     def __get__(self, instance: object, owner: type | None = None) -> T:
         if instance is None and not self._optional:
-            raise AttributeError(self._name)  # This tells `dataclass` that the field has no default.
+            # This tells `dataclass` that the field has no default.
+            raise AttributeError(self._name)
         return None if instance is None else full_array(instance, self._name)  # type: ignore[return-value]
 
 
 def full_array(instance: object, name: str) -> Any:
-    """Returns the array that is stored in an attribute, or None. Only the getter of a public attribute may call this.
+    """Returns the array that is stored in an attribute, or None.
 
-    If code outside tracekit has called the getter, a writable array takes the place of a packed or read-only one, so
-    that a change takes effect.
+    Only the getter of a public attribute may call this.
+
+    If code outside tracekit has called the getter, a writable array takes the place of a packed or
+    read-only one, so that a change takes effect.
     """
     stored = instance.__dict__[name]
     if type(stored) is Packed:
@@ -184,7 +213,10 @@ def full_array(instance: object, name: str) -> Any:
 
 
 def _is_tracekit(frame: FrameType) -> bool:
-    """Whether a frame runs tracekit's own code. `dataclasses.replace` reads fields on behalf of its caller."""
+    """Whether a frame runs tracekit's own code.
+
+    `dataclasses.replace` reads fields on behalf of its caller.
+    """
     while frame.f_globals.get("__name__") == "dataclasses" and frame.f_back:
         frame = frame.f_back
     return str(frame.f_globals.get("__name__")).startswith("tracekit.")

@@ -1,4 +1,6 @@
-"""The native file format: Parquet with the schema's columns, and the run's declarations as metadata."""
+"""The native file format: Parquet with the schema's columns, and the run's declarations as
+metadata.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,16 @@ from tracekit.errors import TracekitError
 from tracekit.trace.accounts import Account, Shape, accounts_from_json
 from tracekit.trace.arrow_types import as_field, as_strings, needs_conversion, schema_spelling
 from tracekit.trace.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
-from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
+from tracekit.trace.columns import (
+    AnyColumn,
+    Column,
+    ColumnReader,
+    ListColumn,
+    from_arrow,
+    is_list,
+    is_text,
+    supported,
+)
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.output import write_whole
@@ -27,7 +38,8 @@ from tracekit.trace.storage import RemotePath, as_path
 from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import VECTORS, NamedClocks
 
-if TYPE_CHECKING:  # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
+# Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
+if TYPE_CHECKING:
     import pyarrow.parquet as pq
 
     from tracekit.trace.row_groups import Reader, SharedFile
@@ -41,19 +53,23 @@ Progress = Callable[[int, int], None]
 
 
 def read_parquet(
-    path: str | os.PathLike[str], columns: Collection[str] | None = None, progress: Progress | None = None
+    path: str | os.PathLike[str],
+    columns: Collection[str] | None = None,
+    progress: Progress | None = None,
 ) -> Trace:
     """Reads a native trace, batch by batch, into arrays that are allocated once.
 
     Parameters
     ----------
-    columns: the columns to read in addition to the required ones, or None for all. Missing ones are ignored.
+    columns: the columns to read in addition to the required ones, or None for all. Missing ones are
+        ignored.
     progress: called with the number of rows read and the total, possibly from another thread.
 
     Raises
     ------
-    TracekitError: TK101 no such file, TK102 not Parquet, TK103 required column missing, TK104 wrong type, TK105
-        truncated or damaged, TK106 or TK107 bad metadata, TK108 written by a newer version.
+    TracekitError: TK101 no such file, TK102 not Parquet, TK103 required column missing, TK104 wrong
+        type, TK105 truncated or damaged, TK106 or TK107 bad metadata, TK108 written by a newer
+        version.
     """
     try:
         return _read(open_parquet(as_path(path)), str(as_path(path)), columns, progress)
@@ -75,16 +91,24 @@ def read_encoded_table(path: Path) -> pa.Table:
 
     with open_parquet(path) as file:
         table = _whole(file, str(path))
-        encoded = [cells for cells in table.columns if pa.types.is_dictionary(cells.type) and is_text(cells.type)]
+        encoded = [
+            cells
+            for cells in table.columns
+            if pa.types.is_dictionary(cells.type) and is_text(cells.type)
+        ]
         chunks = (chunk for cells in encoded for chunk in cells.chunks if len(chunk.dictionary))
-        most_bytes = sum(len(chunk) * pc.max(pc.binary_length(chunk.dictionary)).as_py() for chunk in chunks)
+        most_bytes = sum(
+            len(chunk) * pc.max(pc.binary_length(chunk.dictionary)).as_py() for chunk in chunks
+        )
         if most_bytes > installed() // 2:
             _limit_strings(file, str(path))
     return table
 
 
 def _limit_strings(file: SharedFile, place: str) -> None:
-    """Raises TracekitError TK114 unless the strings fit in memory once each row has a copy of its own."""
+    """Raises TracekitError TK114 unless the strings fit in memory once each row has a copy of its
+    own.
+    """
     import pyarrow.compute as pc
 
     from tracekit.trace.row_groups import TEXT_BATCH
@@ -96,11 +120,19 @@ def _limit_strings(file: SharedFile, place: str) -> None:
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
     if stored * file.metadata.num_rows <= room:
         return
-    names = [field.name for field in file.schema_arrow if pa.types.is_dictionary(field.type) and is_text(field.type)]
+    names = [
+        field.name
+        for field in file.schema_arrow
+        if pa.types.is_dictionary(field.type) and is_text(field.type)
+    ]
     try:
         for batch in file.iter_batches(TEXT_BATCH, columns=names) if names else ():
-            for column in (column for column in batch.columns if pa.types.is_dictionary(column.type)):
-                size += pc.sum(pc.binary_length(column.dictionary).take(column.indices), min_count=0).as_py()
+            for column in (
+                column for column in batch.columns if pa.types.is_dictionary(column.type)
+            ):
+                size += pc.sum(
+                    pc.binary_length(column.dictionary).take(column.indices), min_count=0
+                ).as_py()
             if size > room:
                 raise too_large(place, f"more than {room / 1e6:,.0f} MB of strings")
     except (pa.ArrowException, OSError) as error:
@@ -115,7 +147,13 @@ def _stored_bytes(file: SharedFile) -> int:
 
 def _whole(file: SharedFile, place: str) -> pa.Table:
     meta = file.metadata
-    if max(meta.num_rows * (BYTES_PER_EVENT + BYTES_PER_CELL * meta.num_columns), _stored_bytes(file)) > installed():
+    if (
+        max(
+            meta.num_rows * (BYTES_PER_EVENT + BYTES_PER_CELL * meta.num_columns),
+            _stored_bytes(file),
+        )
+        > installed()
+    ):
         raise too_large(place, f"{meta.num_rows:,} rows")
     try:
         table = file.read()
@@ -126,15 +164,25 @@ def _whole(file: SharedFile, place: str) -> pa.Table:
 
 
 def damaged(at: str, error: BaseException) -> TracekitError:
-    """Returns error TK105. Arrow reports a lack of memory as one of its own errors, so that is raised instead."""
+    """Returns error TK105.
+
+    Arrow reports a lack of memory as one of its own errors, so that is raised instead.
+    """
     if isinstance(error, MemoryError):
         raise error
     return TracekitError("TK105", "the Parquet file is damaged", at=at, found=_first_line(error))
 
 
 def from_table(table: pa.Table) -> Trace:
-    """Reads an Arrow table by the same rules as a file. O(n). Raises TracekitError like `read_parquet`."""
-    metadata = {b"tracekit.version": str(VERSION), b"tracekit.complete": "true", **(table.schema.metadata or {})}
+    """Reads an Arrow table by the same rules as a file.
+
+    O(n). Raises TracekitError like `read_parquet`.
+    """
+    metadata = {
+        b"tracekit.version": str(VERSION),
+        b"tracekit.complete": "true",
+        **(table.schema.metadata or {}),
+    }
     return from_rows(table.replace_schema_metadata(metadata), "table")
 
 
@@ -142,7 +190,9 @@ def from_rows(table: pa.Table, place: str) -> Trace:
     """Reads some rows of a file, which have its metadata, as if they were the whole file."""
     table = table if _has_own_types(table.schema) else _converted(table)
 
-    def read(names: list[str], processes: list[str], skipped: list[SetAside]) -> dict[str, AnyColumn]:
+    def read(
+        names: list[str], processes: list[str], skipped: list[SetAside]
+    ) -> dict[str, AnyColumn]:
         return {name: _from_array(name, table[name], processes, skipped, place) for name in names}
 
     return _assemble(table.schema, len(table), place, None, read, lambda: table["process"].chunks)
@@ -156,7 +206,9 @@ def _from_array(
         for chunk in array.chunks:
             clocks.add(chunk)
         return clocks.finish()
-    return from_arrow(array if supported(array.type) else as_strings(array), narrow=name == "vclock")
+    return from_arrow(
+        array if supported(array.type) else as_strings(array), narrow=name == "vclock"
+    )
 
 
 def _has_own_types(schema: pa.Schema) -> bool:
@@ -167,11 +219,16 @@ def _has_own_types(schema: pa.Schema) -> bool:
 def _converted(table: pa.Table) -> pa.Table:
     """Returns the table with the schema's names and types."""
     names = schema_spelling(table.column_names)
-    columns = [as_field(name, column.combine_chunks()) for name, column in zip(names, table.columns, strict=True)]
+    columns = [
+        as_field(name, column.combine_chunks())
+        for name, column in zip(names, table.columns, strict=True)
+    ]
     return pa.Table.from_arrays(columns, names, metadata=table.schema.metadata)
 
 
-def _read(file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None) -> Trace:
+def _read(
+    file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None
+) -> Trace:
     from tracekit.trace.row_groups import BATCH
 
     with file:
@@ -180,14 +237,21 @@ def _read(file: SharedFile, place: str, columns: Collection[str] | None, progres
             return from_rows(table.select(_wanted(table.column_names, columns, place)), place)
 
         def process_batches() -> Iterable[pa.Array]:
-            return (batch.column(0) for batch in file.iter_batches(batch_size=BATCH, columns=["process"]))
+            return (
+                batch.column(0)
+                for batch in file.iter_batches(batch_size=BATCH, columns=["process"])
+            )
 
         read = partial(_read_columns, file, place, progress)
-        return _assemble(file.schema_arrow, file.metadata.num_rows, place, columns, read, process_batches)
+        return _assemble(
+            file.schema_arrow, file.metadata.num_rows, place, columns, read, process_batches
+        )
 
 
 def _wanted(names: list[str], columns: Collection[str] | None, place: str) -> list[str]:
-    wanted = [name for name in names if columns is None or name in columns or name in (*REQUIRED, "seq")]
+    wanted = [
+        name for name in names if columns is None or name in columns or name in (*REQUIRED, "seq")
+    ]
     validate_columns(wanted, place)
     return wanted
 
@@ -202,16 +266,21 @@ def _assemble(
 ) -> Trace:
     """Builds the trace of a file or a table.
 
-    read: returns the columns with some names. It extends the components of the clocks, and the clocks that it skips.
+    read: returns the columns with some names. It extends the components of the clocks, and the
+        clocks that it skips.
     """
-    metadata = {k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()}
+    metadata = {
+        k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()
+    }
     inferred = _check_version(metadata, place)
     wanted = _wanted(schema.names, columns, place)
     processes = _processes(metadata, place)
     run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
     for name in (name for name in wanted if _are_named_clocks(name, schema.field(name).type)):
         _check_clocks_by_name(name, schema.field(name).type, place)
-        processes = processes or _in_order_of_appearance(process_batches() if "process" in wanted else ())
+        processes = processes or _in_order_of_appearance(
+            process_batches() if "process" in wanted else ()
+        )
     twice_named: list[SetAside] = []
     data = read(wanted, processes, twice_named)
     unsigned = _handle_unsigned(schema, data)
@@ -230,33 +299,52 @@ def _assemble(
     return replace(
         trace,
         set_aside=skipped_before(metadata) + unreadable + trace.set_aside,
-        accounts=(*accounts, account_of_rows(trace, rows, len(trace), "a table" if place == "table" else "parquet")),
+        accounts=(
+            *accounts,
+            account_of_rows(trace, rows, len(trace), "a table" if place == "table" else "parquet"),
+        ),
     )
 
 
 def account_of_rows(trace: Trace, total: int, used: int, reader: str) -> Account:
-    """Returns the account of a table from which a trace was assembled. Each reason to skip a row is a shape."""
+    """Returns the account of a table from which a trace was assembled.
+
+    Each reason to skip a row is a shape.
+    """
     source = Path(trace.path or "table").name
     skipped = trace.set_aside
     places = {entry.reason: entry.place for entry in reversed(skipped.first)}
     counts = {reason: skipped.counts[reason] for reason in ROW_REASONS if reason in skipped.counts}
     if lost := total - used - sum(counts.values()):
         counts["rows that produced no event"] = lost
-    shapes = (Shape(reason, places.get(reason, source), number, (ANY_FIELD,)) for reason, number in counts.items())
-    return Account(source, reader, "row", total, used, 0, tuple(sorted(shapes, key=lambda shape: shape.count)))
+    shapes = (
+        Shape(reason, places.get(reason, source), number, (ANY_FIELD,))
+        for reason, number in counts.items()
+    )
+    return Account(
+        source, reader, "row", total, used, 0, tuple(sorted(shapes, key=lambda shape: shape.count))
+    )
 
 
 def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAsides]:
-    """Returns the accounts of the input from which the file was converted. A damaged entry counts as skipped."""
+    """Returns the accounts of the input from which the file was converted.
+
+    A damaged entry counts as skipped.
+    """
     text = metadata.get("tracekit.accounts", "[]")
     try:
         return accounts_from_json(json.loads(text)), SetAsides()
     except (ValueError, RecursionError):
-        return (), SetAsides.of([SetAside("metadata tracekit.accounts", "the entry cannot be read", text[:120])])
+        return (), SetAsides.of(
+            [SetAside("metadata tracekit.accounts", "the entry cannot be read", text[:120])]
+        )
 
 
 def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
-    """Opens a file. dictionaries: keep strings dictionary-encoded. Raises TracekitError like `read_parquet`."""
+    """Opens a file. dictionaries: keep strings dictionary-encoded.
+
+    Raises TracekitError like `read_parquet`.
+    """
     import pyarrow.parquet as pq
 
     from tracekit.trace.row_groups import SharedFile
@@ -291,14 +379,21 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
             "the file is truncated",
             at=str(path),
             found=f"{size:,} bytes without the closing {MAGIC!r}",
-            help="the writer probably stopped before closing the file, and Parquet cannot be read without its footer",
+            help=(
+                "the writer probably stopped before closing the file, and Parquet cannot be read "
+                "without its footer"
+            ),
         )
     try:
         source = _source(path) if in_memory is None else pa.BufferReader(in_memory)
         with pq.ParquetFile(source) as file:
             limit_columns(file.metadata.num_columns, str(path))
-            _validate_chunks(_source(path) if in_memory is None else pa.BufferReader(in_memory), file.metadata)
-            texts = [field.name for field in file.schema_arrow if dictionaries and is_text(field.type)]
+            _validate_chunks(
+                _source(path) if in_memory is None else pa.BufferReader(in_memory), file.metadata
+            )
+            texts = [
+                field.name for field in file.schema_arrow if dictionaries and is_text(field.type)
+            ]
             encoded = sorted(set(texts) - _delta_encoded(file.metadata))
         return SharedFile(source, read_dictionary=encoded, page_checksum_verification=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
@@ -306,20 +401,28 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
 
 
 def _source(path: Path) -> pa.NativeFile:
-    return pa.PythonFile(path.open("rb"), "r") if isinstance(path, RemotePath) else pa.OSFile(os.fspath(path))
+    return (
+        pa.PythonFile(path.open("rb"), "r")
+        if isinstance(path, RemotePath)
+        else pa.OSFile(os.fspath(path))
+    )
 
 
 def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
     """Raises Arrow's errors if the footer describes a column chunk wrongly. Closes the source.
 
-    pyarrow aborts the process when such a chunk is looked at, but reports it properly when it plans a read. So a read
-    of everything is planned on a closed file, where it ends before the first byte.
+    pyarrow aborts the process when such a chunk is looked at, but reports it properly when it plans
+    a read. So a read of everything is planned on a closed file, where it ends before the first
+    byte.
     """
     import pyarrow.parquet as pq
 
     planner = pq.ParquetFile(source, metadata=meta, pre_buffer=True)
     source.close()
-    if any(meta.row_group(group).num_columns != meta.num_columns for group in range(meta.num_row_groups)):
+    if any(
+        meta.row_group(group).num_columns != meta.num_columns
+        for group in range(meta.num_row_groups)
+    ):
         raise pa.ArrowInvalid("a row group's columns differ from the file's")
     with suppress(pa.ArrowInvalid):  # The file is closed. Damage is an OSError.
         planner.read(use_threads=False)
@@ -328,7 +431,9 @@ def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
         for chunk, kind in zip(map(group.column, range(meta.num_columns)), types, strict=True):
             name = chunk.path_in_schema
             if chunk.physical_type != kind:  # Its statistics would abort the process.
-                raise pa.ArrowInvalid(f"column {name} has a different type in a row group than in the file")
+                raise pa.ArrowInvalid(
+                    f"column {name} has a different type in a row group than in the file"
+                )
             if chunk.num_values < 0:
                 raise pa.ArrowInvalid(f"column {name} has a negative number of values")
 
@@ -337,7 +442,11 @@ def _delta_encoded(meta: pq.FileMetaData) -> set[str]:
     """Returns the columns that Arrow cannot read as dictionaries."""
     groups = [meta.row_group(group) for group in range(meta.num_row_groups)]
     chunks = (group.column(leaf) for group in groups for leaf in range(meta.num_columns))
-    return {chunk.path_in_schema for chunk in chunks if any(name.startswith("DELTA") for name in chunk.encodings)}
+    return {
+        chunk.path_in_schema
+        for chunk in chunks
+        if any(name.startswith("DELTA") for name in chunk.encodings)
+    }
 
 
 def _first_line(error: BaseException) -> str:
@@ -382,18 +491,25 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
 
 
 def skipped_before(metadata: dict[str, str]) -> SetAsides:
-    """Returns what was skipped before the file was written. A damaged entry itself counts as skipped."""
+    """Returns what was skipped before the file was written.
+
+    A damaged entry itself counts as skipped.
+    """
     text = metadata.get("tracekit.set_aside")
     if not text:
         return SetAsides()
     try:
         raw = json.loads(text)
         first = tuple(SetAside(**entry) for entry in raw["first"])
-        if not all(isinstance(value, str | None) for entry in raw["first"] for value in entry.values()):
+        if not all(
+            isinstance(value, str | None) for entry in raw["first"] for value in entry.values()
+        ):
             raise TypeError
         return SetAsides({str(k): int(v) for k, v in raw["counts"].items()}, first)
     except (ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError):
-        return SetAsides.of([SetAside("metadata tracekit.set_aside", "the entry cannot be read", text[:120])])
+        return SetAsides.of(
+            [SetAside("metadata tracekit.set_aside", "the entry cannot be read", text[:120])]
+        )
 
 
 def _read_columns(
@@ -409,7 +525,11 @@ def _read_columns(
     rows = file.metadata.num_rows
     schema = file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
-    if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(map(sum, filter(None, members.values()))) > installed():
+    if (
+        rows * (BYTES_PER_EVENT + 8 * len(names))
+        + 4 * sum(map(sum, filter(None, members.values())))
+        > installed()
+    ):
         raise too_large(place, f"{rows:,} events")
     if len(names) == len(schema) and (stored := _stored_bytes(file)) > installed():
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
@@ -420,7 +540,9 @@ def _read_columns(
         if _are_named_clocks(name, kind):
             return NamedClocks(processes, skipped, place)
         most = None if bounds is None else sum(bounds)
-        return ColumnReader(kind if supported(kind) else pa.string(), rows, most, narrow=name == "vclock")
+        return ColumnReader(
+            kind if supported(kind) else pa.string(), rows, most, narrow=name == "vclock"
+        )
 
     try:
         return read_columns(file, new_reader, members, progress)
@@ -439,18 +561,26 @@ def _in_order_of_appearance(batches: Iterable[pa.Array]) -> list[str]:
 
 
 def _check_clocks_by_name(name: str, kind: pa.DataType, place: str) -> None:
-    types = [kind.item_type] if pa.types.is_map(kind) else [kind.field(i).type for i in range(kind.num_fields)]
+    types = (
+        [kind.item_type]
+        if pa.types.is_map(kind)
+        else [kind.field(i).type for i in range(kind.num_fields)]
+    )
     if any(not (pa.types.is_integer(t) or pa.types.is_null(t)) for t in types):
         raise TracekitError(
-            "TK104", f"column {name} has the wrong type", at=place, found=str(kind)[:200], want="numbers by process"
+            "TK104",
+            f"column {name} has the wrong type",
+            at=place,
+            found=str(kind)[:200],
+            want="numbers by process",
         )
 
 
 def _handle_unsigned(schema: pa.Schema, data: dict[str, AnyColumn]) -> list[str]:
     """Handles unsigned values of 2^63 and above, which have become negative in `data`.
 
-    Returns the columns that have such values and must be integers. The others (message ids, unknown fields, members of
-    lists) are converted to strings in place, so that no digit of an id is lost.
+    Returns the columns that have such values and must be integers. The others (message ids, unknown
+    fields, members of lists) are converted to strings in place, so that no digit of an id is lost.
     """
     overflowing = []
     for name, column in data.items():
@@ -480,7 +610,9 @@ def _exact(kind: pa.DataType, column: Column) -> Column:
     return texts
 
 
-def _exact_members(kind: pa.DataType, items: Column | Mapping[str, Column]) -> Column | Mapping[str, Column]:
+def _exact_members(
+    kind: pa.DataType, items: Column | Mapping[str, Column]
+) -> Column | Mapping[str, Column]:
     if isinstance(items, Column):
         return _exact(kind, items)
     return {name: _exact(kind.field(name).type, column) for name, column in items.items()}
@@ -502,9 +634,13 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
 def to_table(trace: Trace) -> pa.Table:
     """Returns the trace as the Arrow table, with metadata, that a native file holds."""
     arrays: dict[str, Any] = {
-        "process": pa.DictionaryArray.from_arrays(pa.array(trace.process), pa.array(trace.processes, pa.string())),
+        "process": pa.DictionaryArray.from_arrays(
+            pa.array(trace.process), pa.array(trace.processes, pa.string())
+        ),
         "seq": pa.array(trace.seq),
-        "kind": pa.DictionaryArray.from_arrays(pa.array(trace.kind), pa.array([k.label for k in Kind], pa.string())),
+        "kind": pa.DictionaryArray.from_arrays(
+            pa.array(trace.kind), pa.array([k.label for k in Kind], pa.string())
+        ),
     }
     arrays.update((name, column.to_arrow()) for name, column in trace.columns.items())
     return pa.table(arrays).replace_schema_metadata(metadata_of(trace))

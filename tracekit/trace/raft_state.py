@@ -1,4 +1,6 @@
-"""Turns two successive states of a Raft server into the event between them, for `Recorder.raft_state`."""
+"""Turns two successive states of a Raft server into the event between them, for
+`Recorder.raft_state`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ from tracekit.trace.command_digests import digest_command
 
 ROLES = ("follower", "pre-candidate", "candidate", "leader", "learner")
 _ROLE_BY_LETTERS = {role.replace("-", ""): role for role in ROLES}
-_PAIRS = "log must hold (term, command) pairs, such as [(entry.term, entry.command) for entry in entries]"
+_PAIRS = (
+    "log must hold (term, command) pairs, such as [(entry.term, "
+    "entry.command) for entry in entries]"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +30,8 @@ class Log:
     Attributes
     ----------
     snapshot_term: the term of the entry before `first_index`, if it is known.
-    pairs: the caller's terms and commands. They are kept so that each command is digested only once.
+    pairs: the caller's terms and commands. They are kept so that each command is digested only
+        once.
     entries: the same terms, with digests.
     """
 
@@ -48,7 +54,9 @@ class RaftState:
     log: Log
 
 
-def read_fields(term: int, vote: object, role: object, commit: int, voters: Iterable[object] | None) -> dict[str, Any]:
+def read_fields(
+    term: int, vote: object, role: object, commit: int, voters: Iterable[object] | None
+) -> dict[str, Any]:
     """Validates the caller's values, and returns them as fields."""
     fields: dict[str, Any] = {
         "raft.term": _read_number("term", term),
@@ -63,7 +71,9 @@ def read_fields(term: int, vote: object, role: object, commit: int, voters: Iter
     return fields
 
 
-def read_log(log: Iterable[Any], first_index: int, snapshot_term: int | None, previous: RaftState | None) -> Log:
+def read_log(
+    log: Iterable[Any], first_index: int, snapshot_term: int | None, previous: RaftState | None
+) -> Log:
     """Copies the caller's log, and digests the commands that the previous state does not have."""
     first_index = _read_number("first_index", first_index, minimum=1)
     if snapshot_term is not None:
@@ -76,7 +86,8 @@ def read_log(log: Iterable[Any], first_index: int, snapshot_term: int | None, pr
     entries = []
     if previous is not None and first_index >= previous.log.first_index:
         compacted = first_index - previous.log.first_index
-        with suppress(ValueError, TypeError):  # Some commands, such as arrays, can be compared only by their digests.
+        # Some commands, such as arrays, can be compared only by their digests.
+        with suppress(ValueError, TypeError):
             unchanged = _count_common(previous.log.pairs[compacted:], pairs)
             entries = previous.log.entries[compacted : compacted + unchanged]
     for position in range(len(entries), len(pairs)):
@@ -85,7 +96,9 @@ def read_log(log: Iterable[Any], first_index: int, snapshot_term: int | None, pr
 
 
 def describe_change(old: RaftState | None, new: RaftState) -> tuple[str, dict[str, Any]] | None:
-    """Returns the name and the fields of the event between two states, or None if nothing changed."""
+    """Returns the name and the fields of the event between two states, or None if nothing
+    changed.
+    """
     fields = new.fields | _describe_end(new.log) | {"raft.observed": True}
     if old is None:
         return "raft.init", fields | _describe_whole(new.log)
@@ -101,13 +114,17 @@ def _read_number(what: str, value: Any, minimum: int = 0) -> int:
     except TypeError:
         raise TypeError(f"{what} must be an integer, not {reprlib.repr(value)}") from None
     if number < minimum:
-        raise ValueError(f"{what} must be at least {minimum}, not {number}; terms and log indexes count from 1")
+        raise ValueError(
+            f"{what} must be at least {minimum}, not {number}; terms and log indexes count from 1"
+        )
     return number
 
 
 def _read_name(what: str, value: object) -> str:
     if isinstance(value, bool) or not isinstance(value, str | int):
-        raise TypeError(f"{what} must be the process name of a server's recorder, not {reprlib.repr(value)}")
+        raise TypeError(
+            f"{what} must be the process name of a server's recorder, not {reprlib.repr(value)}"
+        )
     return str(value)
 
 
@@ -117,7 +134,9 @@ def _read_role(role: object) -> str:
         letters = re.sub(r"[-_ ]", "", str(spelling).lower())
         if letters in _ROLE_BY_LETTERS:
             return _ROLE_BY_LETTERS[letters]
-    raise ValueError(f"role must be one of {', '.join(ROLES)}, or an enum member with such a name, not {role!r}")
+    raise ValueError(
+        f"role must be one of {', '.join(ROLES)}, or an enum member with such a name, not {role!r}"
+    )
 
 
 def _read_entry(index: int, pair: tuple[Any, ...]) -> tuple[int, str]:
@@ -127,7 +146,9 @@ def _read_entry(index: int, pair: tuple[Any, ...]) -> tuple[int, str]:
     try:
         return term, digest_command(pair[1])
     except TypeError as error:
-        raise TypeError(f"cannot digest the command of entry {index} ({error}); pass its serialized form") from None
+        raise TypeError(
+            f"cannot digest the command of entry {index} ({error}); pass its serialized form"
+        ) from None
 
 
 def _count_common(old: list[Any], new: list[Any]) -> int:

@@ -1,4 +1,7 @@
-"""Instruments a program. The recorder keeps the clocks, and writes each event before its call returns."""
+"""Instruments a program.
+
+The recorder keeps the clocks, and writes each event before its call returns.
+"""
 
 from __future__ import annotations
 
@@ -29,16 +32,32 @@ from tracekit.trace.schema import NEMESIS, VERSION, Kind
 Fields = Mapping[str, Any] | None
 
 RESERVED = frozenset(
-    ("process", "seq", "kind", "name", "time_ns", "lamport", "vclock", "message", "peer", "op", "f", "key", "value")
+    (
+        "process",
+        "seq",
+        "kind",
+        "name",
+        "time_ns",
+        "lamport",
+        "vclock",
+        "message",
+        "peer",
+        "op",
+        "f",
+        "key",
+        "value",
+    )
 )
 """The columns that the recorder fills in itself. `fields` may contain any others."""
 
 
 class Recorder:
-    """Records the events of one process as JSON Lines, each with one write(2) before the call returns.
+    """Records the events of one process as JSON Lines, each with one write(2) before the call
+    returns.
 
-    Killing the process loses nothing that another process could have seen. When a recorder reopens its file, it
-    continues with a restart event. ``tracekit convert`` joins the files of all processes into one trace.
+    Killing the process loses nothing that another process could have seen. When a recorder reopens
+    its file, it continues with a restart event. ``tracekit convert`` joins the files of all
+    processes into one trace.
 
     >>> from tracekit import Recorder
     >>> with Recorder("n1.jsonl", "n1") as n1, Recorder("n2.jsonl", "n2") as n2:
@@ -54,21 +73,23 @@ class Recorder:
     process: the name of the process. It must be unique in the run, and the same after a restart.
     run: what the run declares. It is written at the start of a new file.
     time_ns: the process's physical clock.
-    restarts: whether to record a restart if the file exists. If false, the caller records what happened, with
-        `restart`, or with `crash` for a process that it saw die.
+    restarts: whether to record a restart if the file exists. If false, the caller records what
+        happened, with `restart`, or with `crash` for a process that it saw die.
 
-    Any thread or coroutine may call a recorder, and calls wait only for the file. A forked child, or one that receives
-    the recorder by pickling, writes its own file ``n1.PID.jsonl`` as the process ``n1.PID``, with new clocks. A
-    recorder for the pseudo-process `nemesis` records faults, without clocks.
+    Any thread or coroutine may call a recorder, and calls wait only for the file. A forked child,
+    or one that receives the recorder by pickling, writes its own file ``n1.PID.jsonl`` as the
+    process ``n1.PID``, with new clocks. A recorder for the pseudo-process `nemesis` records faults,
+    without clocks.
 
-    A method that raises records nothing. It raises TypeError for a field that JSON cannot hold, ValueError for a
-    reserved field or a closed recorder, and OSError if the file cannot be written.
+    A method that raises records nothing. It raises TypeError for a field that JSON cannot hold,
+    ValueError for a reserved field or a closed recorder, and OSError if the file cannot be written.
 
     Memory is O(processes + open operations), plus the log that `raft_state` saw last.
 
     Raises
     ------
-    TracekitError: TK110 if the file is not this process's log, TK111 if another recorder is writing it.
+    TracekitError: TK110 if the file is not this process's log, TK111 if another recorder is writing
+        it.
     """
 
     def __init__(
@@ -92,7 +113,8 @@ class Recorder:
         _LIVE.add(self)
 
     def _reset(self) -> None:
-        # The lock is reentrant, so a signal handler that records gets an error instead of a deadlock.
+        # The lock is reentrant, so a signal handler that records gets an error instead of a
+        # deadlock.
         self._lock = threading.RLock()
         self._busy = False
         self._closed = False
@@ -106,30 +128,44 @@ class Recorder:
         return self
 
     def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
     ) -> None:
         self.close(complete=kind is None)
 
     @property
     def events(self) -> int:
-        """The number of events in all incarnations of the process, which is the next sequence number."""
+        """The number of events in all incarnations of the process, which is the next sequence
+        number.
+        """
         return self._state.seq
 
     def event(self, name: str | None = None, fields: Fields = None) -> str:
         """Records an internal event, and returns its name, such as ``n1:40``."""
-        seq, _ = self._record(Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL, name, {}, fields)
+        seq, _ = self._record(
+            Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL, name, {}, fields
+        )
         return f"{self.process}:{seq}"
 
     def crash(self, name: str | None = None, fields: Fields = None) -> None:
-        """Records that the process stopped. Use it for simulated processes, or from a supervisor of real ones."""
+        """Records that the process stopped.
+
+        Use it for simulated processes, or from a supervisor of real ones.
+        """
         self._record(Kind.CRASH, name, {}, fields)
 
     def restart(self, name: str | None = None, fields: Fields = None) -> None:
-        """Records that the process came back. A recorder does this by itself when it reopens its file."""
+        """Records that the process came back.
+
+        A recorder does this by itself when it reopens its file.
+        """
         self._record(Kind.RESTART, name, {}, fields)
 
     def send(self, name: str | None = None, *, to: str | None = None, fields: Fields = None) -> str:
-        """Records a send, and returns the context that the message must carry to `receive`, as printable ASCII.
+        """Records a send, and returns the context that the message must carry to `receive`, as
+        printable ASCII.
 
         Call it before the message leaves. For a send with several receivers, leave `to` as None.
         """
@@ -137,33 +173,49 @@ class Recorder:
         assert context is not None, "a send has a context"
         return context.text()
 
-    def receive(self, context: str | bytes | None, name: str | None = None, *, fields: Fields = None) -> str | None:
-        """Records that a message arrived, merges the sender's clocks, and returns the sender's name.
+    def receive(
+        self, context: str | bytes | None, name: str | None = None, *, fields: Fields = None
+    ) -> str | None:
+        """Records that a message arrived, merges the sender's clocks, and returns the sender's
+        name.
 
-        A bad context never raises. The receive is then recorded without its send, `recorder.context` says why, and the
-        result is None.
+        A bad context never raises. The receive is then recorded without its send,
+        `recorder.context` says why, and the result is None.
         """
         _, learned = self._record(Kind.RECEIVE, name, {}, fields, parse_context(context))
         return None if learned is None else learned.process
 
     def inject(
-        self, headers: dict[str, str], name: str | None = None, *, to: str | None = None, fields: Fields = None
+        self,
+        headers: dict[str, str],
+        name: str | None = None,
+        *,
+        to: str | None = None,
+        fields: Fields = None,
     ) -> dict[str, str]:
-        """Records a send, adds its context to the headers under ``tracekit``, and returns the headers."""
+        """Records a send, adds its context to the headers under ``tracekit``, and returns the
+        headers.
+        """
         headers[HEADER] = self.send(name, to=to, fields=fields)
         return headers
 
-    def extract(self, headers: Any, name: str | None = None, *, fields: Fields = None) -> str | None:
+    def extract(
+        self, headers: Any, name: str | None = None, *, fields: Fields = None
+    ) -> str | None:
         """Does what `receive` does, taking the context from a message's headers.
 
         headers: a mapping or pairs, of strings or bytes. Names are case-insensitive, as in HTTP.
         """
         return self.receive(header_of(headers), name, fields=fields)
 
-    def invoke(self, f: str, key: str | int | None = None, value: Any = None, *, fields: Fields = None) -> int:
-        """Records the start of a client's operation, and returns its number for `ok`, `fail` or `info`.
+    def invoke(
+        self, f: str, key: str | int | None = None, value: Any = None, *, fields: Fields = None
+    ) -> int:
+        """Records the start of a client's operation, and returns its number for `ok`, `fail` or
+        `info`.
 
-        The arguments are those of the schema, as in ``invoke("write", "x", 3)``. `value` may be any JSON value.
+        The arguments are those of the schema, as in ``invoke("write", "x", 3)``. `value` may be any
+        JSON value.
         """
         named = {"f": f, "key": key}
         op, _ = self._record(Kind.INVOKE, None, {**named, "value": value}, fields)
@@ -179,7 +231,9 @@ class Recorder:
         self._complete(Kind.FAIL, op, value, fields)
 
     def info(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
-        """Records that the operation's outcome is unknown, as after a timeout or a lost connection."""
+        """Records that the operation's outcome is unknown, as after a timeout or a lost
+        connection.
+        """
         self._complete(Kind.INFO, op, value, fields)
 
     def raft_state(
@@ -194,24 +248,30 @@ class Recorder:
         snapshot_term: int | None = None,
         voters: Iterable[str | int] | None = None,
     ) -> None:
-        """Records a Raft server's state as one event if it changed, with only the log entries that changed.
+        """Records a Raft server's state as one event if it changed, with only the log entries that
+        changed.
 
-        Call it at startup and after every handler of a message, timer or request, while you hold the server's lock.
-        If responses leave before the call and messages are not recorded, the quorum checks may be UNKNOWN. Do not poll:
-        a vote that no call sees looks like a vote that was never cast. Each call compares the whole log.
+        Call it at startup and after every handler of a message, timer or request, while you hold
+        the server's lock. If responses leave before the call and messages are not recorded, the
+        quorum checks may be UNKNOWN. Do not poll: a vote that no call sees looks like a vote that
+        was never cast. Each call compares the whole log.
 
         Parameters
         ----------
         term: the current term.
-        vote: the process name of the server that it voted for in this term. None or -1 means no vote.
-        role: follower, pre-candidate, candidate, leader or learner, in any case, or an enum member with such a name.
+        vote: the process name of the server that it voted for in this term. None or -1 means no
+            vote.
+        role: follower, pre-candidate, candidate, leader or learner, in any case, or an enum member
+            with such a name.
         commit: the index of the last committed entry, counting from 1; 0 if there is none.
-        log: the entries as (term, command) pairs, without any placeholder for index 0. A command may be anything that
-            can be pickled. It is digested when it first appears, so later changes inside that object are not seen.
+        log: the entries as (term, command) pairs, without any placeholder for index 0. A command
+            may be anything that can be pickled. It is digested when it first appears, so later
+            changes inside that object are not seen.
         first_index: the index of the first entry in `log`, if earlier ones are compacted.
-        snapshot_term: the term of the last compacted entry. Checking votes needs it if `log` is empty.
-        voters: the process names of the voting members. Pass them if the members change, and add a call just before
-            each change. Joint consensus is not supported.
+        snapshot_term: the term of the last compacted entry. Checking votes needs it if `log` is
+            empty.
+        voters: the process names of the voting members. Pass them if the members change, and add a
+            call just before each change. Joint consensus is not supported.
 
         Raises
         ------
@@ -249,14 +309,24 @@ class Recorder:
         self._operations.pop(op, None)
 
     def _record(
-        self, kind: Kind, name: str | None, own: dict[str, Any], fields: Fields, carried: Context | str | None = None
+        self,
+        kind: Kind,
+        name: str | None,
+        own: dict[str, Any],
+        fields: Fields,
+        carried: Context | str | None = None,
     ) -> tuple[int, Context | None]:
-        """Writes one event, and only then updates the state. Returns its seq and its message's context."""
+        """Writes one event, and only then updates the state.
+
+        Returns its seq and its message's context.
+        """
         if fields and (filled := RESERVED & fields.keys()):
             raise ValueError(f"the recorder itself fills in {', '.join(sorted(filled))}")
         with self._lock:
             if self._busy:
-                raise RuntimeError("a signal handler interrupted the recorder; do not record from signal handlers")
+                raise RuntimeError(
+                    "a signal handler interrupted the recorder; do not record from signal handlers"
+                )
             try:
                 self._busy = True
                 if self._closed:
@@ -276,15 +346,26 @@ class Recorder:
                 self._busy = False
 
     def _next(
-        self, kind: Kind, name: str | None, own: dict[str, Any], fields: Fields, carried: Context | str | None = None
+        self,
+        kind: Kind,
+        name: str | None,
+        own: dict[str, Any],
+        fields: Fields,
+        carried: Context | str | None = None,
     ) -> tuple[bytes, ClockState, Context | None]:
-        """Returns the next event's line, the state after it, and the context of the message it sends or receives."""
+        """Returns the next event's line, the state after it, and the context of the message it
+        sends or receives.
+        """
         seq = self._state.seq
         if isinstance(carried, Context) and carried.vclock.get(self.process, 0) > seq:
             carried = f"it knows more events of {self.process} than there are"
         context = carried if isinstance(carried, Context) else None
         if kind is Kind.RECEIVE:
-            own = {"message": context.message, "peer": context.process} if context else {"recorder.context": carried}
+            own = (
+                {"message": context.message, "peer": context.process}
+                if context
+                else {"recorder.context": carried}
+            )
         row: dict[str, Any] = {"process": self.process, "seq": seq, "kind": kind.label}
         if name is not None:
             row["name"] = name
@@ -305,7 +386,10 @@ class Recorder:
         return _json(row | dict(fields or {})) + b"\n", after, context
 
     def _open(self) -> None:
-        """Opens the file and recovers the state from its end. After a failed write, recovers from the open file."""
+        """Opens the file and recovers the state from its end.
+
+        After a failed write, recovers from the open file.
+        """
         again = self._file >= 0
         if not again:
             self._file = os.open(self.path, os.O_RDWR | os.O_APPEND | os.O_CREAT | O_BINARY, 0o666)
@@ -314,12 +398,17 @@ class Recorder:
                 lock(self._file, self.path)
             state, torn = recover_state(self._file, self.path, self.process)
             if state is None:
-                about = {"tracekit.version": VERSION, "tracekit.run": json.loads(self._run.to_json())}
+                about = {
+                    "tracekit.version": VERSION,
+                    "tracekit.run": json.loads(self._run.to_json()),
+                }
                 self._write(_json(about) + b"\n")
             start = b"" if torn is None else b"\n"
             self._state = state or ClockState()
             if state is not None and not again and self._restarts and self.process != NEMESIS:
-                line, after, _ = self._next(Kind.RESTART, None, {"recorder.torn": torn or None}, None)
+                line, after, _ = self._next(
+                    Kind.RESTART, None, {"recorder.torn": torn or None}, None
+                )
                 self._write(start + line)
                 self._state = after
             elif start:
@@ -334,7 +423,8 @@ class Recorder:
     def _write(self, data: bytes) -> None:
         written = os.write(self._file, data)
         if written != len(data):
-            with suppress(OSError):  # remove the partial line; if that fails, readers see it as torn
+            # remove the partial line; if that fails, readers see it as torn
+            with suppress(OSError):
                 os.ftruncate(self._file, os.fstat(self._file).st_size - written)
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(self.path))
 
@@ -342,7 +432,10 @@ class Recorder:
         return _child, (self.path, self.process, self._run, self._time_ns)
 
     def _become_child(self) -> None:
-        """Closes the parent's file in a forked child. The child opens its own when it first records."""
+        """Closes the parent's file in a forked child.
+
+        The child opens its own when it first records.
+        """
         closed = self._closed
         file = self._file
         self.path, self.process = _of_child(self.path, self.process)
@@ -366,16 +459,24 @@ def _json(row: dict[str, Any]) -> bytes:
         line = orjson.dumps(row)
         return line if b"null" not in line else orjson.dumps(_finite(row))
     except TypeError:
-        # For integers beyond 64 bits and invalid Unicode. A reader skips such a field, but keeps the event.
+        # For integers beyond 64 bits and invalid Unicode. A reader skips such a field, but keeps
+        # the event.
         return json.dumps(_finite(row), ensure_ascii=False).encode("utf-8", "replace")
 
 
 def _finite(value: Any) -> Any:
-    """Replaces NaN and infinities by strings. JSON has no numbers for them, and orjson would write null."""
+    """Replaces NaN and infinities by strings.
+
+    JSON has no numbers for them, and orjson would write null.
+    """
     if isinstance(value, float):
         return value if isfinite(value) else json.dumps(value)
     if dataclasses.is_dataclass(value):
-        value = {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if not f.name.startswith("_")}
+        value = {
+            f.name: getattr(value, f.name)
+            for f in dataclasses.fields(value)
+            if not f.name.startswith("_")
+        }
     if isinstance(value, Mapping):
         return {name: _finite(member) for name, member in value.items()}
     return [_finite(member) for member in value] if isinstance(value, list | tuple) else value

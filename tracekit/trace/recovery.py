@@ -36,7 +36,10 @@ class ClockState:
     vclock: Mapping[str, int] = field(default_factory=dict)
 
     def next(self, process: str, learned: Context | None) -> ClockState:
-        """Returns the state after one more event. `learned` is the context of the message that it receives, if any."""
+        """Returns the state after one more event.
+
+        `learned` is the context of the message that it receives, if any.
+        """
         vclock = dict(self.vclock)
         lamport = self.lamport
         if learned is not None:
@@ -49,7 +52,9 @@ class ClockState:
 
 
 def lock(file: int, path: Path) -> None:
-    """Keeps other recorders from using the file. The lock ends with the process, even if that crashes.
+    """Keeps other recorders from using the file.
+
+    The lock ends with the process, even if that crashes.
 
     Raises
     ------
@@ -60,15 +65,19 @@ def lock(file: int, path: Path) -> None:
             "TK111",
             "another recorder is writing to this file",
             at=str(path),
-            help="give each process its own file, and check that this process's previous incarnation has exited",
+            help=(
+                "give each process its own file, and check that this process's previous "
+                "incarnation has exited"
+            ),
         )
 
 
 def recover_state(file: int, path: Path, process: str) -> tuple[ClockState | None, bool | None]:
     """Returns the state in which the file leaves the process, and whether its last line is torn.
 
-    The state is None if nothing was ever recorded. The flag is None if the file ends with a line feed, and false if its
-    unterminated last line is a whole event. The file is read backwards, so its length does not matter.
+    The state is None if nothing was ever recorded. The flag is None if the file ends with a line
+    feed, and false if its unterminated last line is a whole event. The file is read backwards, so
+    its length does not matter.
 
     Raises
     ------
@@ -78,7 +87,9 @@ def recover_state(file: int, path: Path, process: str) -> tuple[ClockState | Non
     head = _read(file, 0, STEP)
     if not head.startswith(METADATA[: len(head)]):
         found = head.split(b"\n")[0][:80].decode("utf-8", "replace")
-        raise _foreign_file(path, f"first line: {found}", "an empty file, or one that a recorder created")
+        raise _foreign_file(
+            path, f"first line: {found}", "an empty file, or one that a recorder created"
+        )
     if b"\n" not in head and size < STEP:
         os.ftruncate(file, 0)  # the header itself is torn, so nothing was recorded
         return None, None
@@ -117,10 +128,19 @@ def _event(line: bytes) -> dict[str, Any] | None:
 def _state_after(row: dict[str, Any], path: Path, process: str) -> ClockState:
     if row.get("process") != process:
         raise _foreign_file(path, f"events of {row.get('process')}", f"events of {process}")
-    seq, lamport, vclock = (row.get(name, empty) for name, empty in (("seq", None), ("lamport", 0), ("vclock", {})))
+    seq, lamport, vclock = (
+        row.get(name, empty) for name, empty in (("seq", None), ("lamport", 0), ("vclock", {}))
+    )
     clocked = process == NEMESIS or ("lamport" in row and "vclock" in row)
-    if type(seq) is not int or type(lamport) is not int or not isinstance(vclock, dict) or not clocked:
-        raise _foreign_file(path, f"a last event without seq and clocks: {row}", "events that a recorder wrote")
+    if (
+        type(seq) is not int
+        or type(lamport) is not int
+        or not isinstance(vclock, dict)
+        or not clocked
+    ):
+        raise _foreign_file(
+            path, f"a last event without seq and clocks: {row}", "events that a recorder wrote"
+        )
     return ClockState(seq + 1, lamport, vclock)
 
 

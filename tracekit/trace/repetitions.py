@@ -1,8 +1,8 @@
 """Equal lines, which appear when a log shipper delivers a line again.
 
-Equal lines are one line shipped twice if they share a recorded `seq` or `index`, or if they are adjacent in their
-process and carry a time finer than a millisecond. Other equal lines may be two events. Both are kept, with a guess that
-makes UNKNOWN any violation that rests only on the repeat.
+Equal lines are one line shipped twice if they share a recorded `seq` or `index`, or if they are
+adjacent in their process and carry a time finer than a millisecond. Other equal lines may be two
+events. Both are kept, with a guess that makes UNKNOWN any violation that rests only on the repeat.
 """
 
 from __future__ import annotations
@@ -27,7 +27,10 @@ Pairs = tuple[Int64, Int64]
 
 
 def without_repetitions(trace: Trace) -> Trace:
-    """Returns the trace without the lines that were evidently shipped twice. O(n), unless times go back."""
+    """Returns the trace without the lines that were evidently shipped twice.
+
+    O(n), unless times go back.
+    """
     return in_every_reading(_without_repetitions, trace)
 
 
@@ -41,7 +44,11 @@ def _without_repetitions(trace: Trace) -> Trace:
         return trace
     time = _times(trace)
     for clock in (time, trace.get("lamport")):
-        if clock is not None and clock.valid is None and advances(trace.process, clock.values, clock.values):
+        if (
+            clock is not None
+            and clock.valid is None
+            and advances(trace.process, clock.values, clock.values)
+        ):
             return trace  # No two rows of a process are equal.
     order = order_by(trace.process)
     pairs = equal_rows(trace, (order[:-1], order[1:]))
@@ -58,7 +65,10 @@ def _without_repetitions(trace: Trace) -> Trace:
 
 def declare_repeats(trace: Trace, repeats: str) -> Trace:
     """Settles the guess about equal lines as the user says: ``keep`` or ``drop``."""
-    guess = next((guess for guess in guesses_among(trace.inferred) if guess.facts.get("about") == "repeats"), None)
+    guess = next(
+        (guess for guess in guesses_among(trace.inferred) if guess.facts.get("about") == "repeats"),
+        None,
+    )
     if guess is None:
         return trace
     if repeats == "drop":  # A log that is read in pieces cannot be read again, so its doubt stays.
@@ -74,29 +84,53 @@ def _guess(trace: Trace, again: Int64, doubtful: Int64) -> Guess:
 
 
 def guess_separate_events(evidence: str, reread: Callable[[], Trace] | None = None) -> Guess:
-    """The guess that no line was shipped twice. Its sentence is the same for all logs, so that joined ones share it."""
-    once = Alternative("such lines were shipped twice", evidence, "--repeats drop", reread, reverses=(VIOLATION,))
+    """The guess that no line was shipped twice.
+
+    Its sentence is the same for all logs, so that joined ones share it.
+    """
+    once = Alternative(
+        "such lines were shipped twice", evidence, "--repeats drop", reread, reverses=(VIOLATION,)
+    )
     return Guess(
-        Assumed.READER, "identical lines are separate events", "assumed", "--repeats keep", [once], about="repeats"
+        Assumed.READER,
+        "identical lines are separate events",
+        "assumed",
+        "--repeats keep",
+        [once],
+        about="repeats",
     )
 
 
 def _recorded_place(trace: Trace) -> Int64 | None:
-    """The recorded `index` or `seq` of every row, which tells two events apart. None if the log has neither."""
+    """The recorded `index` or `seq` of every row, which tells two events apart.
+
+    None if the log has neither.
+    """
     index = trace.get("index")
-    if index is not None and index.texts is None and index.present.all() and not _counts_lines(trace):
+    if (
+        index is not None
+        and index.texts is None
+        and index.present.all()
+        and not _counts_lines(trace)
+    ):
         return index.values
     return trace.seq if trace.numbered and trace.run.repeats != "unknown" else None
 
 
 def _counts_lines(trace: Trace) -> bool:
     """Whether the reader made up `index` from the order of the lines."""
-    return trace.run.repeats == "unknown" or any(facts_of(phrase).get("about") == "index" for phrase in trace.inferred)
+    return trace.run.repeats == "unknown" or any(
+        facts_of(phrase).get("about") == "index" for phrase in trace.inferred
+    )
 
 
 def _sharing(trace: Trace, place: Int64) -> Pairs:
     """The neighbors among the rows of one process that have the same place."""
-    in_order = np.array_equal(place, file_order(trace.process, len(trace.processes))) if place is trace.seq else False
+    in_order = (
+        np.array_equal(place, file_order(trace.process, len(trace.processes)))
+        if place is trace.seq
+        else False
+    )
     if in_order or (place[1:] > place[:-1]).all():
         return np.empty(0, np.int64), np.empty(0, np.int64)
     order = order_by(trace.process, place)
@@ -105,7 +139,10 @@ def _sharing(trace: Trace, place: Int64) -> Pairs:
 
 
 def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
-    """The pairs whose rows come from different lines and record the same. Each column leaves fewer to compare."""
+    """The pairs whose rows come from different lines and record the same.
+
+    Each column leaves fewer to compare.
+    """
     first, again = pairs
     same = (trace.process[first] == trace.process[again]) & (trace.kind[first] == trace.kind[again])
     same &= trace.kind[first] != Kind.FAULT
@@ -133,7 +170,10 @@ def _made_up(trace: Trace) -> set[str]:
 
 
 def _times(trace: Trace) -> Column | None:
-    return next((column for name in ("time_ns", "true_time_ns") if (column := trace.get(name)) is not None), None)
+    return next(
+        (column for name in ("time_ns", "true_time_ns") if (column := trace.get(name)) is not None),
+        None,
+    )
 
 
 def _has_fine_clock(trace: Trace, time: Column, rows: Int64) -> Bool:
@@ -144,10 +184,14 @@ def _has_fine_clock(trace: Trace, time: Column, rows: Int64) -> Bool:
     return time.has(rows) & isin(trace.process[rows], fine)
 
 
-def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs) -> tuple[Int64, Bool]:
-    """Adds the repeats that do not directly follow their original, and says which pairs are on adjacent lines.
+def _with_distant_repeats(
+    trace: Trace, order: Int64, time: Column, pairs: Pairs
+) -> tuple[Int64, Bool]:
+    """Adds the repeats that do not directly follow their original, and says which pairs are on
+    adjacent lines.
 
-    A batch that is shipped again, or a repeated line with a call and its response, shows as a time that goes back.
+    A batch that is shipped again, or a repeated line with a call and its response, shows as a time
+    that goes back.
     """
     times = time.values[order]
     process = trace.process[order]
@@ -183,11 +227,15 @@ def _without(trace: Trace, again: Int64) -> Trace:
     if not len(again):
         return trace
     kept = trace.select(difference(np.arange(len(trace)), unique(again)))
-    if not trace.numbered or np.array_equal(trace.seq, file_order(trace.process, len(trace.processes))):
+    if not trace.numbered or np.array_equal(
+        trace.seq, file_order(trace.process, len(trace.processes))
+    ):
         kept = replace(kept, seq=file_order(kept.process, len(kept.processes)))
     if _counts_lines(trace) and (index := kept.get("index")) is not None:
         ranks = np.unique(index.values, return_inverse=True)[1]
-        kept = replace(kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.valid)})
+        kept = replace(
+            kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.valid)}
+        )
     line = trace.get("line")
     lines = len(again) if line is None else len(np.unique(line.values[again]))
     note = f"{count(lines, 'duplicate line')} counted once"

@@ -1,4 +1,7 @@
-"""Reads the columns of a Parquet file on all processors. Each thread decodes some row groups of one column."""
+"""Reads the columns of a Parquet file on all processors.
+
+Each thread decodes some row groups of one column.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +24,11 @@ from tracekit.trace.schema import REQUIRED
 from tracekit.trace.vectors import NamedClocks
 
 BATCH = 1 << 16
-"""Rows read at once. Small batches let Arrow reuse its memory, and touching new pages is the slowest part."""
+"""Rows read at once. Small batches let Arrow reuse its memory, and touching new pages is the
+slowest part."""
 TEXT_BATCH = 1 << 20
-"""The same for many different strings. Arrow copies the row group's whole dictionary into every batch."""
+"""The same for many different strings. Arrow copies the row group's whole dictionary into every
+batch."""
 MIN_PART = 1 << 18
 """Small row groups are read together until they have this many rows."""
 WIDE = 12
@@ -33,7 +38,10 @@ Reader = ColumnReader | NamedClocks
 
 
 class SharedFile(pq.ParquetFile):  # type: ignore[misc]  # pyarrow has no types
-    """An open Parquet file from which each thread can get a reader of its own. Closing it closes the source."""
+    """An open Parquet file from which each thread can get a reader of its own.
+
+    Closing it closes the source.
+    """
 
     def __init__(self, source: pa.NativeFile, **options: Any) -> None:
         self._source = source
@@ -54,14 +62,24 @@ class SharedFile(pq.ParquetFile):  # type: ignore[misc]  # pyarrow has no types
 
 
 def members_by_group(file: pq.ParquetFile, name: str) -> list[int] | None:
-    """Returns an upper bound on a list column's members in each row group. Returns None for other columns."""
+    """Returns an upper bound on a list column's members in each row group.
+
+    Returns None for other columns.
+    """
     meta = file.metadata
     if not is_list(file.schema_arrow.field(name).type):
         return None
-    leaves = [i for i in range(meta.num_columns) if f"{meta.schema.column(i).path}.".startswith(f"{name}.")]
+    leaves = [
+        i
+        for i in range(meta.num_columns)
+        if f"{meta.schema.column(i).path}.".startswith(f"{name}.")
+    ]
     if len(leaves) != 1:
         return None
-    return [int(meta.row_group(group).column(leaves[0]).num_values) for group in range(meta.num_row_groups)]
+    return [
+        int(meta.row_group(group).column(leaves[0]).num_values)
+        for group in range(meta.num_row_groups)
+    ]
 
 
 def read_columns(
@@ -70,7 +88,9 @@ def read_columns(
     members: Mapping[str, list[int] | None],
     progress: Callable[[int, int], None] | None,
 ) -> dict[str, AnyColumn]:
-    """Reads the columns that `members` names. Raises Arrow's errors, or OSError, if the file is damaged.
+    """Reads the columns that `members` names.
+
+    Raises Arrow's errors, or OSError, if the file is damaged.
 
     members: the result of `members_by_group` for each column.
     """
@@ -99,8 +119,20 @@ def read_columns(
         first = sum(sizes[: groups.start])
         count = sum(sizes[groups.start : groups.stop])
         bounds = members[name]
-        room = None if bounds is None else range(sum(bounds[: groups.start]), sum(bounds[: groups.stop]))
-        _read_groups(file.another() if rows > BATCH else file, name, groups, readers[name], first, count, room)
+        room = (
+            None
+            if bounds is None
+            else range(sum(bounds[: groups.start]), sum(bounds[: groups.stop]))
+        )
+        _read_groups(
+            file.another() if rows > BATCH else file,
+            name,
+            groups,
+            readers[name],
+            first,
+            count,
+            room,
+        )
         with lock:
             unread[name] -= 1
             is_last = not unread[name]
@@ -122,7 +154,10 @@ def read_columns(
 
 
 def _divide(sizes: Sequence[int]) -> list[range]:
-    """Divides the row groups into at least one range. All but the last have `MIN_PART` rows or more."""
+    """Divides the row groups into at least one range.
+
+    All but the last have `MIN_PART` rows or more.
+    """
     starts = [0]
     rows = 0
     for group, size in enumerate(sizes):
@@ -136,25 +171,43 @@ def _divide(sizes: Sequence[int]) -> list[range]:
 def _stored_bytes(meta: pq.FileMetaData, name: str, groups: range) -> int:
     """Returns the uncompressed size of a column of scalars in some row groups."""
     leaves = [leaf for leaf in range(meta.num_columns) if meta.schema.column(leaf).path == name]
-    return sum(meta.row_group(group).column(leaf).total_uncompressed_size for group in groups for leaf in leaves)
+    return sum(
+        meta.row_group(group).column(leaf).total_uncompressed_size
+        for group in groups
+        for leaf in leaves
+    )
 
 
 def _read_groups(
-    file: pq.ParquetFile, name: str, groups: range, reader: Reader, first: int, count: int, room: range | None
+    file: pq.ParquetFile,
+    name: str,
+    groups: range,
+    reader: Reader,
+    first: int,
+    count: int,
+    room: range | None,
 ) -> None:
-    """Reads row groups of one column into `count` rows from `first` on, and the members of its lists into `room`."""
+    """Reads row groups of one column into `count` rows from `first` on, and the members of its
+    lists into `room`.
+    """
     is_text = isinstance(reader, ColumnReader) and reader.text and count > BATCH
     # Codes into a small dictionary take under two bytes a row.
-    size = TEXT_BATCH if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count else BATCH
+    size = (
+        TEXT_BATCH if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count else BATCH
+    )
     row = first
     member = 0 if room is None else room.start
-    for batch in file.iter_batches(batch_size=size, row_groups=list(groups), columns=[name], use_threads=False):
+    for batch in file.iter_batches(
+        batch_size=size, row_groups=list(groups), columns=[name], use_threads=False
+    ):
         array = batch.column(batch.schema.get_field_index(name))
         end = row + len(array)
         if end > first + count:
             raise pa.ArrowInvalid(f"column {name} has more rows than the file declares")
         if isinstance(reader, ColumnReader):
-            _, member = reader.put(array if supported(array.type) else as_strings(array), row, member)
+            _, member = reader.put(
+                array if supported(array.type) else as_strings(array), row, member
+            )
         else:
             reader.add(array)
         row = end

@@ -1,4 +1,6 @@
-"""What a trace declares about its run, apart from the events: the metadata entry ``tracekit.run``."""
+"""What a trace declares about its run, apart from the events: the metadata entry
+``tracekit.run``.
+"""
 
 from __future__ import annotations
 
@@ -14,23 +16,30 @@ from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.errors import TracekitError
 
 SAMPLED = "sampled"
-"""A key of `Run.other`. Its value says what shows that only some of the operations were recorded."""
+"""A key of `Run.other`. Its value says what shows that only some of the operations were
+recorded."""
 EXCERPT = "tracekit.excerpt"
-"""A key of `Run.other`. It marks the output of ``tracekit shrink``; see `tracekit.trace.excerpt`."""
+"""A key of `Run.other`. It marks the output of ``tracekit shrink``; see
+`tracekit.trace.excerpt`."""
 
 DESCRIBED = "tracekit.described"
-"""A key of `Run.other`. It marks a run of which only the lines that the user has described were read."""
+"""A key of `Run.other`. It marks a run of which only the lines that the user has described were
+read."""
 UNLINKED = "tracekit.unlinked"
-"""A key of `Run.other`. It marks a log that awaits the others of its run; see `tracekit.mappings.lines.linking`."""
+"""A key of `Run.other`. It marks a log that awaits the others of its run; see
+`tracekit.mappings.lines.linking`."""
 
 NOT_READ_BACK = "the recording did not read back"
-"""How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a mapping."""
+"""How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
+mapping."""
 
 DEFAULTS = "defaults"
-"""The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
+"""The claim that keeps the default checks. A protocol's other rules then count as far as the run
+has the evidence."""
 
 NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order", "snapshot.consistent"})
-"""The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in earlier releases."""
+"""The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in
+earlier releases."""
 
 
 def names_check(claim: str, check: str) -> bool:
@@ -48,28 +57,33 @@ class Run:
 
     Attributes
     ----------
-    system, protocol, network: names for people. In our own runs, `protocol` is one of ``tracekit list protocols``.
+    system, protocol, network: names for people. In our own runs, `protocol` is one of
+        ``tracekit list protocols``.
     seed, command: how to reproduce the run.
     n, f: how many processes run the protocol, and how many of them may be faulty.
     byzantine: processes known not to follow the protocol. Rules apply only to the others.
-    claims: globs of the checks that the run promises to pass. None means undeclared; an empty tuple claims nothing.
-        They replace the default checks, unless `DEFAULTS` is among them.
-    undecidable: globs of checks that this kind of recording may lack evidence for. They do not count if they are
-        UNKNOWN for that reason alone.
-    unsure, unread: open questions of a mapping. While `unsure` has one, no check is violated. While `unread` has one,
-        no check holds.
+    claims: globs of the checks that the run promises to pass. None means undeclared; an empty tuple
+        claims nothing. They replace the default checks, unless `DEFAULTS` is among them.
+    undecidable: globs of checks that this kind of recording may lack evidence for. They do not
+        count if they are UNKNOWN for that reason alone.
+    unsure, unread: open questions of a mapping. While `unsure` has one, no check is violated. While
+        `unread` has one, no check holds.
     model: the sequential specification of the recorded operations, such as ``kv``.
     clocks: by process, the name of its clock domain or ``{"skew_ns": bound}``.
-    coverage: by process, ``{"start": bool, "end": bool}``: whether its first and last events were recorded.
+    coverage: by process, ``{"start": bool, "end": bool}``: whether its first and last events were
+        recorded.
         ``"all": true`` adds that it left out no sort of event that other processes record.
-    channels: ``{"reliable": bool, "fifo": bool, "causal": bool, "duplicates": bool}``, as far as declared.
+    channels: ``{"reliable": bool, "fifo": bool, "causal": bool, "duplicates": bool}``, as far as
+        declared.
     bounds: ``{"delay_ns": int, "skew_ns": int, ...}``, as far as declared.
     quiescent: whether the run was left idle until nothing changed. None means undeclared.
     broken_assumptions: the protocol's assumptions that the recorder knows the run to break.
     other: keys that this version does not know, kept unchanged.
-    repeats: whether equal lines are separate events (``keep``) or one line shipped twice (``drop``). ``unknown`` says
-        that a converter numbered the rows, so their numbers do not tell.
-    model_inferred: whether a reader or a recorder chose `model`, so that results do not call it declared.
+    repeats: whether equal lines are separate events (``keep``) or one line shipped twice
+        (``drop``). ``unknown`` says that a converter numbered the rows, so their numbers do not
+        tell.
+    model_inferred: whether a reader or a recorder chose `model`, so that results do not call it
+        declared.
     """
 
     system: str | None = None
@@ -99,12 +113,16 @@ class Run:
     def partial(self) -> frozenset[str]:
         """Processes whose start or end is declared missing."""
         return frozenset(
-            name for name, part in self.coverage.items() if not (part.get("start", True) and part.get("end", True))
+            name
+            for name, part in self.coverage.items()
+            if not (part.get("start", True) and part.get("end", True))
         )
 
     @property
     def is_described(self) -> bool:
-        """Whether the user has chosen which sorts of events to read, so that others are missing on purpose."""
+        """Whether the user has chosen which sorts of events to read, so that others are missing on
+        purpose.
+        """
         return bool(self.other.get(DESCRIBED))
 
     def inferring(self, model: str | None) -> Run:
@@ -113,13 +131,21 @@ class Run:
 
     def may_not_decide(self, check: str) -> bool:
         """Whether the run says that this kind of recording may lack the evidence for a check."""
-        return self._is_extra_default(check) or any(fnmatchcase(check, glob) for glob in self.undecidable)
+        return self._is_extra_default(check) or any(
+            fnmatchcase(check, glob) for glob in self.undecidable
+        )
 
     def _is_extra_default(self, check: str) -> bool:
-        """Claims list the rules of a protocol that the log's fields decide. Many logs have no ids for `channel`."""
+        """Claims list the rules of a protocol that the log's fields decide.
+
+        Many logs have no ids for `channel`.
+        """
         if self.claims is None or DEFAULTS not in self.claims or self.is_claimed(check):
             return False
-        return check.partition(".")[0] in {"channel", *(claim.partition(".")[0] for claim in self.claims)}
+        return check.partition(".")[0] in {
+            "channel",
+            *(claim.partition(".")[0] for claim in self.claims),
+        }
 
     def is_claimed(self, check: str) -> bool:
         """Whether a claim names a check, by its name, a glob or its family."""
@@ -136,13 +162,17 @@ class Run:
         try:
             raw = parse_shallow(json.loads, text)
         except NestingError as error:
-            raise TracekitError("TK107", "the metadata is nested too deeply", at=at, found=str(error)) from None
+            raise TracekitError(
+                "TK107", "the metadata is nested too deeply", at=at, found=str(error)
+            ) from None
         except ValueError as error:
             raise TracekitError(
                 "TK107", "the metadata entry tracekit.run is not JSON", at=at, found=str(error)
             ) from None
         if not isinstance(raw, dict):
-            raise TracekitError("TK107", "the metadata entry tracekit.run is not a JSON object", at=at)
+            raise TracekitError(
+                "TK107", "the metadata entry tracekit.run is not a JSON object", at=at
+            )
         known: dict[str, Any] = {}
         for entry in fields(cls):
             if entry.name == "other" or raw.get(entry.name) is None:
@@ -165,7 +195,11 @@ class Run:
         out = dict(self.other)
         for entry in fields(self):
             value = getattr(self, entry.name)
-            if entry.name == "other" or value is None or (entry.name != "claims" and value in ({}, ())):
+            if (
+                entry.name == "other"
+                or value is None
+                or (entry.name != "claims" and value in ({}, ()))
+            ):
                 continue
             out[entry.name] = list(value) if isinstance(value, tuple) else value
         return json.dumps(out, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
@@ -182,7 +216,10 @@ def _is_int(value: object) -> bool:
 def _maps_to(kind: type) -> Any:
     return lambda value: (
         isinstance(value, dict)
-        and all(isinstance(v, kind) and (kind is bool or not isinstance(v, bool)) for v in value.values())
+        and all(
+            isinstance(v, kind) and (kind is bool or not isinstance(v, bool))
+            for v in value.values()
+        )
     )
 
 
@@ -197,7 +234,8 @@ def _are_bounds(value: object) -> bool:
 
 def _are_clocks(value: object) -> bool:
     return isinstance(value, dict) and all(
-        isinstance(v, str) or (isinstance(v, dict) and _is_span(v.get("skew_ns", 0))) for v in value.values()
+        isinstance(v, str) or (isinstance(v, dict) and _is_span(v.get("skew_ns", 0)))
+        for v in value.values()
     )
 
 

@@ -18,14 +18,20 @@ REQUEST_S = 60
 
 
 class Server(NamedTuple):
-    """Where requests go. Without an endpoint they go to AWS, which can tell the region of a bucket."""
+    """Where requests go.
+
+    Without an endpoint they go to AWS, which can tell the region of a bucket.
+    """
 
     endpoint: str | None
     region: str | None
 
 
 def find_server() -> Server:
-    """Returns what the environment says, or else the AWS profile. Raises ValueError if the profile is malformed."""
+    """Returns what the environment says, or else the AWS profile.
+
+    Raises ValueError if the profile is malformed.
+    """
     variables = os.environ
     profile = _read_profile(
         variables.get("AWS_PROFILE") or variables.get("AWS_DEFAULT_PROFILE") or "default",
@@ -33,7 +39,9 @@ def find_server() -> Server:
         variables.get("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"),
     )
     endpoint = variables.get("AWS_ENDPOINT_URL_S3") or variables.get("AWS_ENDPOINT_URL")
-    ignore = variables.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") or profile.get("ignore_configured_endpoint_urls", "")
+    ignore = variables.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") or profile.get(
+        "ignore_configured_endpoint_urls", ""
+    )
     if not endpoint and ignore.lower() != "true":
         endpoint = profile.get("endpoint_url")
     region = variables.get("AWS_REGION") or variables.get("AWS_DEFAULT_REGION")
@@ -44,7 +52,10 @@ def find_server() -> Server:
 
 @cache
 def _read_profile(name: str, config_file: str, credentials_file: str) -> Mapping[str, str]:
-    """Returns the settings of a profile. An `endpoint_url` for S3 alone replaces the general one."""
+    """Returns the settings of a profile.
+
+    An `endpoint_url` for S3 alone replaces the general one.
+    """
     config = _read_sections(config_file)
     profile = config.get("default", {}) if name == "default" else {}
     profile |= config.get(f"profile {name}", {})
@@ -67,8 +78,12 @@ def _read_sections(file: str) -> dict[str, dict[str, str]]:
         if "endpoint_url" not in text:
             return {}
         # Going on would send the requests to AWS. The parser's own message may quote a secret.
-        raise ValueError(f"{file} has a line that is neither a [section] nor a setting in one") from None
-    return {" ".join(title.replace('"', "").split()): dict(parser[title]) for title in parser.sections()}
+        raise ValueError(
+            f"{file} has a line that is neither a [section] nor a setting in one"
+        ) from None
+    return {
+        " ".join(title.replace('"', "").split()): dict(parser[title]) for title in parser.sections()
+    }
 
 
 @cache
@@ -76,13 +91,19 @@ def connect(bucket: str, server: Server) -> Any:
     """Returns Arrow's file system, which finds the credentials by itself."""
     region = server.region or fs.resolve_s3_region(bucket)
     return fs.S3FileSystem(
-        endpoint_override=server.endpoint, region=region, connect_timeout=CONNECT_S, request_timeout=REQUEST_S
+        endpoint_override=server.endpoint,
+        region=region,
+        connect_timeout=CONNECT_S,
+        request_timeout=REQUEST_S,
     )
 
 
 @cache
 def connect_verbatim(server: Server) -> VerbatimKeys:
-    """Returns the file system for keys that Arrow cannot request. Raises ImportError without botocore."""
+    """Returns the file system for keys that Arrow cannot request.
+
+    Raises ImportError without botocore.
+    """
     from botocore.config import Config
     from botocore.session import Session
 
@@ -91,11 +112,15 @@ def connect_verbatim(server: Server) -> VerbatimKeys:
         endpoint = f"https://{endpoint}"
     config = Config(connect_timeout=CONNECT_S, read_timeout=REQUEST_S)
     with _raising_os_errors():
-        return VerbatimKeys(Session().create_client("s3", server.region, endpoint_url=endpoint, config=config))
+        return VerbatimKeys(
+            Session().create_client("s3", server.region, endpoint_url=endpoint, config=config)
+        )
 
 
 class VerbatimKeys:
-    """Reads like Arrow's file system, but also keys with ``//`` or ``/./``, which Arrow rejects or rewrites."""
+    """Reads like Arrow's file system, but also keys with ``//`` or ``/./``, which Arrow rejects or
+    rewrites.
+    """
 
     def __init__(self, client: Any) -> None:
         self.client = client
@@ -113,7 +138,9 @@ class VerbatimKeys:
 
     def _list(self, start: str) -> Iterator[fs.FileInfo]:
         bucket, _, prefix = start.partition("/")
-        pages = self.client.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix, Delimiter="/")
+        pages = self.client.get_paginator("list_objects_v2").paginate(
+            Bucket=bucket, Prefix=prefix, Delimiter="/"
+        )
         with _raising_os_errors():
             for page in pages:
                 for entry in page.get("Contents", ()):
@@ -136,7 +163,11 @@ class _Object:
     def read_at(self, size: int, position: int) -> bytes:
         wanted = f"bytes={position}-{position + size - 1}"
         with _raising_os_errors():
-            return bytes(self.client.get_object(Bucket=self.bucket, Key=self.key, Range=wanted)["Body"].read())
+            return bytes(
+                self.client.get_object(Bucket=self.bucket, Key=self.key, Range=wanted)[
+                    "Body"
+                ].read()
+            )
 
     def close(self) -> None:
         """Does nothing, since no connection belongs to one object."""

@@ -1,4 +1,6 @@
-"""The trace schema, version 1. docs/reference/trace-format.md is generated from this definition of the columns."""
+"""The trace schema, version 1. docs/reference/trace-format.md is generated from this definition of
+the columns.
+"""
 
 from __future__ import annotations
 
@@ -64,40 +66,69 @@ class Field:
 
 FIELDS: tuple[Field, ...] = (
     Field("process", Type.TEXT, "The process at which the event happened.", required=True),
-    Field("seq", Type.INT, "Position in the process's program order, counted from 0. If absent, file order is used."),
+    Field(
+        "seq",
+        Type.INT,
+        "Position in the process's program order, counted from 0. If absent, file order is used.",
+    ),
     Field("kind", Type.TEXT, f"One of {', '.join(KINDS)}.", required=True),
-    Field("name", Type.TEXT, "What happened, in the domain's vocabulary, such as `raft.become_leader`."),
+    Field(
+        "name",
+        Type.TEXT,
+        "What happened, in the domain's vocabulary, such as `raft.become_leader`.",
+    ),
     Field(
         "index",
         Type.INT,
-        "Position in a single recorder's total order, such as Jepsen's `:index`. If one recorder wrote a file without "
-        "times, this is the order of the lines.",
+        "Position in a single recorder's total order, such as Jepsen's `:index`. "
+        "If one recorder wrote a file without times, this is the order of the lines.",
     ),
     Field("time_ns", Type.INT, "The process's own physical clock.", unit="ns"),
     Field("true_time_ns", Type.INT, "The simulator's global clock, if there is one.", unit="ns"),
-    Field("lamport", Type.INT, "Lamport timestamp. uint64 is also accepted, but values of 2^63 or more are skipped."),
+    Field(
+        "lamport",
+        Type.INT,
+        "Lamport timestamp. uint64 is also accepted, but values of 2^63 or more are skipped.",
+    ),
     Field(
         "vclock",
         Type.VECTOR,
-        "Vector timestamp, in the order of `tracekit.processes`. Shorter lists are padded with zeros. Maps and structs "
-        "from process to number are also accepted.",
+        "Vector timestamp, in the order of `tracekit.processes`. "
+        "Shorter lists are padded with zeros. Maps and structs from process to number are also "
+        "accepted.",
     ),
     Field(
         "message",
         Type.TEXT_OR_INT,
-        "Message id, unique in the trace. It links a send to its receives, of which a multicast has several.",
+        "Message id, unique in the trace. It links a send to its receives, "
+        "of which a multicast has several.",
     ),
     Field("peer", Type.TEXT, "The receiver of a send, or the sender of a receive."),
-    Field("op", Type.INT, "Operation id. Together with `process`, it links an invoke to its ok, fail or info."),
-    Field("f", Type.TEXT, "What the operation does, in Jepsen's terms: read, write, cas, append, add, enqueue, ..."),
-    Field("key", Type.TEXT_OR_INT, "The object that the operation acts on. If absent, there is a single object."),
+    Field(
+        "op",
+        Type.INT,
+        "Operation id. Together with `process`, it links an invoke to its ok, fail or info.",
+    ),
+    Field(
+        "f",
+        Type.TEXT,
+        "What the operation does, in Jepsen's terms: read, write, cas, append, add, enqueue, ...",
+    ),
+    Field(
+        "key",
+        Type.TEXT_OR_INT,
+        "The object that the operation acts on. If absent, there is a single object.",
+    ),
     Field(
         "value",
         Type.TEXT_OR_INT,
-        "The value that was written or read. Text is canonical JSON, so strings are quoted and a cas is `[old,new]`. "
+        "The value that was written or read. Text is canonical JSON, "
+        "so strings are quoted and a cas is `[old,new]`. "
         "In an ok read, null means that the read returned nothing.",
     ),
-    Field("txn", Type.TRANSACTION, "Micro-operations of a transaction, filled in at its completion."),
+    Field(
+        "txn", Type.TRANSACTION, "Micro-operations of a transaction, filled in at its completion."
+    ),
     Field("source", Type.TEXT, "File that the event came from."),
     Field("line", Type.INT, "Line in that file, counted from 1."),
 )

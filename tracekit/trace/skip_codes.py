@@ -1,7 +1,8 @@
 """Stable codes for the reasons why input is skipped.
 
-The reasons are sentences. Stored traces identify them by their words, and users' programs look them up in
-``set_aside_counts``, so they are never reworded. tests/released/test_skip_reasons.py enforces that.
+The reasons are sentences. Stored traces identify them by their words, and users' programs look them
+up in ``set_aside_counts``, so they are never reworded. tests/released/test_skip_reasons.py enforces
+that.
 """
 
 from __future__ import annotations

@@ -16,7 +16,9 @@ from tracekit.base.exact_json import replace_floats, whole
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
 
-STEP = pa.struct({"f": pa.string(), "key": pa.string(), "value": pa.string(), "version": pa.int64()})
+STEP = pa.struct(
+    {"f": pa.string(), "key": pa.string(), "value": pa.string(), "version": pa.int64()}
+)
 STEPS = pa.list_(STEP)
 
 BULK_FROM = 300
@@ -29,7 +31,10 @@ NESTED = rf"{FLAT}|\[(?:{FLAT})(?:,(?:{FLAT}))*\]"
 
 
 def micro_operation(step: Any) -> Any:
-    """Converts ``[f, key, value, version]`` to a `STEP`. The last two are optional. Anything else is unchanged."""
+    """Converts ``[f, key, value, version]`` to a `STEP`.
+
+    The last two are optional. Anything else is unchanged.
+    """
     if not isinstance(step, list | tuple) or len(step) not in (2, 3, 4):
         return step
     f, key, value, version = (*step, None, None)[:4]
@@ -45,23 +50,38 @@ _json = partial(exact_json.dumps, sort_keys=False)
 
 
 def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
-    """Returns a trace's micro-operations: the column `txn`, or else the values of the operations named `txn`."""
+    """Returns a trace's micro-operations: the column `txn`, or else the values of the operations
+    named `txn`.
+    """
     steps = columns.get("txn")
     f = columns.get("f")
     value = columns.get("value")
     is_listed = steps is not None and steps.present.any()
-    if not is_listed and isinstance(f, Column) and isinstance(value, Column) and f.texts and value.texts:
+    if (
+        not is_listed
+        and isinstance(f, Column)
+        and isinstance(value, Column)
+        and f.texts
+        and value.texts
+    ):
         wanted = value.present & f.present & (f.values == f.code("txn"))
         steps = parse_steps(value, wanted) if wanted.any() else None
     return steps if isinstance(steps, ListColumn) else None
 
 
 def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
-    """Parses the JSON in the wanted rows as lists of micro-operations. A row without a list is absent. O(n)."""
+    """Parses the JSON in the wanted rows as lists of micro-operations.
+
+    A row without a list is absent. O(n).
+    """
     codes = unique(column.values[wanted])
     assert column.texts is not None, "JSON is text"
     texts = column.texts.take(codes)
-    lists, odd = _parse_in_bulk(texts) if len(codes) >= BULK_FROM else (pa.array([], STEPS), np.arange(len(codes)))
+    lists, odd = (
+        _parse_in_bulk(texts)
+        if len(codes) >= BULK_FROM
+        else (pa.array([], STEPS), np.arange(len(codes)))
+    )
     row = np.zeros(len(column.texts) + 1, np.int64)
     row[codes] = np.arange(len(codes))
     row[codes[odd]] = len(lists) + np.arange(len(odd))
@@ -79,23 +99,34 @@ def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     sizes = np.empty(len(texts), np.int64)
     compact = np.empty(len(text), np.uint8)
     ends = np.zeros(4 * np.count_nonzero(text == ord("[")) + 1, np.int64)
-    count = run.split_lists(text, np.frombuffer(offsets, np.int64, len(texts) + 1), compact, ends, sizes)
+    count = run.split_lists(
+        text, np.frombuffer(offsets, np.int64, len(texts) + 1), compact, ends, sizes
+    )
     members = pa.LargeStringArray.from_buffers(4 * count, pa.py_buffer(ends), pa.py_buffer(compact))
-    f, key, value, version = (members.take(np.arange(k, 4 * count, 4)).cast(pa.string()) for k in range(4))
+    f, key, value, version = (
+        members.take(np.arange(k, 4 * count, 4)).cast(pa.string()) for k in range(4)
+    )
     f = _respell(f, INTEGER, str)
     key = _respell(key, INTEGER, _key)
     value = _respell(value, NESTED, _json)
-    version = _respell(version, r"0|-?[1-9]\d{0,17}", lambda version: "" if version is None else None)
+    version = _respell(
+        version, r"0|-?[1-9]\d{0,17}", lambda version: "" if version is None else None
+    )
     unreadable = numbers_of(pc.is_null(pc.binary_join_element_wise(f, key, value, version, "")))
     version = pc.if_else(pc.equal(version, ""), None, version).cast(pa.int64())
     bounds = np.append(0, np.cumsum(np.maximum(sizes, 0)))
     sizes[np.searchsorted(bounds, np.flatnonzero(unreadable), "right") - 1] = -1
     steps = pa.StructArray.from_arrays([f, key, value, version], fields=list(STEP))
-    return pa.ListArray.from_arrays(pa.array(bounds, pa.int32()), steps, STEPS), np.flatnonzero(sizes < 0)
+    return pa.ListArray.from_arrays(pa.array(bounds, pa.int32()), steps, STEPS), np.flatnonzero(
+        sizes < 0
+    )
 
 
 def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) -> pa.Array:
-    """Parses and spells each distinct member that does not match `plain`. One that is not JSON becomes null."""
+    """Parses and spells each distinct member that does not match `plain`.
+
+    One that is not JSON becomes null.
+    """
     import pyarrow.compute as pc
 
     def respell(text: str) -> str | None:
@@ -123,9 +154,16 @@ def _parse(text: str) -> list[dict[str, Any]] | None:
 
 
 def _step(step: Any) -> dict[str, Any]:
-    """Converts one micro-operation. A malformed one gets an unknown `f`, so that checks count and locate it."""
+    """Converts one micro-operation.
+
+    A malformed one gets an unknown `f`, so that checks count and locate it.
+    """
     if isinstance(step, dict):
         step = [step.get(name) for name in STEP.names] if step.keys() <= set(STEP.names) else None
     step = micro_operation(step)
     version = step.get("version", 0) if isinstance(step, dict) else None
-    return step if isinstance(version, int) and not isinstance(version, bool) and abs(version) < 2**63 else {"f": "?"}
+    return (
+        step
+        if isinstance(version, int) and not isinstance(version, bool) and abs(version) < 2**63
+        else {"f": "?"}
+    )

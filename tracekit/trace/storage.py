@@ -1,4 +1,7 @@
-"""Object storage, such as ``s3://bucket/run``. Readers get its objects as paths, so each of them can read there."""
+"""Object storage, such as ``s3://bucket/run``.
+
+Readers get its objects as paths, so each of them can read there.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +26,14 @@ SCHEMES = (S3, "s3a://", "s3n://")
 NAMELESS = ("", ".", "..")
 """In a key, these are segments like any other, but `Path` and Arrow would drop or reject them."""
 VERBATIM = "\uffff"
-"""Precedes such a segment among the parts of a path. It is not a valid character, and is never shown."""
+"""Precedes such a segment among the parts of a path. It is not a valid character, and is never
+shown."""
 BUFFER = 1 << 18
 """The least that one request downloads."""
-SETTINGS = "check the address, and the settings AWS_ACCESS_KEY_ID, AWS_PROFILE, AWS_REGION and AWS_ENDPOINT_URL"
+SETTINGS = (
+    "check the address, and the settings AWS_ACCESS_KEY_ID, AWS_PROFILE, "
+    "AWS_REGION and AWS_ENDPOINT_URL"
+)
 
 
 def is_remote(name: str) -> bool:
@@ -42,7 +49,8 @@ def identify(name: str | Path) -> str:
 def as_path(name: str | os.PathLike[str]) -> Path:
     """Returns the path of a file or of an address in object storage.
 
-    In an address, ``//`` means ``/`` unless the bucket has such keys. Finding that out may raise TracekitError TK115.
+    In an address, ``//`` means ``/`` unless the bucket has such keys. Finding that out may raise
+    TracekitError TK115.
     """
     if isinstance(name, Path):
         return name
@@ -54,12 +62,16 @@ def as_path(name: str | os.PathLike[str]) -> Path:
 
 
 def _join_verbatim(segments: list[str]) -> RemotePath:
-    return RemotePath(S3, *(VERBATIM + segment if segment in NAMELESS else segment for segment in segments))
+    return RemotePath(
+        S3, *(VERBATIM + segment if segment in NAMELESS else segment for segment in segments)
+    )
 
 
 def _is_verbatim(segments: list[str]) -> bool:
     """Whether an address has nameless segments that the keys in its bucket have too."""
-    positions = [position for position in range(1, len(segments) - 1) if segments[position] in NAMELESS]
+    positions = [
+        position for position in range(1, len(segments) - 1) if segments[position] in NAMELESS
+    ]
     if not positions:
         return False
     try:
@@ -126,7 +138,9 @@ class RemotePath(VirtualPath):
                 return s3.connect_verbatim(server), key
             except ImportError:
                 summary = "reading keys that contain // or /./ requires botocore"
-                raise TracekitError("TK115", summary, at=str(self), help="pip install botocore") from None
+                raise TracekitError(
+                    "TK115", summary, at=str(self), help="pip install botocore"
+                ) from None
 
     def _info(self) -> Any:
         if self._listed is None:

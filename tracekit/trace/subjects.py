@@ -1,4 +1,7 @@
-"""What each log of a run is about. What one log declares must not weaken the checks of another one's subject."""
+"""What each log of a run is about.
+
+What one log declares must not weaken the checks of another one's subject.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,9 @@ LINEARIZABLE = "consistency.linearizable"
 
 
 def subjects_of(log: Trace) -> set[str]:
-    """Returns the domains of a log's fields and event names, such as ``raft``, and its core fields that checks read."""
+    """Returns the domains of a log's fields and event names, such as ``raft``, and its core fields
+    that checks read.
+    """
     subjects = {name.partition(".")[0] for name in (*log.columns, *log.names) if "." in name}
     subjects |= {name for name in CORE_SUBJECTS if name in log}
     if log.is_kind(Kind.SEND, Kind.RECEIVE).any():
@@ -30,7 +35,10 @@ def subjects_of(log: Trace) -> set[str]:
 
 
 def joint_claims(logs: Sequence[Trace]) -> tuple[str, ...] | None:
-    """Merges the claims. A log that has none keeps the default checks of the subjects that only it is about."""
+    """Merges the claims.
+
+    A log that has none keeps the default checks of the subjects that only it is about.
+    """
     claiming = [log for log in logs if log.run.claims is not None]
     if not claiming:
         return None
@@ -47,7 +55,11 @@ def joint_claims(logs: Sequence[Trace]) -> tuple[str, ...] | None:
 
 def about_subjects(question: str, subjects: Collection[str]) -> str:
     """Limits a question to the checks of some subjects. Without any, it concerns every check."""
-    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))}) if subjects else question
+    return (
+        Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
+        if subjects
+        else question
+    )
 
 
 def joint_questions(logs: Sequence[Trace]) -> tuple[str, ...]:
@@ -55,5 +67,7 @@ def joint_questions(logs: Sequence[Trace]) -> tuple[str, ...]:
     subjects: dict[str, set[str]] = {}
     for log in logs:
         for question in log.run.unsure:
-            subjects.setdefault(question, set()).update(facts_of(question).get(SUBJECTS) or subjects_of(log))
+            subjects.setdefault(question, set()).update(
+                facts_of(question).get(SUBJECTS) or subjects_of(log)
+            )
     return tuple(about_subjects(question, own) for question, own in subjects.items())

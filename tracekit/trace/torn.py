@@ -1,7 +1,8 @@
-"""A last line without its line feed may end in the middle of a value: ``read 1`` may be the start of ``read 12``.
+"""A last line without its line feed may end in the middle of a value: ``read 1`` may be the start
+of ``read 12``.
 
-A reader only marks the events of such a line. The other readings are worked out for the whole run, because another log
-may have the value that completes it.
+A reader only marks the events of such a line. The other readings are worked out for the whole run,
+because another log may have the value that completes it.
 """
 
 from __future__ import annotations
@@ -24,7 +25,9 @@ from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace
 
-NOT_WRITTEN = frozenset({"source", "line", "index", "op", "time_ns", "true_time_ns", MAY_BE_TORN, VALUE_SPELLING})
+NOT_WRITTEN = frozenset(
+    {"source", "line", "index", "op", "time_ns", "true_time_ns", MAY_BE_TORN, VALUE_SPELLING}
+)
 """The columns that readers count or compute."""
 SEPARATORS = ",;|=:> \t"
 """A line that ends in one of these may have lost all of its last value."""
@@ -34,7 +37,8 @@ MIN_READINGS = 4
 MAX_READINGS = 64
 EVENTS_TO_CHECK = 400_000
 READINGS_OF_PASS = 4
-"""Nearly any other value takes away a pass, so a few are enough to try. Only the right one explains a violation."""
+"""Nearly any other value takes away a pass, so a few are enough to try. Only the right one explains
+a violation."""
 MAX_ROWS = 2000
 """Completions are taken from this many events, the nearest first."""
 _ATOM = re.compile(r'"[^"]*"|[^\[\],"]+')
@@ -46,10 +50,12 @@ Value = str | int
 
 
 def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Trace:
-    """Marks the events of a last line that lacks its line feed, if it ends in the value of one of their fields.
+    """Marks the events of a last line that lacks its line feed, if it ends in the value of one of
+    their fields.
 
     lines: the line of each event.
-    recent: by number, the text of the last lines. They tell the last field from one that has the same value by chance.
+    recent: by number, the text of the last lines. They tell the last field from one that has the
+        same value by chance.
     """
     last = max(recent)
     rows = np.flatnonzero((lines >= min(recent)) & (lines <= last))
@@ -57,19 +63,27 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
     lines = lines[rows]
     if not (lines == last).any():
         return trace
-    columns = {name: column for name in near.columns if (column := _writable(near, name)) is not None}
+    columns = {
+        name: column for name in near.columns if (column := _writable(near, name)) is not None
+    }
     shares = {name: _share_ending_in(name, near, lines, recent) for name in columns}
     name = max(shares, key=lambda name: (shares[name], name == "value"), default="")
     if not name or shares[name] <= 0.5:
         return trace
     own = np.flatnonzero(lines == last)
-    torn = [row for row in own.tolist() if _ends_in(recent[last], _last_atom(name, columns[name].at(row)))]
+    torn = [
+        row
+        for row in own.tolist()
+        if _ends_in(recent[last], _last_atom(name, columns[name].at(row)))
+    ]
     has_value = any(_last_atom(name, columns[name].at(row)) for row in torn)
     return _marked(trace, {int(rows[row]): name for row in (torn if has_value else torn[-1:])})
 
 
 def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
-    """Carries the marks over from files that were read singly to the log that was put together from them."""
+    """Carries the marks over from files that were read singly to the log that was put together from
+    them.
+    """
     source = whole.get("source")
     line = whole.get("line")
     marks: dict[int, str] = {}
@@ -78,7 +92,9 @@ def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
     for piece in pieces:
         for row, name in _marks(piece):
             file, _, number = piece.place(row).rpartition(":")
-            rows = np.flatnonzero((source.values == source.code(file)) & (line.values == int(number)))
+            rows = np.flatnonzero(
+                (source.values == source.code(file)) & (line.values == int(number))
+            )
             marks |= dict.fromkeys(rows[whole.kind[rows] == piece.kind[row]].tolist(), name)
     return _marked(whole, marks) if marks else whole
 
@@ -87,7 +103,9 @@ def _marked(trace: Trace, marks: Mapping[int, str]) -> Trace:
     names = sorted(set(marks.values()))
     codes = np.full(len(trace), -1, np.int32)
     codes[list(marks)] = [names.index(name) for name in marks.values()]
-    return replace(trace, columns={**trace.columns, MAY_BE_TORN: Column(codes, codes >= 0, pa.array(names))})
+    return replace(
+        trace, columns={**trace.columns, MAY_BE_TORN: Column(codes, codes >= 0, pa.array(names))}
+    )
 
 
 def _marks(trace: Trace) -> list[tuple[int, str]]:
@@ -100,7 +118,11 @@ def _marks(trace: Trace) -> list[tuple[int, str]]:
 def _writable(trace: Trace, name: str) -> Column | None:
     """Returns a column if it has integers or strings that a line may spell out."""
     column = trace.get(name)
-    return column if column is not None and name not in NOT_WRITTEN and column.dtype.kind == "i" else None
+    return (
+        column
+        if column is not None and name not in NOT_WRITTEN and column.dtype.kind == "i"
+        else None
+    )
 
 
 def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, str]) -> float:
@@ -117,12 +139,19 @@ def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, 
         return 0
     alike = set(lines[sort.values == sort.values[lines == last][0]].tolist()) if sort else set()
     similar = alike & written.keys() or written.keys()
-    ending = [line for line in similar if any(_ends_in(texts[line].rstrip(), atom) for atom in written[line])]
+    ending = [
+        line
+        for line in similar
+        if any(_ends_in(texts[line].rstrip(), atom) for atom in written[line])
+    ]
     return len(ending) / max(len(similar), 1)
 
 
 def _ends_in(line: str, atom: str) -> bool:
-    """Whether a line ends in a value, and not merely in a longer one. An empty value follows a separator."""
+    """Whether a line ends in a value, and not merely in a longer one.
+
+    An empty value follows a separator.
+    """
     if not atom:
         return line.endswith(tuple(SEPARATORS))
     before = line.removesuffix(atom)[-1:]
@@ -154,7 +183,9 @@ class _Completion(NamedTuple):
 
 
 def guess_whole_lines(trace: Trace) -> Guess | None:
-    """Returns the guess that the marked lines are whole, or None if no value of the run completes one."""
+    """Returns the guess that the marked lines are whole, or None if no value of the run completes
+    one.
+    """
     lines: dict[tuple[str, str], list[int]] = {}
     for row, name in _marks(trace):
         lines.setdefault((trace.place(row), name), []).append(row)
@@ -166,14 +197,26 @@ def guess_whole_lines(trace: Trace) -> Guess | None:
             choices.append(completions)
     if not choices:
         return None
-    files = listed([completions[0].place.rpartition(":")[0] or "the log" for completions in choices])
+    files = listed(
+        [completions[0].place.rpartition(":")[0] or "the log" for completions in choices]
+    )
     # A crash may tear the logs of several processes at once.
-    joint = (tuple(filter(None, some)) for some in product(*([*completions, None] for completions in choices)))
+    joint = (
+        tuple(filter(None, some))
+        for some in product(*([*completions, None] for completions in choices))
+    )
     singles = ((one,) for completions in choices for one in completions)
     readings = filter(None, dict.fromkeys(chain(singles, islice(joint, limit))))
     for_pass = {(one,) for completions in choices for one in _spread(completions, READINGS_OF_PASS)}
-    others = [_alternative(trace, reading, files, reverses_pass=reading in for_pass) for reading in readings]
-    chosen = f"the last line of {files} is whole" if len(choices) == 1 else f"the last lines of {files} are whole"
+    others = [
+        _alternative(trace, reading, files, reverses_pass=reading in for_pass)
+        for reading in readings
+    ]
+    chosen = (
+        f"the last line of {files} is whole"
+        if len(choices) == 1
+        else f"the last lines of {files} are whole"
+    )
     return Guess(Assumed.READER, chosen, "assumed", f"end {files} with a line feed", others)
 
 
@@ -182,7 +225,9 @@ def _spread(completions: Sequence[_Completion], number: int) -> Sequence[_Comple
     return [*completions[: number // 2], *completions[-number // 2 :]]
 
 
-def _alternative(trace: Trace, reading: Sequence[_Completion], files: str, *, reverses_pass: bool) -> Alternative:
+def _alternative(
+    trace: Trace, reading: Sequence[_Completion], files: str, *, reverses_pass: bool
+) -> Alternative:
     places = listed([one.place for one in reading])
     values = listed([shorten(str(one.value).strip('"')) for one in reading])
     if len(reading) == 1:
@@ -201,7 +246,9 @@ def _alternative(trace: Trace, reading: Sequence[_Completion], files: str, *, re
 
 
 def _completions(trace: Trace, name: str, row: int) -> Iterator[Value]:
-    """Yields what a row's field may have been, going by the values of other events, the nearest first."""
+    """Yields what a row's field may have been, going by the values of other events, the nearest
+    first.
+    """
     column = _writable(trace, name)
     if column is None:
         return
@@ -237,13 +284,20 @@ def _contain(column: Column, rows: Int64, text: str) -> Bool:
 
 def _distances(trace: Trace, rows: Int64, row: int) -> Int64:
     clocks = (trace.get(name) for name in ("time_ns", "true_time_ns", "index"))
-    times = next((clock.values for clock in clocks if clock is not None and clock.at(row) is not None), None)
-    distances: Int64 = np.abs(rows - row if times is None else times[rows].astype(np.int64) - int(times[row]))
+    times = next(
+        (clock.values for clock in clocks if clock is not None and clock.at(row) is not None), None
+    )
+    distances: Int64 = np.abs(
+        rows - row if times is None else times[rows].astype(np.int64) - int(times[row])
+    )
     return distances
 
 
 def _completed_by(name: str, torn: object, other: object) -> Iterator[Value]:
-    """Yields the ways in which another value continues a torn one. A list may also have lost whole members."""
+    """Yields the ways in which another value continues a torn one.
+
+    A list may also have lost whole members.
+    """
     start = _last_atom(name, torn)
     if not _is_json(name, other):
         if isinstance(other, Value) and str(other).startswith(start) and str(other) != start:
@@ -271,7 +325,9 @@ def _completed(trace: Trace, reading: Sequence[_Completion]) -> Trace:
         texts = column.texts
         if texts is not None and column.code(str(value)) < 0:
             texts = pa.concat_arrays([texts, pa.array([value], texts.type)])
-        values[list(rows)] = value if texts is None else replace(column, texts=texts).code(str(value))
+        values[list(rows)] = (
+            value if texts is None else replace(column, texts=texts).code(str(value))
+        )
         present[list(rows)] = True
         columns[name] = Column(values, None if present.all() else present, texts)
     return replace(trace, columns=columns)

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
 CSV_METADATA = "tracekit.metadata"
 """The column in whose first row a CSV file keeps the metadata that a verdict depends on."""
 CSV_ESCAPED = "tracekit.escaped"
-"""An empty column that marks a CSV file whose formulas are escaped (`tracekit.base.spreadsheet`)."""
+"""An empty column that marks a CSV file whose formulas are escaped
+(`tracekit.base.spreadsheet`)."""
 
 RUN_SEQ = "tracekit.seq"
 """The column in which a part keeps each event's `seq` in the whole run. Events are named by it."""
@@ -42,7 +43,8 @@ RUN_SEQ = "tracekit.seq"
 VALUE_SPELLING = "value_spelling"
 """The column with the values that a log spells with a zero fraction, such as ``1.0``."""
 MAY_BE_TORN = "may_be_torn"
-"""In the events of a last line without a line feed, the name of the field that it ends in (`tracekit.trace.torn`)."""
+"""In the events of a last line without a line feed, the name of the field that it ends in
+(`tracekit.trace.torn`)."""
 
 NOT_AN_EVENT = "not a history line"
 NO_EVENT = "other output"
@@ -56,7 +58,10 @@ WITHHELD = "the message is missing or incomplete; run journalctl with --all"
 
 
 class SkipKind(Enum):
-    """What a skipped row means for a verdict. Only an unreadable or a lost row can hide an event."""
+    """What a skipped row means for a verdict.
+
+    Only an unreadable or a lost row can hide an event.
+    """
 
     UNREADABLE = auto()
     OTHER_OUTPUT = auto()
@@ -64,7 +69,8 @@ class SkipKind(Enum):
     IGNORED = auto()
     """The user's mapping leaves the line out."""
     TORN = auto()
-    """The writer was killed in the middle of the line. The call had not returned, so nobody saw its event."""
+    """The writer was killed in the middle of the line. The call had not returned, so nobody saw its
+    event."""
     LOST = auto()
     """The log says that the line is missing. This counts like a gap in `seq`."""
 
@@ -79,7 +85,10 @@ _SKIP_KINDS = {
 
 
 def skip_kind(reason: str) -> SkipKind:
-    """Classifies the reason of a `SetAside`. Logic uses the kind and never compares the sentence."""
+    """Classifies the reason of a `SetAside`.
+
+    Logic uses the kind and never compares the sentence.
+    """
     return _SKIP_KINDS.get(reason, SkipKind.UNREADABLE)
 
 
@@ -157,11 +166,18 @@ class SetAsides:
         return self._select(lambda kind: kind is not SkipKind.LOST)
 
     def _select(self, is_wanted: Callable[[SkipKind], bool]) -> SetAsides:
-        counts = {reason: number for reason, number in self.counts.items() if is_wanted(skip_kind(reason))}
-        return SetAsides(counts, tuple(entry for entry in self.first if is_wanted(skip_kind(entry.reason))))
+        counts = {
+            reason: number for reason, number in self.counts.items() if is_wanted(skip_kind(reason))
+        }
+        return SetAsides(
+            counts, tuple(entry for entry in self.first if is_wanted(skip_kind(entry.reason)))
+        )
 
     def describe_losses(self) -> str:
-        """Describes the lines that the log says are missing. Returns an empty string if there are none."""
+        """Describes the lines that the log says are missing.
+
+        Returns an empty string if there are none.
+        """
         lost = self.losses
         if not lost.count:
             return ""
@@ -169,26 +185,39 @@ class SetAsides:
         return f"the log has lost {count(lost.count, 'line')}{first}"
 
     def __str__(self) -> str:
-        """Returns a summary such as ``3 rows skipped, 4 lines ignored``, which is empty if nothing was skipped."""
+        """Returns a summary such as ``3 rows skipped, 4 lines ignored``, which is empty if nothing
+        was skipped.
+        """
         ignored = self.count_of(SkipKind.IGNORED)
         lost = self.count_of(SkipKind.LOST)
-        parts = ((self.count - ignored - lost, "row", "skipped"), (ignored, "line", "ignored"), (lost, "line", "lost"))
+        parts = (
+            (self.count - ignored - lost, "row", "skipped"),
+            (ignored, "line", "ignored"),
+            (lost, "line", "lost"),
+        )
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
     def describe_relevant(self, matters: Callable[[str], bool]) -> str:
-        """Describes the skipped input that could change a verdict. Returns an empty string if there is none.
+        """Describes the skipped input that could change a verdict.
 
-        matters: whether the verdict depends on a field. Unreadable rows always matter, and so do entries that were only
-            counted, since their field is unknown.
+        Returns an empty string if there is none.
+
+        matters: whether the verdict depends on a field. Unreadable rows always matter, and so do
+            entries that were only counted, since their field is unknown.
         """
         total = self.count_of(SkipKind.UNREADABLE)
         kept = [entry for entry in self.first if skip_kind(entry.reason) is SkipKind.UNREADABLE]
         suspects = [entry for entry in kept if entry.field is None or matters(entry.field)]
         if total <= len(kept) - len(suspects):
             return ""
-        first = f" (first: {suspects[0].place_with_value}, {suspects[0].reason})" if suspects else ""
+        first = (
+            f" (first: {suspects[0].place_with_value}, {suspects[0].reason})" if suspects else ""
+        )
         number = total - len(kept) + len(suspects)
-        return f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} skipped{first}"
+        return (
+            f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} "
+            f"skipped{first}"
+        )
 
     spoiling = describe_relevant  # its released name
 
@@ -201,16 +230,19 @@ class SetAsides:
 
 @dataclass(frozen=True, eq=False)
 class Fragment:
-    """A file that records one aspect of some processes, so that only its format can join it with the others.
+    """A file that records one aspect of some processes, so that only its format can join it with
+    the others.
 
     Attributes
     ----------
     covers: the parts of the run that it records, under names that the format chooses.
     mentions: the parts that it shows to exist.
     contents: what the format parsed.
-    combine: turns the format's fragments and the run's other traces into traces that share no process.
+    combine: turns the format's fragments and the run's other traces into traces that share no
+        process.
     system: an id that all files of one run share, such as a cluster's, if the format has one.
-    relocate: if the file was unwrapped or put together, points events that are built from `contents` at its lines.
+    relocate: if the file was unwrapped or put together, points events that are built from
+        `contents` at its lines.
     """
 
     covers: frozenset[str]
@@ -222,7 +254,9 @@ class Fragment:
 
 
 def relocated(rebuilt: Trace, fragments: Sequence[Trace]) -> Trace:
-    """Applies `Fragment.relocate` to a trace that `combine` has built, except for files that share a name."""
+    """Applies `Fragment.relocate` to a trace that `combine` has built, except for files that share
+    a name.
+    """
     names = [Path(trace.path or "").name for trace in fragments]
     for trace, name in zip(fragments, names, strict=True):
         if trace.fragment and trace.fragment.relocate and names.count(name) == 1:
@@ -236,15 +270,19 @@ class Outline:
 
     Attributes
     ----------
-    sample: a few rows of the run, with all its metadata. They show every process, field and sort of event.
+    sample: a few rows of the run, with all its metadata. They show every process, field and sort of
+        event.
     missing: by process, how many events its `seq` leaves out.
-    closes_gaps: whether the gaps that a cut leaves in `seq` can be told from those of the recording.
+    closes_gaps: whether the gaps that a cut leaves in `seq` can be told from those of the
+        recording.
     concatenated: whether the run's rows are one log after another.
     clocks_differ: whether messages may show that the processes do not share a clock.
     overlap: by clock, how far a call began before its client's previous one ended, at most.
     events: by process, how many events it has. It is empty while the run goes on.
-    by_column: whether other parts have events of the same period, so that messages may order more than the part shows.
-    lost_send: describes a receive in some part whose send is missing or not unique, once that has been looked for.
+    by_column: whether other parts have events of the same period, so that messages may order more
+        than the part shows.
+    lost_send: describes a receive in some part whose send is missing or not unique, once that has
+        been looked for.
     """
 
     sample: Trace
@@ -264,16 +302,18 @@ class Trace:
 
     Attributes
     ----------
-    processes: the names of all processes. The first `components` of them are the components of vector clocks, in order.
-        The pseudo-process of faults is never a component.
+    processes: the names of all processes. The first `components` of them are the components of
+        vector clocks, in order. The pseudo-process of faults is never a component.
     components: the number of processes that have a vector component.
     process: int32, shape (n,): an index into `processes`.
-    seq: int64, shape (n,): the position in the process's program order, as recorded or else by file order.
+    seq: int64, shape (n,): the position in the process's program order, as recorded or else by file
+        order.
     kind: int8, shape (n,): a `Kind`.
     columns: all other columns, under the schema's names.
     run: what the run declares.
     set_aside: the rows and fields that were skipped.
-    complete: whether the recorder closed the file. A native file without this mark may have lost its end.
+    complete: whether the recorder closed the file. A native file without this mark may have lost
+        its end.
     path: the file, with a suffix such as ``#2`` if it holds several executions.
     inferred: a phrase for each thing that the reader concluded and the file did not state.
     kept: int64, shape (n,): each event's row in the file, or None if all rows were kept.
@@ -324,7 +364,10 @@ class Trace:
 
     @property
     def whole(self) -> Trace:
-        """The trace itself, or the sample of the run if it is a part. Ask it what the run records at all."""
+        """The trace itself, or the sample of the run if it is a part.
+
+        Ask it what the run records at all.
+        """
         return self if self.outline is None else self.outline.sample
 
     @property
@@ -345,7 +388,8 @@ class Trace:
 
     def is_kind(self, *kinds: Kind) -> NDArray[np.bool_]:
         """Returns which events have one of the kinds."""
-        matches: NDArray[np.bool_] = self.kind == int(kinds[0])  # NumPy would widen the column for an enum
+        # NumPy would widen the column for an enum
+        matches: NDArray[np.bool_] = self.kind == int(kinds[0])
         for kind in kinds[1:]:  # much faster than np.isin
             matches |= self.kind == int(kind)
         return matches
@@ -359,18 +403,26 @@ class Trace:
 
     @cached_property
     def names(self) -> frozenset[str]:
-        """The distinct event names that look like ``raft.vote``. Free-form names could be as many as the events."""
+        """The distinct event names that look like ``raft.vote``.
+
+        Free-form names could be as many as the events.
+        """
         column = self.get("name")
         if column is None or column.texts is None:
             return frozenset()
         ours = matching(column.texts, r"^[a-z_]+\.[a-z]")
         if self.kept is not None:  # a selection may use fewer names
-            ours = ours & (np.bincount(column.values[column.present], minlength=len(column.texts)) > 0)
+            ours = ours & (
+                np.bincount(column.values[column.present], minlength=len(column.texts)) > 0
+            )
         return frozenset(column.texts[at].as_py() for at in np.flatnonzero(ours).tolist())
 
     @cached_property
     def digest(self) -> str:
-        """The hexadecimal SHA-256 of the trace's file. It is empty for a trace that was built in memory."""
+        """The hexadecimal SHA-256 of the trace's file.
+
+        It is empty for a trace that was built in memory.
+        """
         if self.path is None:
             return ""
         # Unlike Path.is_file, this does not raise for the long "path" of many joined logs.
@@ -384,8 +436,16 @@ class Trace:
     def byzantine(self) -> tuple[str, ...]:
         """The processes that the run or a ``fault.byzantine`` event declares Byzantine."""
         culprit = self.get("fault.process")
-        marks = () if culprit is None else np.flatnonzero(self.named("fault.byzantine") & culprit.present).tolist()
-        return tuple(dict.fromkeys((*self.run.byzantine, *(str(culprit.at(row)) for row in marks if culprit))))
+        marks = (
+            ()
+            if culprit is None
+            else np.flatnonzero(self.named("fault.byzantine") & culprit.present).tolist()
+        )
+        return tuple(
+            dict.fromkeys(
+                (*self.run.byzantine, *(str(culprit.at(row)) for row in marks if culprit))
+            )
+        )
 
     def process_code(self, name: str) -> int:
         """Returns a process's index in `processes`, or -1."""
@@ -396,10 +456,14 @@ class Trace:
         return {name: code for code, name in enumerate(self.processes)}
 
     def process_codes(self, column: Column) -> NDArray[np.int32]:
-        """Converts a column of process names to process codes, with -1 for absent and -2 for unknown names."""
+        """Converts a column of process names to process codes, with -1 for absent and -2 for
+        unknown names.
+        """
         if column.texts is None:
             return np.full(len(self), -2, np.int32)
-        table = np.array([self._codes.get(text, -2) for text in column.texts.to_pylist()] + [-1], np.int32)
+        table = np.array(
+            [self._codes.get(text, -2) for text in column.texts.to_pylist()] + [-1], np.int32
+        )
         codes: NDArray[np.int32] = table[column.values]
         return codes
 
@@ -408,7 +472,9 @@ class Trace:
         return f"{self.processes[self.process[row]]}:{self.run_seq[row]}"
 
     def source(self, row: int) -> str | None:
-        """Returns where an event came from, such as ``n1.log:912``, or None if that was not recorded."""
+        """Returns where an event came from, such as ``n1.log:912``, or None if that was not
+        recorded.
+        """
         source = self.get("source")
         line = self.get("line")
         place = None if source is None else source.at(row)
@@ -424,7 +490,10 @@ class Trace:
         return self.source(row) or f"row {row if self.kept is None else self.kept[row]}"
 
     def find(self, event: str) -> int | None:
-        """Returns the row of an event, given its name or its ``file:line``. Returns None if there is no such event."""
+        """Returns the row of an event, given its name or its ``file:line``.
+
+        Returns None if there is no such event.
+        """
         name, _, seq = event.rpartition(":")
         code = self._codes.get(name, -1)
         if code >= 0 and seq.isdecimal() and len(seq) <= 18:
@@ -433,8 +502,16 @@ class Trace:
                 return int(rows[0])
         source = self.get("source")
         line = self.get("line")
-        if source is not None and line is not None and source.texts is not None and seq.isdecimal() and len(seq) <= 18:
-            rows = np.flatnonzero((source.values == source.code(name)) & (line.values == int(seq)) & line.present)
+        if (
+            source is not None
+            and line is not None
+            and source.texts is not None
+            and seq.isdecimal()
+            and len(seq) <= 18
+        ):
+            rows = np.flatnonzero(
+                (source.values == source.code(name)) & (line.values == int(seq)) & line.present
+            )
             if len(rows):
                 return int(rows[0])
         return None
@@ -445,7 +522,10 @@ class Trace:
         return {name: value for name, value in values.items() if value is not None}
 
     def select(self, rows: NDArray[Any] | slice) -> Trace:
-        """Returns the trace of some rows: a mask, numbers or a slice. All metadata stays, including coverage."""
+        """Returns the trace of some rows: a mask, numbers or a slice.
+
+        All metadata stays, including coverage.
+        """
         return replace(
             self,
             kept=(np.arange(len(self)) if self.kept is None else self.kept)[rows],
@@ -457,9 +537,11 @@ class Trace:
         )
 
     def window(self, start: int, end: int, column: str = "time_ns") -> Trace:
-        """Returns the events whose `column` is in [start, end). No process's start or end counts as covered.
+        """Returns the events whose `column` is in [start, end). No process's start or end counts as
+        covered.
 
-        What events outside the window declare stays in force: who is Byzantine, and each process's `DECLARATIONS`.
+        What events outside the window declare stays in force: who is Byzantine, and each process's
+        `DECLARATIONS`.
         """
         if self.get(column) is None:
             raise KeyError(column)
@@ -475,24 +557,34 @@ class Trace:
         return in_every_reading(cut, self)
 
     def declaring(self, complete: bool, settle_s: float | None) -> Trace:
-        """Adds what the user knows: that no event is missing, and how long the run was idle at its end."""
+        """Adds what the user knows: that no event is missing, and how long the run was idle at its
+        end.
+        """
 
         def declare(trace: Trace) -> Trace:
             run = trace.run
             if complete:
                 run = replace(
-                    run, coverage={name: {"start": True, "end": True, "all": True} for name in trace.processes}
+                    run,
+                    coverage={
+                        name: {"start": True, "end": True, "all": True} for name in trace.processes
+                    },
                 )
             if settle_s is not None:
-                run = replace(run, quiescent=True, bounds={**run.bounds, "settle_ns": round(settle_s * 1e9)})
+                run = replace(
+                    run, quiescent=True, bounds={**run.bounds, "settle_ns": round(settle_s * 1e9)}
+                )
             return replace(trace, run=run, complete=trace.complete or complete)
 
         return in_every_reading(declare, self)
 
     def to_pandas(self) -> pd.DataFrame:
-        """Returns all columns as a data frame. Strings become categories, and optional integers ``Int64``.
+        """Returns all columns as a data frame.
 
-        The frame's `attrs` keep the run's declarations, so it can be passed back to `tracekit.analyze`.
+        Strings become categories, and optional integers ``Int64``.
+
+        The frame's `attrs` keep the run's declarations, so it can be passed back to
+        `tracekit.analyze`.
         """
         import pandas as pd
 
@@ -515,7 +607,13 @@ class Trace:
         return table
 
 
-DECLARATIONS = ("raft.voters", "raft.voters_outgoing", "paxos.acceptors", "snapshot.outgoing", "snapshot.total")
+DECLARATIONS = (
+    "raft.voters",
+    "raft.voters_outgoing",
+    "paxos.acceptors",
+    "snapshot.outgoing",
+    "snapshot.total",
+)
 """Fields that a process records once, and that hold until it records them again."""
 
 
@@ -536,7 +634,9 @@ def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
         declared = np.flatnonzero(columns[name].present)
         source = np.arange(len(trace))
         for first in firsts.tolist():
-            earlier = declared[(trace.process[declared] == trace.process[first]) & (declared <= first)]
+            earlier = declared[
+                (trace.process[declared] == trace.process[first]) & (declared <= first)
+            ]
             source[first] = earlier[-1] if len(earlier) else first
         columns[name] = columns[name].take(source)
     return replace(trace, columns=columns)
@@ -552,24 +652,35 @@ def metadata_of(trace: Trace) -> dict[str, str]:
     }
     if trace.set_aside.count:
         first = [
-            {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
+            {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field}
+            for s in trace.set_aside.first
         ]
-        metadata["tracekit.set_aside"] = _json({"counts": dict(trace.set_aside.counts), "first": first})
+        metadata["tracekit.set_aside"] = _json(
+            {"counts": dict(trace.set_aside.counts), "first": first}
+        )
     if accounts := [account.to_json() for account in trace.accounts if account.not_understood]:
         metadata["tracekit.accounts"] = _json(accounts)
     return metadata
 
 
 def _run_to_store(trace: Trace) -> Run:
-    """The declarations, with the reader's open guesses as questions. Converting a file must not settle them."""
+    """The declarations, with the reader's open guesses as questions.
+
+    Converting a file must not settle them.
+    """
     run = trace.run
     for guess in guesses_among(trace.inferred):
         if guess.facts.get("about") == "repeats":  # The stored rows still show it.
             run = replace(run, repeats="unknown")
             continue
         for other in guess.alternatives:
-            question = f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with {guess.declare}"
-            run = replace(run, unsure=(*run.unsure, question)) if VIOLATION in other.reverses else run
+            question = (
+                f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with "
+                f"{guess.declare}"
+            )
+            run = (
+                replace(run, unsure=(*run.unsure, question)) if VIOLATION in other.reverses else run
+            )
             run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
     return run
 
@@ -578,8 +689,11 @@ def _json(value: Any) -> str:
     return json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
-def process_order(names: Sequence[str], declared: Sequence[str] = ()) -> tuple[tuple[str, ...], int]:
-    """Orders the processes, declared ones first, and returns them with the number of vector components.
+def process_order(
+    names: Sequence[str], declared: Sequence[str] = ()
+) -> tuple[tuple[str, ...], int]:
+    """Orders the processes, declared ones first, and returns them with the number of vector
+    components.
 
     Undeclared processes get components only if no order was declared at all.
     """

@@ -1,4 +1,6 @@
-"""Builds vector clocks as lists, from entries with named components or from lists in another order."""
+"""Builds vector clocks as lists, from entries with named components or from lists in another
+order.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +40,9 @@ class Entries:
     present: NDArray[np.bool_]
 
     def lists(self, at: str) -> ListColumn:
-        """Returns each clock as a list up to its largest component, with zeros for missing entries. O(n + members).
+        """Returns each clock as a list up to its largest component, with zeros for missing entries.
+
+        O(n + members).
 
         Raises
         ------
@@ -50,7 +54,9 @@ class Entries:
                 "TK207",
                 "the vector clocks name too many processes",
                 at=at,
-                found=f"{int(self.component.max()) + 1:,} processes in {len(self.lengths):,} clocks",
+                found=(
+                    f"{int(self.component.max()) + 1:,} processes in {len(self.lengths):,} clocks"
+                ),
                 want=f"at most {MAX_ENTRIES:,} entries in all clocks together",
             )
         return self.lists_at(offsets)
@@ -62,9 +68,14 @@ class Entries:
         return offsets
 
     def lists_at(self, offsets: Int64) -> ListColumn:
-        """Returns the `lists`, given their `offsets`. They have 32 bits a member unless the values have more."""
+        """Returns the `lists`, given their `offsets`.
+
+        They have 32 bits a member unless the values have more.
+        """
         items = np.zeros(offsets[-1], np.result_type(np.int32, self.value))
-        self._loops.fill_lists(self.lengths.astype(np.int64, copy=False), self.component, self.value, offsets, items)
+        self._loops.fill_lists(
+            self.lengths.astype(np.int64, copy=False), self.component, self.value, offsets, items
+        )
         return ListColumn(offsets, Column(items), None if self.present.all() else self.present)
 
     @property
@@ -93,7 +104,9 @@ def as_matrix(clocks: ListColumn, rows: Int64, components: int) -> Int64:
 
 
 class NamedClocks:
-    """Collects clocks with named components, from maps or structs. It has the interface of a `ColumnReader`.
+    """Collects clocks with named components, from maps or structs.
+
+    It has the interface of a `ColumnReader`.
 
     Parameters
     ----------
@@ -116,14 +129,18 @@ class NamedClocks:
             names = [field.name for field in batch.type]
             lengths = np.where(present, len(names), 0)
             component = np.tile(self._codes_of(names), np.count_nonzero(present))
-            value = np.stack([_numbers(member) for member in batch.flatten()], axis=1)[present].reshape(-1)
+            value = np.stack([_numbers(member) for member in batch.flatten()], axis=1)[
+                present
+            ].reshape(-1)
         else:
             offsets = numbers_of(batch.offsets)
             lengths = np.diff(offsets)
             entries = slice(offsets[0], offsets[-1])
             named = batch.keys[entries].cast(pa.string()).dictionary_encode()
             kept = np.repeat(present, lengths)
-            component = self._codes_of(named.dictionary.to_pylist())[numbers_of(named.indices)][kept]
+            component = self._codes_of(named.dictionary.to_pylist())[numbers_of(named.indices)][
+                kept
+            ]
             value = _numbers(batch.items[entries])[kept]
             lengths = np.where(present, lengths, 0)
         self.batches.append(Entries(lengths, component, value, present))
@@ -148,15 +165,25 @@ class NamedClocks:
             _, first = np.unique(places, return_index=True)
             for row in unique(np.delete(owner, first)).tolist():
                 names, numbers = (array[owner == row].tolist() for array in (component, value))
-                text = str([(self.processes[code], number) for code, number in zip(names, numbers, strict=True)])
+                text = str(
+                    [
+                        (self.processes[code], number)
+                        for code, number in zip(names, numbers, strict=True)
+                    ]
+                )
                 self.skipped.append(
-                    SetAside(f"row {row}", "a vector clock names a process twice", text[:120], "vclock")
+                    SetAside(
+                        f"row {row}", "a vector clock names a process twice", text[:120], "vclock"
+                    )
                 )
                 present[row] = False
         return Entries(lengths, component, value, present).lists(self.at)
 
 
 def _numbers(array: pa.Array) -> Int64:
-    """Converts to int64, with 0 for nulls. Values of 2^63 and above become negative, and so invalid."""
+    """Converts to int64, with 0 for nulls.
+
+    Values of 2^63 and above become negative, and so invalid.
+    """
     filled = (array.cast(pa.int64()) if pa.types.is_null(array.type) else array).fill_null(0)
     return numbers_of(filled).astype(np.int64)

@@ -1,4 +1,6 @@
-"""The fields and event names of each domain, shared by the checks, the reference implementations and the docs."""
+"""The fields and event names of each domain, shared by the checks, the reference implementations
+and the docs.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ from tracekit.vocabulary.history import describe_step
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:
-    """Returns every domain by its prefix. This imports all of them: see `find_vocabulary` and `find_field`."""
+    """Returns every domain by its prefix.
+
+    This imports all of them: see `find_vocabulary` and `find_field`.
+    """
     return {name: vocabulary for name in _modules() if (vocabulary := find_vocabulary(name))}
 
 
@@ -60,12 +65,16 @@ def describe(fields: Mapping[str, Any], kind: str) -> str:
 
 
 def summarize(fields: Mapping[str, Any], kind: str) -> str:
-    """Does what `describe` does, but returns an empty string for an internal event about which nothing is known."""
+    """Does what `describe` does, but returns an empty string for an internal event about which
+    nothing is known.
+    """
     name = fields.get("name")
     vocabulary = find_vocabulary(str(name).partition(".")[0]) if name else None
     if vocabulary is not None:
         return _describe_in(vocabulary, str(name), {**fields, "kind": kind})
-    if isinstance(fields.get("txn"), list) and all(isinstance(step, dict) for step in fields["txn"]):
+    if isinstance(fields.get("txn"), list) and all(
+        isinstance(step, dict) for step in fields["txn"]
+    ):
         return _transaction(fields["txn"], kind)
     if fields.get("f") is not None:
         return _operation(fields, kind)
@@ -86,7 +95,11 @@ def _describe_in(vocabulary: Vocabulary, name: str, fields: Mapping[str, Any]) -
 def _by_fields(fields: Mapping[str, Any]) -> str:
     """Describes an unnamed event from the fields of its domain: ``commits t7``."""
     domains = dict.fromkeys(field.partition(".")[0] for field in fields if "." in field)
-    descriptions = (_describe_in(vocabularies()[domain], "", fields) for domain in domains if domain in vocabularies())
+    descriptions = (
+        _describe_in(vocabularies()[domain], "", fields)
+        for domain in domains
+        if domain in vocabularies()
+    )
     return next(filter(None, (text.strip(", ") for text in descriptions)), "")
 
 
@@ -102,9 +115,12 @@ def _exchange(fields: Mapping[str, Any], kind: str) -> str:
 def _transaction(steps: list[dict[str, Any]], kind: str) -> str:
     """Describes a transaction: ``ok txn: read 1 from x, wrote 2 to y``."""
     texts = [
-        ["null" if step.get(part) is None else str(step[part]) for part in ("f", "key", "value")] for step in steps
+        ["null" if step.get(part) is None else str(step[part]) for part in ("f", "key", "value")]
+        for step in steps
     ]
-    descriptions = [describe_step(f, key, value, answered=kind == "ok") for f, key, value in texts[:8]]
+    descriptions = [
+        describe_step(f, key, value, answered=kind == "ok") for f, key, value in texts[:8]
+    ]
     return f"{kind} txn: {', '.join(descriptions)}{', …' * (len(steps) > 8)}"
 
 

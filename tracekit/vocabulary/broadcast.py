@@ -1,4 +1,5 @@
-"""Broadcast: messages that a process sends to all, and that each process delivers to its application.
+"""Broadcast: messages that a process sends to all, and that each process delivers to its
+application.
 
 See Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
 """
@@ -18,7 +19,11 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``delivers m1``."""
     verb = {"broadcast.broadcast": "broadcasts", "broadcast.deliver": "delivers"}.get(name)
-    return f"{verb} {fields.get('broadcast.message', 'a message')}" if verb else name.removeprefix("broadcast.")
+    return (
+        f"{verb} {fields.get('broadcast.message', 'a message')}"
+        if verb
+        else name.removeprefix("broadcast.")
+    )
 
 
 EXPECTED = (
@@ -48,12 +53,14 @@ VOCABULARY = Vocabulary(
         Field(
             "broadcast.message",
             Type.TEXT_OR_INT,
-            "The message that is broadcast or delivered. It must be unique in the trace, such as a sender and a "
-            "number.",
+            "The message that is broadcast or delivered. It must be unique in the trace, "
+            "such as a sender and a number.",
         ),
     ),
     events={
-        "broadcast.broadcast": "A process broadcasts a message. Record this before any process can deliver it.",
+        "broadcast.broadcast": (
+            "A process broadcasts a message. Record this before any process can deliver it."
+        ),
         "broadcast.deliver": "A process delivers a message to its application.",
     },
     describe=describe,

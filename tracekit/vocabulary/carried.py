@@ -9,11 +9,16 @@ VOCABULARY = Vocabulary(
     domain="carried",
     summary="The logical timestamps that a received message carried",
     fields=(
-        Field("carried.lamport", Type.INT, "At a receive, the Lamport timestamp that its message carried."),
+        Field(
+            "carried.lamport",
+            Type.INT,
+            "At a receive, the Lamport timestamp that its message carried.",
+        ),
         Field(
             "carried.vclock",
             Type.VECTOR,
-            "At a receive, the vector timestamp that its message carried. It is written like `vclock`.",
+            "At a receive, the vector timestamp that its message carried. "
+            "It is written like `vclock`.",
         ),
     ),
     events={},

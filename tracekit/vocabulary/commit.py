@@ -1,9 +1,11 @@
-"""Atomic commitment: two-phase commit, three-phase commit, and any other protocol that decides transactions by votes.
+"""Atomic commitment: two-phase commit, three-phase commit, and any other protocol that decides
+transactions by votes.
 
-A process records its vote, that it is committable, and its decision at the event that makes the change. A receive and
-its immediate effects are one event.
+A process records its vote, that it is committable, and its decision at the event that makes the
+change. A receive and its immediate effects are one event.
 
-See Bernstein, Hadzilacos & Goodman 1987, "Concurrency Control and Recovery in Database Systems", chapter 7.
+See Bernstein, Hadzilacos & Goodman 1987, "Concurrency Control and Recovery in Database Systems",
+chapter 7.
 """
 
 from __future__ import annotations
@@ -22,29 +24,32 @@ FIELDS = (
     Field(
         "commit.participants",
         Type.TEXTS,
-        "Every process that votes on the transaction, including the coordinator if it votes. Record it at any event "
-        "of the transaction, ideally the first.",
+        "Every process that votes on the transaction, including the coordinator if it votes. "
+        "Record it at any event of the transaction, ideally the first.",
     ),
     Field("commit.vote", Type.TEXT, "The vote that the process casts at this event: yes or no."),
     Field(
         "commit.committable",
         Type.BOOL,
-        "True if the process becomes committable at this event: it has learned that all voted yes, but has not "
-        "decided yet. In three-phase commit, this is the receipt of a pre-commit.",
+        "True if the process becomes committable at this event: it has learned that all voted "
+        "yes, but has not decided yet. In three-phase commit, this is the receipt of a pre-commit.",
     ),
     Field(
         "commit.decision",
         Type.TEXT,
-        "The decision that the process reaches at this event: commit or abort. A no vote is not a decision, and "
-        "neither is the outcome that a client is told.",
+        "The decision that the process reaches at this event: commit or abort. "
+        "A no vote is not a decision, and neither is the outcome that a client is told.",
     ),
     Field(
         "commit.held",
         Type.TEXTS,
-        "The locks, keys or rows that the process holds for the transaction from its vote until its decision.",
+        "The locks, keys or rows that the process holds for the transaction from its vote until "
+        "its decision.",
     ),
     Field(
-        "commit.reason", Type.TEXT, "The reason for a no vote, or for a decision that did not follow from the votes."
+        "commit.reason",
+        Type.TEXT,
+        "The reason for a no vote, or for a decision that did not follow from the votes.",
     ),
     Field("commit.message_vote", Type.TEXT, "The vote in a message: yes or no."),
     Field("commit.message_decision", Type.TEXT, "The decision in a message: commit or abort."),
@@ -64,21 +69,34 @@ EVENTS = {
     "commit.init": "A participant starts.",
     "commit.restart": "The process restarts and reads its log (kind restart).",
     "commit.crash": "The process stops (kind crash).",
-    "commit.request": "A client's request for a transaction is sent, or is received by its coordinator.",
-    "commit.begin": "The coordinator begins the transaction, with its participants and its own vote.",
-    "commit.vote_request": "A vote request is sent or received. The receive carries the resulting vote.",
+    "commit.request": (
+        "A client's request for a transaction is sent, or is received by its coordinator."
+    ),
+    "commit.begin": (
+        "The coordinator begins the transaction, with its participants and its own vote."
+    ),
+    "commit.vote_request": (
+        "A vote request is sent or received. The receive carries the resulting vote."
+    ),
     "commit.vote": "A vote is sent or received.",
     "commit.pre_commit": (
-        "A pre-commit, which says that all voted yes, is sent or received. The receive carries the resulting state. As "
-        "an internal event, the coordinator itself becomes committable."
+        "A pre-commit, which says that all voted yes, is sent or received. "
+        "The receive carries the resulting state. As an internal event, "
+        "the coordinator itself becomes committable."
     ),
     "commit.pre_commit_ack": "The receipt of a pre-commit is acknowledged.",
     "commit.decide": "The process decides on its own, without being told the decision (internal).",
-    "commit.decision": "A decision is sent or received. The receive carries the resulting decision.",
+    "commit.decision": (
+        "A decision is sent or received. The receive carries the resulting decision."
+    ),
     "commit.ack": "The receipt of a decision is acknowledged.",
-    "commit.terminate": "The process has timed out or restarted, and begins the termination protocol.",
+    "commit.terminate": (
+        "The process has timed out or restarted, and begins the termination protocol."
+    ),
     "commit.decision_request": "The process asks another one for the decision.",
-    "commit.decision_response": "The response to a decision request: a decision, or else the responder's state.",
+    "commit.decision_response": (
+        "The response to a decision request: a decision, or else the responder's state."
+    ),
     "commit.elected": "The receiver is told that it is the new coordinator of the transaction.",
     "commit.state_request": "A new coordinator asks for the state of the transaction.",
     "commit.state_response": "The response to a state request.",
@@ -87,7 +105,9 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """Describes an event: ``votes yes on t7, holding k1, k2``, ``receives the decision commit from n1, commits t7``."""
+    """Describes an event: ``votes yes on t7, holding k1, k2``, ``receives the decision commit from
+    n1, commits t7``.
+    """
     what = _WHAT.get(name)
     words = [what(fields) if what else name.removeprefix("commit.").replace("_", " ")]
     txn = fields.get("commit.txn")
@@ -112,7 +132,10 @@ def _done(fields: Mapping[str, Any], txn: Any) -> list[str]:
     if fields.get("commit.committable"):
         done.append(f"is committable for {txn}")
     if decision:
-        done.append({"commit": "commits", "abort": "aborts"}.get(str(decision), f"decides {decision} on") + f" {txn}")
+        done.append(
+            {"commit": "commits", "abort": "aborts"}.get(str(decision), f"decides {decision} on")
+            + f" {txn}"
+        )
     return done
 
 
@@ -131,10 +154,14 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "commit.restart": lambda f: "restarts",
     "commit.crash": lambda f: "crashes",
     "commit.request": lambda f: _sent(f, "a request"),
-    "commit.begin": lambda f: f"begins, asking {', '.join(map(str, f.get('commit.participants') or ['?']))}",
+    "commit.begin": lambda f: (
+        f"begins, asking {', '.join(map(str, f.get('commit.participants') or ['?']))}"
+    ),
     "commit.vote_request": lambda f: _sent(f, "a vote request"),
     "commit.vote": lambda f: _sent(f, f"the vote {f.get('commit.message_vote', '?')}"),
-    "commit.pre_commit": lambda f: _sent(f, "a pre-commit") if f.get("kind") in ("send", "receive") else "",
+    "commit.pre_commit": lambda f: (
+        _sent(f, "a pre-commit") if f.get("kind") in ("send", "receive") else ""
+    ),
     "commit.pre_commit_ack": lambda f: _sent(f, "the acknowledgment of a pre-commit"),
     "commit.decide": lambda f: "",
     "commit.decision": lambda f: _sent(f, f"the decision {f.get('commit.message_decision', '?')}"),

@@ -13,10 +13,18 @@ from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field("consensus.instance", Type.INT, "The consensus instance. If absent, there is only one."),
-    Field("consensus.round", Type.INT, "The round that the process begins, counted from 1 in each instance."),
+    Field(
+        "consensus.round",
+        Type.INT,
+        "The round that the process begins, counted from 1 in each instance.",
+    ),
     Field("consensus.value", Type.TEXT_OR_INT, "What the process proposes, holds or decides."),
     Field("consensus.message_round", Type.INT, "The round that the message is about."),
-    Field("consensus.message_value", Type.TEXT_OR_INT, "The value in the message. If absent, no value has a majority."),
+    Field(
+        "consensus.message_value",
+        Type.TEXT_OR_INT,
+        "The value in the message. If absent, no value has a majority.",
+    ),
 )
 
 EVENTS = {
@@ -27,7 +35,9 @@ EVENTS = {
     "consensus.round": "A process begins a round, with the value that it holds.",
     "consensus.coordinate": "The coordinator's value for a round is sent or received.",
     "consensus.report": "A report of a process's current value is sent or received.",
-    "consensus.propose": "A proposal, which names the value that has a majority, is sent or received.",
+    "consensus.propose": (
+        "A proposal, which names the value that has a majority, is sent or received."
+    ),
     "consensus.tell": "A decision is sent or received.",
     "consensus.decide": "A process decides.",
 }
@@ -50,10 +60,17 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     if "consensus.message_round" not in fields:
         return name.removeprefix("consensus.")
     content = fields.get("consensus.message_value", "no majority")
-    labels = {"coordinate": "coordinator's", "report": "report of", "propose": "proposal:", "tell": "decision"}
+    labels = {
+        "coordinate": "coordinator's",
+        "report": "report of",
+        "propose": "proposal:",
+        "tell": "decision",
+    }
     what = f"{labels[name.removeprefix('consensus.')]} {content}"
     way = "sends to" if fields.get("kind") == "send" else "hears from"
-    return f"{way} {fields.get('peer', '?')}: {what}, round {fields['consensus.message_round']}{where}"
+    return (
+        f"{way} {fields.get('peer', '?')}: {what}, round {fields['consensus.message_round']}{where}"
+    )
 
 
 EXPECTED = (
@@ -68,7 +85,9 @@ STATE = State(
     "Consensus",
     (
         Variable("round", latest("consensus.round"), NOTHING),
-        Variable("estimate", latest("consensus.value", "consensus.begin", "consensus.round"), NOTHING),
+        Variable(
+            "estimate", latest("consensus.value", "consensus.begin", "consensus.round"), NOTHING
+        ),
         Variable("decision", latest("consensus.value", "consensus.decide"), NOTHING),
     ),
     key="consensus.instance",

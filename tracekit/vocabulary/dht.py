@@ -1,4 +1,5 @@
-"""Distributed hash tables such as Chord, Dynamo and Cassandra: nodes on a ring, their keys, and replicas on hosts.
+"""Distributed hash tables such as Chord, Dynamo and Cassandra: nodes on a ring, their keys, and
+replicas on hosts.
 
 A host is a process. It may have several nodes (virtual nodes, or tokens), each at its own position.
 """
@@ -17,14 +18,16 @@ FIELDS = (
     Field(
         "dht.node",
         Type.TEXT_OR_INT,
-        "The ring position of the node that the event is about. Positions are numbers, or strings of decimal or "
-        "hexadecimal digits. Only their order matters.",
+        "The ring position of the node that the event is about. "
+        "Positions are numbers, or strings of decimal or hexadecimal digits. "
+        "Only their order matters.",
     ),
     Field(
         "dht.status",
         Type.TEXT,
-        "The node's status: joining, member, leaving or left. If absent, the node is a member once it has a successor "
-        "and, if predecessors are recorded, a predecessor.",
+        "The node's status: joining, member, leaving or left. "
+        "If absent, the node is a member once it has a successor and, "
+        "if predecessors are recorded, a predecessor.",
     ),
     Field("dht.successor", Type.TEXT_OR_INT, "The position of the node's successor."),
     Field("dht.predecessor", Type.TEXT_OR_INT, "The position of the node's predecessor."),
@@ -32,22 +35,23 @@ FIELDS = (
     Field(
         "dht.position",
         Type.TEXT_OR_INT,
-        "A key's position on the ring, which is its hash. The key belongs to the first node at or after it.",
+        "A key's position on the ring, which is its hash. "
+        "The key belongs to the first node at or after it.",
     ),
     Field("dht.owner", Type.TEXT_OR_INT, "Position of the node that a lookup found."),
     Field(
         "dht.call",
         Type.TEXT_OR_INT,
-        "The lookup or rebalancing that the event belongs to. It must be unique in the trace or, for lookups, in the "
-        "process.",
+        "The lookup or rebalancing that the event belongs to. It must be unique in the trace or, "
+        "for lookups, in the process.",
     ),
     Field("dht.replicas", Type.INT, "The number of hosts that must store the key."),
 )
 
 EVENTS = {
     "dht.state": (
-        "A node's status and neighbors. Record it at every change or, better, periodically, which also shows that the "
-        "node is still there."
+        "A node's status and neighbors. Record it at every change or, better, periodically, "
+        "which also shows that the node is still there."
     ),
     "dht.lookup": "A process starts to look up the node that owns a position.",
     "dht.found": "The lookup finds the node.",
@@ -66,7 +70,9 @@ EVENTS = {
     "dht.keep": "A message that asks a host to store replicas.",
     "dht.compare": "A message that asks a host which keys it lacks.",
     "dht.fetch": "A message that asks a host for a key.",
-    "dht.dropped": "A message that says that the sender has dropped keys that it shared with the receiver.",
+    "dht.dropped": (
+        "A message that says that the sender has dropped keys that it shared with the receiver."
+    ),
     "dht.answer": "The response to any of these messages.",
     "dht.order": "A message from an administrator that tells a host to join or leave.",
 }
@@ -98,10 +104,18 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 def _state(field: Mapping[str, Any]) -> str:
     node = f"node {field.get('node', '?')}"
-    changes = {"joining": "joins the ring", "leaving": "is about to leave the ring", "left": "leaves the ring"}
+    changes = {
+        "joining": "joins the ring",
+        "leaving": "is about to leave the ring",
+        "left": "leaves the ring",
+    }
     if field.get("status") in changes:
         return f"{node} {changes[field['status']]}"
-    links = [f"{what} {field[what]}" for what in ("successor", "predecessor") if field.get(what) is not None]
+    links = [
+        f"{what} {field[what]}"
+        for what in ("successor", "predecessor")
+        if field.get(what) is not None
+    ]
     return f"{node} is on the ring" + (f": {', '.join(links)}" if links else "")
 
 
@@ -120,7 +134,14 @@ STATE = State(
     "Hash table",
     collections=(
         Collection("nodes", ("dht.state",), (), ("dht.node",), _NODE),
-        Collection("stores", ("dht.store",), ("dht.drop",), ("dht.key",), ("{dht.key}",), cleared_at=("dht.reset",)),
+        Collection(
+            "stores",
+            ("dht.store",),
+            ("dht.drop",),
+            ("dht.key",),
+            ("{dht.key}",),
+            cleared_at=("dht.reset",),
+        ),
     ),
 )
 

@@ -15,7 +15,9 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 
 @immutable_value
 class Phase:
-    """A number that all processes advance together, such as a term. Diagrams color each process's lane by it.
+    """A number that all processes advance together, such as a term.
+
+    Diagrams color each process's lane by it.
 
     Attributes
     ----------
@@ -42,7 +44,8 @@ class Vocabulary:
     describe: describes an event in a few words, given its name and fields: ``leads term 4``.
     phase: the number that its processes advance together, if any.
     progress: the field that says how far a process has got in a log.
-    expected: the fields that its events must have. All others are optional. See `expectations` for the default.
+    expected: the fields that its events must have. All others are optional. See `expectations` for
+        the default.
     empty_means_none: the fields in which the empty string is a value, such as a vote for nobody.
     verbs: its words in ``--line``.
     evidence: the checks that such lines make required.
@@ -63,7 +66,9 @@ class Vocabulary:
     state: State | None = field(default=None, kw_only=True)
 
     def expectations(self) -> tuple[Expected, ...]:
-        """`expected`, or by default that an event has a name, and every field that another event of its sort has."""
+        """`expected`, or by default that an event has a name, and every field that another event of
+        its sort has.
+        """
         if self.expected is not None:
             return self.expected
         names = tuple(field.name for field in self.fields)

@@ -1,4 +1,7 @@
-"""Which fields an event must have. `tracekit.checks.rules.incomplete` finds the events that lack one."""
+"""Which fields an event must have.
+
+`tracekit.checks.rules.incomplete` finds the events that lack one.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,9 @@ class Expected:
 
 
 def name_with(*fields: str) -> Expected:
-    """An internal event with one of these fields must have a name, because rules select it by its name."""
+    """An internal event with one of these fields must have a name, because rules select it by its
+    name.
+    """
     return Expected(("name",), kinds=(Kind.INTERNAL,), having=fields, always=True)
 
 
@@ -52,4 +57,5 @@ OF_EVERY_DOMAIN = (
     Expected(("op",), kinds=(Kind.INVOKE, Kind.OK, Kind.FAIL), like=("process",)),
     Expected(("key",), kinds=(Kind.INVOKE,), like=("f", "kind")),
 )
-"""What is expected of the columns that belong to no domain. It binds only the rules that say that they read them."""
+"""What is expected of the columns that belong to no domain. It binds only the rules that say that
+they read them."""

@@ -1,4 +1,7 @@
-"""Faults that a tester or the simulator injected. Their events have the kind `fault` and the process `nemesis`."""
+"""Faults that a tester or the simulator injected.
+
+Their events have the kind `fault` and the process `nemesis`.
+"""
 
 from __future__ import annotations
 
@@ -9,12 +12,17 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
-    Field("fault.groups", Type.TEXTS, "The sides of a partition. Each is a space-separated list of process names."),
+    Field(
+        "fault.groups",
+        Type.TEXTS,
+        "The sides of a partition. Each is a space-separated list of process names.",
+    ),
     Field("fault.process", Type.TEXT, "The process that the fault is about."),
     Field(
         "fault.rate",
         Type.FLOAT,
-        "The fraction of messages that are lost, duplicated or delayed, or a clock's rate (1 is correct).",
+        "The fraction of messages that are lost, duplicated or delayed, "
+        "or a clock's rate (1 is correct).",
     ),
     Field("fault.offset_ns", Type.INT, "How far a clock is set forward.", unit="ns"),
     Field(
@@ -29,8 +37,12 @@ FIELDS = (
 
 EVENTS = {
     "fault.partition": "The groups cannot communicate from now on.",
-    "fault.one-way-partition": "Messages from the second group to the first are lost. The other direction still works.",
-    "fault.flapping-partition": "The groups briefly cannot communicate, as links go down and come back.",
+    "fault.one-way-partition": (
+        "Messages from the second group to the first are lost. The other direction still works."
+    ),
+    "fault.flapping-partition": (
+        "The groups briefly cannot communicate, as links go down and come back."
+    ),
     "fault.heal": "All processes can communicate again.",
     "fault.loss": "Messages may be lost from now on.",
     "fault.drop": "A message is lost. The column `message` identifies it.",
@@ -47,7 +59,10 @@ EVENTS = {
     "fault.delay-end": "The server's messages stop being delayed.",
     "fault.promote": "A replica is promoted to primary from outside.",
     "fault.clock-step": "A process's clock jumps.",
-    "fault.byzantine": "The process may deviate from the protocol in any way. Rules apply only to the other processes.",
+    "fault.byzantine": (
+        "The process may deviate from the protocol in any way. "
+        "Rules apply only to the other processes."
+    ),
     "fault.disk-loss": "A process that has just crashed loses its stable storage.",
     "fault.send-omission": "A fraction of the messages that a process sends are lost from now on.",
     "fault.send-omission-end": "The messages that the process sends get through again.",

@@ -1,4 +1,5 @@
-"""Byzantine generals (Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982): orders, and who obeys them.
+"""Byzantine generals (Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982): orders,
+and who obeys them.
 
 Traitors are declared by the run or by `fault.byzantine` events.
 """
@@ -14,12 +15,17 @@ from tracekit.vocabulary.expected import Expected, name_with
 from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 
 FIELDS = (
-    Field("generals.battle", Type.TEXT_OR_INT, "The instance of the agreement problem. If absent, there is only one."),
+    Field(
+        "generals.battle",
+        Type.TEXT_OR_INT,
+        "The instance of the agreement problem. If absent, there is only one.",
+    ),
     Field("generals.order", Type.TEXT_OR_INT, "The order: attack, retreat, or any other value."),
     Field(
         "generals.path",
         Type.TEXTS,
-        "In a message, the commander followed by each lieutenant that relayed the order. The last is the sender.",
+        "In a message, the commander followed by each lieutenant that relayed the order. "
+        "The last is the sender.",
     ),
 )
 
@@ -28,7 +34,9 @@ EVENTS = {
     "generals.restart": "The general restarts (kind restart).",
     "generals.crash": "The general crashes (kind crash).",
     "generals.command": "The commander chooses an order.",
-    "generals.order": "An order from the commander, or one that a lieutenant relays, is sent or received.",
+    "generals.order": (
+        "An order from the commander, or one that a lieutenant relays, is sent or received."
+    ),
     "generals.obey": "A lieutenant decides which order to obey.",
 }
 

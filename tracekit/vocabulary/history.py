@@ -11,13 +11,15 @@ FIELDS = (
     Field(
         "history.revision",
         Type.INT,
-        "The revision that the store returned with an operation's response. For an update, it is the update's own "
-        "revision. Otherwise it is that of the latest earlier update, of the key or of the whole store.",
+        "The revision that the store returned with an operation's response. "
+        "For an update, it is the update's own revision. "
+        "Otherwise it is that of the latest earlier update, of the key or of the whole store.",
     ),
     Field(
         "history.final",
         Type.BOOL,
-        "True on the response to a final read, which starts after the load has ended and the system has recovered.",
+        "True on the response to a final read, which starts after the load has ended and the "
+        "system has recovered.",
     ),
 )
 
@@ -53,15 +55,20 @@ MAX_LENGTH = 48
 
 
 def meaning_of(f: str) -> str:
-    """Returns what a micro-operation does, as a key of `STEPS`, or an empty string if its name is unknown."""
+    """Returns what a micro-operation does, as a key of `STEPS`, or an empty string if its name is
+    unknown.
+    """
     return MICRO_OPERATIONS.get(f.lower().lstrip(":"), "")
 
 
-def describe_step(f: str, key: str, value: str, answered: bool = True, beside: Sequence[str] = ()) -> str:
+def describe_step(
+    f: str, key: str, value: str, answered: bool = True, beside: Sequence[str] = ()
+) -> str:
     """Describes a micro-operation: ``appended 3 to x``.
 
     value: as JSON.
-    beside: the elements or lists that a long list is compared with, so that shortening keeps what matters.
+    beside: the elements or lists that a long list is compared with, so that shortening keeps what
+        matters.
     """
     meaning = meaning_of(f)
     if (key, meaning) == ("null", "scan"):
@@ -82,13 +89,26 @@ def describe_step(f: str, key: str, value: str, answered: bool = True, beside: S
 
 
 def _shorten(text: str, beside: Sequence[str] = ()) -> str:
-    """Shortens a value. A list keeps its ends, and the positions that match or differ from those in `beside`."""
+    """Shortens a value.
+
+    A list keeps its ends, and the positions that match or differ from those in `beside`.
+    """
     members = text[1:-1].split(",")
     if len(text) > MAX_LENGTH and text.startswith("[") and max(map(len, members)) <= MAX_LENGTH:
         matter = [place for place, member in enumerate(members) if member in beside][:2]
         for others in (other[1:-1].split(",") for other in beside if other.startswith("[")):
-            matter += [place for place, member in enumerate(members[: len(others)]) if member != others[place]][:1]
+            matter += [
+                place
+                for place, member in enumerate(members[: len(others)])
+                if member != others[place]
+            ][:1]
         kept = {place + near for place in (0, *matter, len(members) - 2) for near in (-1, 0, 1)}
-        shown = [member if place in kept else "…" for place, member in enumerate(members) if {place, place - 1} & kept]
+        shown = [
+            member if place in kept else "…"
+            for place, member in enumerate(members)
+            if {place, place - 1} & kept
+        ]
         return f"[{','.join(shown)}]"
-    return text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"
+    return (
+        text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"
+    )

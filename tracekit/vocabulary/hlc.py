@@ -1,4 +1,6 @@
-"""Hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014), which any event may carry."""
+"""Hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014), which any event
+may carry.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +14,8 @@ VOCABULARY = Vocabulary(
         Field(
             "hlc.physical_ns",
             Type.INT,
-            "The first half (l) of the timestamp after the event: the largest physical time that the process has seen.",
+            "The first half (l) of the timestamp after the event: the largest physical time that "
+            "the process has seen.",
             unit="ns",
         ),
         Field(

@@ -2,14 +2,15 @@
 
 Three parties may record events, and each check says whose it reads:
 
-- The arbiter records ``lock.grant``, ``lock.extend``, ``lock.release`` and ``lock.expire``. It is a lock service, or in
-  Lamport's algorithm each process for itself.
-- The holder of a lease records when it believes that it has the lock: ``lock.acquire``, ``lock.renew``, ``lock.leave``
-  and ``lock.lapse``.
+- The arbiter records ``lock.grant``, ``lock.extend``, ``lock.release`` and ``lock.expire``. It is a
+  lock service, or in Lamport's algorithm each process for itself.
+- The holder of a lease records when it believes that it has the lock: ``lock.acquire``,
+  ``lock.renew``, ``lock.leave`` and ``lock.lapse``.
 - A resource that compares fencing tokens records ``lock.accept`` and ``lock.reject``.
 
-`lock.name` names the lock. Without it, there is only one. A token identifies a grant, so two grants of a lock with the
-same holder and token are one grant reported twice, as happens after a failover. The same goes for the end of a grant.
+`lock.name` names the lock. Without it, there is only one. A token identifies a grant, so two grants
+of a lock with the same holder and token are one grant reported twice, as happens after a failover.
+The same goes for the end of a grant.
 """
 
 from __future__ import annotations
@@ -24,35 +25,57 @@ from tracekit.vocabulary.state import NOTHING, Collection, State, Variable, late
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
-    Field("lock.name", Type.TEXT, "The lock that the event is about. If absent, there is only one lock."),
+    Field(
+        "lock.name",
+        Type.TEXT,
+        "The lock that the event is about. If absent, there is only one lock.",
+    ),
     Field(
         "lock.holder",
         Type.TEXT,
-        "The process that is granted, holds or held the lock. If absent, the process that records the event.",
+        "The process that is granted, holds or held the lock. "
+        "If absent, the process that records the event.",
     ),
-    Field("lock.follows", Type.TEXT, "At lock.lack, the process that this one believes to hold the lock."),
-    Field("lock.grouped_by", Type.TEXT, "What splits the processes into unnamed groups with a lock each: `Citus`."),
+    Field(
+        "lock.follows",
+        Type.TEXT,
+        "At lock.lack, the process that this one believes to hold the lock.",
+    ),
+    Field(
+        "lock.grouped_by",
+        Type.TEXT,
+        "What splits the processes into unnamed groups with a lock each: `Citus`.",
+    ),
     Field(
         "lock.mode",
         Type.TEXT,
-        "`shared` (a read lock) or `exclusive`. If no event of a grant has it, the lock is exclusive.",
+        "`shared` (a read lock) or `exclusive`. If no event of a grant has it, "
+        "the lock is exclusive.",
     ),
-    Field("lock.token", Type.INT, "The grant's fencing token. Every later grant of the lock has a larger one."),
+    Field(
+        "lock.token",
+        Type.INT,
+        "The grant's fencing token. Every later grant of the lock has a larger one.",
+    ),
     Field(
         "lock.lease_ns",
         Type.INT,
-        "The length of the lease from this event on, by the recording process's clock. If no event of a grant has it, "
-        "the lock is held until it is released.",
+        "The length of the lease from this event on, by the recording process's clock. "
+        "If no event of a grant has it, the lock is held until it is released.",
         unit="ns",
     ),
     Field(
         "lock.expires_ns",
         Type.INT,
-        "An alternative to `lock.lease_ns`: the time (`time_ns`) at which the lease ends, by the recording process's "
-        "clock.",
+        "An alternative to `lock.lease_ns`: the time (`time_ns`) at which the lease ends, "
+        "by the recording process's clock.",
         unit="ns",
     ),
-    Field("lock.by", Type.TEXT, "The process that requested the release. If absent, the holder that the event names."),
+    Field(
+        "lock.by",
+        Type.TEXT,
+        "The process that requested the release. If absent, the holder that the event names.",
+    ),
     Field(
         "lock.timestamp",
         Type.INT,
@@ -64,12 +87,20 @@ FIELDS = (
         "The longest that a request waits. With 0 it does not wait. If absent, it waits forever.",
         "ns",
     ),
-    Field("lock.status", Type.TEXT, "The state of the lock according to a response: LOCKED or FREE."),
+    Field(
+        "lock.status", Type.TEXT, "The state of the lock according to a response: LOCKED or FREE."
+    ),
     Field("lock.epoch", Type.INT, "In a replicated service, the epoch in which a server leads."),
-    Field("lock.message_timestamp", Type.INT, "In Lamport's algorithm, the timestamp that the message carries."),
+    Field(
+        "lock.message_timestamp",
+        Type.INT,
+        "In Lamport's algorithm, the timestamp that the message carries.",
+    ),
     Field("lock.message_token", Type.INT, "Token in the message."),
     Field("lock.message_epoch", Type.INT, "Epoch in a message between servers."),
-    Field("lock.message_version", Type.INT, "Version of the lock table in a message between servers."),
+    Field(
+        "lock.message_version", Type.INT, "Version of the lock table in a message between servers."
+    ),
 )
 
 EVENTS = {
@@ -79,12 +110,13 @@ EVENTS = {
     "lock.request": "A process requests a lock, or the request is sent or received.",
     "lock.grant": "The lock is granted to the holder. The process that decides this records it.",
     "lock.keep": (
-        "A server that takes over finds the lock held and leaves it with its holder. Or the holder itself states that "
+        "A server that takes over finds the lock held and leaves it with its holder. "
+        "Or the holder itself states that "
         'it holds the lock, as in a repeated "I am the leader".'
     ),
     "lock.lack": (
-        "The process states that it does not hold the lock, as after a restart. If it held the lock before, it is "
-        "known to have held it only until its previous event."
+        "The process states that it does not hold the lock, as after a restart. "
+        "If it held the lock before, it is known to have held it only until its previous event."
     ),
     "lock.extend": "The service extends the holder's lease.",
     "lock.release": "The service frees the lock because it was released.",
@@ -93,7 +125,9 @@ EVENTS = {
     "lock.acquire": "The holder learns that it has the lock, and acts as its owner from now on.",
     "lock.renew": "The holder learns that its lease is extended.",
     "lock.leave": "The holder stops using the lock and releases it.",
-    "lock.lapse": "The lease expires by the holder's own clock, so the holder stops acting as the owner.",
+    "lock.lapse": (
+        "The lease expires by the holder's own clock, so the holder stops acting as the owner."
+    ),
     "lock.write": "A write to the resource that the lock guards, sent or received.",
     "lock.written": "The resource's response to a write, sent or received.",
     "lock.accept": "The resource accepts a write with this token.",
@@ -101,16 +135,22 @@ EVENTS = {
     "lock.extend_request": "A request to extend a lease is sent or received.",
     "lock.release_request": "A request to release a lock is sent or received.",
     "lock.answer": "A server's response to any request, sent or received.",
-    "lock.acknowledge": "In Lamport's algorithm, the acknowledgment of a request is sent or received.",
+    "lock.acknowledge": (
+        "In Lamport's algorithm, the acknowledgment of a request is sent or received."
+    ),
     "lock.release_message": "In Lamport's algorithm, a release message is sent or received.",
     "lock.lead": "A server becomes the leader of the recorded epoch.",
-    "lock.prepare": "A server's request that the others follow it in its epoch is sent or received.",
+    "lock.prepare": (
+        "A server's request that the others follow it in its epoch is sent or received."
+    ),
     "lock.promise": (
-        "The response to a prepare, with the newest lock table that the server stores, is sent or received."
+        "The response to a prepare, with the newest lock table that the server stores, "
+        "is sent or received."
     ),
     "lock.store": "The leader's lock table is sent or received.",
     "lock.stored": (
-        "The response to a store is sent or received: the server stored the table, or follows a later epoch."
+        "The response to a store is sent or received: the server stored the table, "
+        "or follows a later epoch."
     ),
 }
 
@@ -147,7 +187,11 @@ def _subject(fields: Mapping[str, Any]) -> str:
     """Describes the lock, mode, token or timestamp."""
     words = f" {fields['lock.name']}" if fields.get("lock.name") is not None else ""
     words += f" ({fields['lock.mode']})" if fields.get("lock.mode") is not None else ""
-    for name, what in (("lock.token", "token"), ("lock.timestamp", "timestamp"), ("lock.epoch", "epoch")):
+    for name, what in (
+        ("lock.token", "token"),
+        ("lock.timestamp", "timestamp"),
+        ("lock.epoch", "epoch"),
+    ):
         if fields.get(name) is not None:
             words += f", {what} {fields[name]}"
     return words
@@ -172,27 +216,41 @@ def _release(fields: Mapping[str, Any]) -> str:
     by = fields.get("lock.by")
     holder = fields.get("lock.holder")
     asked = f", requested by {by}" if by is not None and by != holder else ""
-    return _decision("frees", "held by")(fields) + asked if holder is not None else f"releases{_subject(fields)}"
+    return (
+        _decision("frees", "held by")(fields) + asked
+        if holder is not None
+        else f"releases{_subject(fields)}"
+    )
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
-    "lock.request": lambda f: _plain(f) if f.get("kind") in ("send", "receive") else f"requests{_subject(f)}",
+    "lock.request": lambda f: (
+        _plain(f) if f.get("kind") in ("send", "receive") else f"requests{_subject(f)}"
+    ),
     "lock.grant": lambda f: (
         _decision("grants", "to")(f) if f.get("lock.holder") is not None else f"enters{_subject(f)}"
     ),
-    "lock.keep": lambda f: _decision("leaves", "to")(f) if f.get("lock.holder") is not None else f"holds{_subject(f)}",
+    "lock.keep": lambda f: (
+        _decision("leaves", "to")(f) if f.get("lock.holder") is not None else f"holds{_subject(f)}"
+    ),
     "lock.lack": lambda f: f"does not hold{_subject(f) or ' the lock'}",
     "lock.extend": _decision("extends", "of"),
     "lock.release": _release,
     "lock.expire": lambda f: (
-        _decision("ends the lease on", "of")(f) if f.get("lock.holder") is not None else f"no longer holds{_subject(f)}"
+        _decision("ends the lease on", "of")(f)
+        if f.get("lock.holder") is not None
+        else f"no longer holds{_subject(f)}"
     ),
     "lock.refuse": _decision("refuses", "to"),
     "lock.acquire": lambda f: f"holds{_subject(f)}{_lease(f)}",
     "lock.renew": lambda f: f"renews{_subject(f)}{_lease(f)}",
     "lock.leave": lambda f: f"releases{_subject(f)}",
-    "lock.lapse": lambda f: f"sees its lease expire{' on' if f.get('lock.name') is not None else ''}{_subject(f)}",
-    "lock.accept": lambda f: f"accepts a write{' for' if f.get('lock.name') is not None else ''}{_subject(f)}",
+    "lock.lapse": lambda f: (
+        f"sees its lease expire{' on' if f.get('lock.name') is not None else ''}{_subject(f)}"
+    ),
+    "lock.accept": lambda f: (
+        f"accepts a write{' for' if f.get('lock.name') is not None else ''}{_subject(f)}"
+    ),
     "lock.reject": lambda f: f"rejects a write{_subject(f)}",
     "lock.lead": lambda f: f"leads epoch {f.get('lock.epoch', '?')}",
     "lock.crash": lambda f: "crashes",
@@ -210,7 +268,10 @@ VERBS = {
     "grant": Verb({"name": "lock.grant"}, _HOLD, compares=True),
     "release": Verb({"name": "lock.release"}, _HOLD),
 }
-EVIDENCE: Evidence = {"lock.mutual-exclusion": ("grant|lock.grant",), "lock.fencing": ("grant token",)}
+EVIDENCE: Evidence = {
+    "lock.mutual-exclusion": ("grant|lock.grant",),
+    "lock.fencing": ("grant token",),
+}
 
 LEASE_END = "lock.lease_end_ms"
 """Not recorded, but derived for display: when a lease ends, counted from the start of the run."""

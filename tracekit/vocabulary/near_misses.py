@@ -1,6 +1,7 @@
 """Names that are almost those of the schema or of a domain, such as ``raft_role`` or ``raft.trem``.
 
-No check reads such a column or event, so a misspelling could hide the very violation that the user is looking for.
+No check reads such a column or event, so a misspelling could hide the very violation that the user
+is looking for.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ UNREAD = ("process", "kind", "seq", "source", "line")
 
 
 def misspellings(trace: Trace) -> Guess | None:
-    """The guess that the trace's near misses mean nothing, with the reading in which they are the known names."""
+    """The guess that the trace's near misses mean nothing, with the reading in which they are the
+    known names.
+    """
     columns = _misspelled_columns(trace)
     events = _misspelled_events(trace)
     meant = {**columns, **events}
@@ -43,7 +46,11 @@ def misspellings(trace: Trace) -> Guess | None:
     )
     chosen = f"no check reads {written}"
     return Guess(
-        Assumed.READER, chosen, "unknown name", f"give {'them' if several else 'it'} another name", [corrected]
+        Assumed.READER,
+        chosen,
+        "unknown name",
+        f"give {'them' if several else 'it'} another name",
+        [corrected],
     )
 
 
@@ -51,7 +58,9 @@ def _misspelled_columns(trace: Trace) -> dict[str, str]:
     """A column that shares a row with the known one is another field, however it is spelled."""
     strangers = [name for name in trace.columns if name not in FIELD]
     fields = (
-        {name: field for name, field in (FIELD | domain_fields()).items() if name not in UNREAD} if strangers else {}
+        {name: field for name, field in (FIELD | domain_fields()).items() if name not in UNREAD}
+        if strangers
+        else {}
     )
     meant = {}
     for name in strangers:

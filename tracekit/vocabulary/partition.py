@@ -1,4 +1,5 @@
-"""Partitions: append-only logs whose records are numbered by offsets, and the consumer groups that share them.
+"""Partitions: append-only logs whose records are numbered by offsets, and the consumer groups that
+share them.
 
 See Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing" (NetDB).
 """
@@ -46,14 +47,25 @@ STATE = State(
         Variable("appended", latest("partition.offset", "partition.append"), NOTHING),
         Variable("received", latest("partition.offset", "partition.deliver"), NOTHING),
     ),
-    (Collection("assigned", ("partition.assign",), ("partition.revoke",), ("partition.name",), ("{partition.name}",)),),
+    (
+        Collection(
+            "assigned",
+            ("partition.assign",),
+            ("partition.revoke",),
+            ("partition.name",),
+            ("{partition.name}",),
+        ),
+    ),
     key="partition.name",
     key_word="offsets in",
 )
 
 VOCABULARY = Vocabulary(
     domain="partition",
-    summary="Partitions: append-only logs with offsets, and their consumers, as in Kafka, Pulsar or Kinesis",
+    summary=(
+        "Partitions: append-only logs with offsets, and their consumers, as in Kafka, "
+        "Pulsar or Kinesis"
+    ),
     fields=(
         Field(
             "partition.name",
@@ -63,8 +75,8 @@ VOCABULARY = Vocabulary(
         Field(
             "partition.offset",
             Type.INT,
-            "The record's position in its partition. Offsets increase, but may have gaps, such as for transaction "
-            "markers.",
+            "The record's position in its partition. Offsets increase, but may have gaps, "
+            "such as for transaction markers.",
         ),
         Field(
             "partition.record",
@@ -72,19 +84,27 @@ VOCABULARY = Vocabulary(
             "The record's id, value or digest. Equal records must have equal values.",
         ),
         Field(
-            "partition.group", Type.TEXT_OR_INT, "The consumer's group. If absent, all consumers belong to one group."
+            "partition.group",
+            Type.TEXT_OR_INT,
+            "The consumer's group. If absent, all consumers belong to one group.",
         ),
     ),
     events={
         "partition.append": (
-            "A record is acknowledged, as seen by its producer or by the broker. In a transaction, it is committed."
+            "A record is acknowledged, as seen by its producer or by the broker. In a transaction, "
+            "it is committed."
         ),
         "partition.assign": (
-            "A consumer is assigned a partition, or seeks to another offset in it. Record one event per partition, "
-            "with partition.offset if the starting offset is known."
+            "A consumer is assigned a partition, or seeks to another offset in it. "
+            "Record one event per partition, with partition.offset if the starting offset is known."
         ),
-        "partition.reject": "A producer learns that a record was not appended. In a transaction, it is aborted.",
-        "partition.miss": "A consumer may have received records that are not recorded, as in a poll that timed out.",
+        "partition.reject": (
+            "A producer learns that a record was not appended. In a transaction, it is aborted."
+        ),
+        "partition.miss": (
+            "A consumer may have received records that are not recorded, "
+            "as in a poll that timed out."
+        ),
         "partition.revoke": "A consumer gives up a partition. Record one event per partition.",
         "partition.deliver": "A consumer receives a record.",
     },

@@ -1,8 +1,9 @@
 """Paxos (Lamport, "Paxos Made Simple", 2001): proposals, promises, acceptances and learned values.
 
-A trace may hold many instances of consensus, either independent or the slots of a replicated state machine. An
-acceptor's event carries its state *after* the event (`paxos.promised`, `paxos.accepted_ballot`,
-`paxos.accepted_value`). If only messages are recorded, the promise or acceptance that it sends stands for its step.
+A trace may hold many instances of consensus, either independent or the slots of a replicated state
+machine. An acceptor's event carries its state *after* the event (`paxos.promised`,
+`paxos.accepted_ballot`, `paxos.accepted_value`). If only messages are recorded, the promise or
+acceptance that it sends stands for its step.
 """
 
 from __future__ import annotations
@@ -20,32 +21,39 @@ FIELDS = (
     Field(
         "paxos.instance",
         Type.TEXT_OR_INT,
-        "The consensus instance (slot) that the event is about. If absent, the event is about all instances, like a "
-        "promise for a whole sequence of slots, or there is only one.",
+        "The consensus instance (slot) that the event is about. "
+        "If absent, the event is about all instances, like a promise for a whole sequence of "
+        "slots, or there is only one.",
     ),
     Field(
         "paxos.ballot",
         Type.INT,
-        "The proposal number (ballot) that is started or that the message is about. Record a pair of round and "
-        "proposer as one number that sorts the same way: round * proposers + position.",
+        "The proposal number (ballot) that is started or that the message is about. "
+        "Record a pair of round and proposer as one number that sorts the same way: "
+        "round * proposers + position.",
     ),
     Field(
         "paxos.value",
         Type.TEXT_OR_INT,
         "The value that is submitted, proposed, accepted or learned, or its digest.",
     ),
-    Field("paxos.promised", Type.INT, "The highest ballot that an acceptor has promised, after the event."),
+    Field(
+        "paxos.promised",
+        Type.INT,
+        "The highest ballot that an acceptor has promised, after the event.",
+    ),
     Field(
         "paxos.accepted_ballot",
         Type.INT,
-        "The ballot of the last proposal that an acceptor has accepted, after the event. Omit it, rather than "
-        "recording 0 or -1, if there is none or it is not known.",
+        "The ballot of the last proposal that an acceptor has accepted, after the event. Omit it, "
+        "rather than recording 0 or -1, if there is none or it is not known.",
     ),
     Field("paxos.accepted_value", Type.TEXT_OR_INT, "The value of that proposal."),
     Field(
         "paxos.last_ballot",
         Type.INT,
-        "In a promise, the highest ballot that the acceptor reports having accepted. If absent, there is none.",
+        "In a promise, the highest ballot that the acceptor reports having accepted. If absent, "
+        "there is none.",
     ),
     Field("paxos.last_value", Type.TEXT_OR_INT, "In a promise, the value of that proposal."),
     Field(
@@ -53,12 +61,17 @@ FIELDS = (
         Type.INT,
         "In a promise for many instances, the number of instances for which it reports a proposal.",
     ),
-    Field("paxos.message_promised", Type.INT, "In a refusal, the ballot that the acceptor has promised instead."),
+    Field(
+        "paxos.message_promised",
+        Type.INT,
+        "In a refusal, the ballot that the acceptor has promised instead.",
+    ),
     Field(
         "paxos.acceptors",
         Type.TEXTS,
-        "All acceptors. Every event that records them must list the same ones. If never recorded, there are as many "
-        "as the run's n. Without n, they are the processes that promise or accept.",
+        "All acceptors. Every event that records them must list the same ones. If never recorded, "
+        "there are as many as the run's n. Without n, they are the processes that promise or "
+        "accept.",
     ),
 )
 
@@ -66,18 +79,36 @@ EVENTS = {
     "paxos.init": "A process starts. The event lists the acceptors.",
     "paxos.restart": "The process restarts from stable storage (kind restart).",
     "paxos.crash": "The process stops (kind crash).",
-    "paxos.submit": "A value is submitted for an instance, by a client or by a leader that fills a gap. Only such "
-    "values may be chosen.",
-    "paxos.start_ballot": "A proposer begins phase 1 with a ballot (internal). Record it once per ballot.",
-    "paxos.prepare": "Phase 1a: a prepare request is sent or received. The receive carries the acceptor's new state.",
+    "paxos.submit": (
+        "A value is submitted for an instance, by a client or by a leader that fills a gap. "
+        "Only such values may be chosen."
+    ),
+    "paxos.start_ballot": (
+        "A proposer begins phase 1 with a ballot (internal). Record it once per ballot."
+    ),
+    "paxos.prepare": (
+        "Phase 1a: a prepare request is sent or received. "
+        "The receive carries the acceptor's new state."
+    ),
     "paxos.promise": "Phase 1b: a promise is sent or received.",
-    "paxos.lead": "The proposer has promises from a majority for all instances, and leads (internal).",
-    "paxos.accept": "Phase 2a: an accept request is sent or received. The receive carries the acceptor's new state.",
-    "paxos.accepted": "Phase 2b: an acceptor reports that it accepted a proposal (sent, received or internal).",
-    "paxos.refusal": "An acceptor reports that it ignores a request because it has promised a higher ballot.",
+    "paxos.lead": (
+        "The proposer has promises from a majority for all instances, and leads (internal)."
+    ),
+    "paxos.accept": (
+        "Phase 2a: an accept request is sent or received. "
+        "The receive carries the acceptor's new state."
+    ),
+    "paxos.accepted": (
+        "Phase 2b: an acceptor reports that it accepted a proposal (sent, received or internal)."
+    ),
+    "paxos.refusal": (
+        "An acceptor reports that it ignores a request because it has promised a higher ballot."
+    ),
     "paxos.learn": "The process learns that a value is chosen (internal).",
     "paxos.chosen": "A notice that a value is chosen is sent or received.",
-    "paxos.answer": "A proposer's response to a client, with the chosen value, is sent or received.",
+    "paxos.answer": (
+        "A proposer's response to a client, with the chosen value, is sent or received."
+    ),
     "paxos.heartbeat": "The leader reports that it is alive.",
     "paxos.catch_up": "A process asks for the chosen values that it has not learned.",
     "paxos.missed": "The response to a catch-up request, with the chosen values.",
@@ -88,7 +119,11 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``accepts 7 x from n1, instance 3``."""
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("paxos.").replace("_", " ")
-    return words if fields.get("paxos.instance") is None else f"{words}, instance {fields['paxos.instance']}"
+    return (
+        words
+        if fields.get("paxos.instance") is None
+        else f"{words}, instance {fields['paxos.instance']}"
+    )
 
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:
@@ -106,14 +141,20 @@ def _value(fields: Mapping[str, Any], name: str) -> str:
 
 def _prepare(fields: Mapping[str, Any]) -> str:
     promised = fields.get("paxos.promised")
-    answer = "" if promised is None or fields.get("kind") != "receive" else f", has promised {promised}"
+    answer = (
+        "" if promised is None or fields.get("kind") != "receive" else f", has promised {promised}"
+    )
     return _sent(fields, f"prepare request, ballot {fields.get('paxos.ballot', '?')}") + answer
 
 
 def _promise(fields: Mapping[str, Any]) -> str:
     last = fields.get("paxos.last_ballot")
     count = fields.get("paxos.reports")
-    report = "" if last is None else f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
+    report = (
+        ""
+        if last is None
+        else f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
+    )
     report = f", reports {count} proposals" if count else report
     return _sent(fields, f"promise for ballot {fields.get('paxos.ballot', '?')}") + report
 
@@ -135,10 +176,14 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "paxos.promise": _promise,
     "paxos.accept": _accept,
     "paxos.accepted": lambda f: (
-        _sent(f, f"acceptance of {_proposal(f)}") if f.get("kind") in ("send", "receive") else f"accepts {_proposal(f)}"
+        _sent(f, f"acceptance of {_proposal(f)}")
+        if f.get("kind") in ("send", "receive")
+        else f"accepts {_proposal(f)}"
     ),
     "paxos.refusal": lambda f: _sent(
-        f, f"refusal of ballot {f.get('paxos.ballot', '?')}, promised {f.get('paxos.message_promised', '?')}"
+        f,
+        f"refusal of ballot {f.get('paxos.ballot', '?')}, promised "
+        f"{f.get('paxos.message_promised', '?')}",
     ),
     "paxos.learn": lambda f: f"learns that {f.get('paxos.value', '?')} is chosen",
     "paxos.chosen": lambda f: _sent(f, f"notice that {f.get('paxos.value', '?')} is chosen"),
@@ -154,7 +199,11 @@ EXPECTED = (
         ("paxos.start_ballot", "paxos.prepare", "paxos.promise", "paxos.accept", "paxos.accepted"),
         like=SORT,
     ),
-    Expected(("paxos.value", "paxos.instance"), ("paxos.accept", "paxos.accepted", "paxos.learn"), like=SORT),
+    Expected(
+        ("paxos.value", "paxos.instance"),
+        ("paxos.accept", "paxos.accepted", "paxos.learn"),
+        like=SORT,
+    ),
     Expected(("paxos.accepted_value",), having=("paxos.accepted_ballot",)),
     Expected(("paxos.accepted_ballot",), having=("paxos.accepted_value",)),
     name_with("paxos.ballot", "paxos.value"),

@@ -1,7 +1,7 @@
 """PBFT (Castro & Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999) and its descendants.
 
-The events cover views, the three phases and checkpoints. Byzantine replicas are declared by the run or by
-`fault.byzantine` events, and the rules apply to all other replicas.
+The events cover views, the three phases and checkpoints. Byzantine replicas are declared by the run
+or by `fault.byzantine` events, and the rules apply to all other replicas.
 """
 
 from __future__ import annotations
@@ -16,39 +16,54 @@ from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, late
 from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
-    Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),
     Field(
-        "pbft.sequence", Type.INT, "The request's sequence number. For a checkpoint, that of the last request in it."
+        "pbft.view",
+        Type.INT,
+        "The view that the event is about, or that the replica enters or wants to enter.",
+    ),
+    Field(
+        "pbft.sequence",
+        Type.INT,
+        "The request's sequence number. For a checkpoint, that of the last request in it.",
     ),
     Field(
         "pbft.digest",
         Type.TEXT_OR_INT,
-        "The digest of the request or batch that has the sequence number, or the request itself. Equal requests must "
-        "have equal digests. The null request has a digest too.",
+        "The digest of the request or batch that has the sequence number, or the request itself. "
+        "Equal requests must have equal digests. The null request has a digest too.",
     ),
     Field("pbft.client", Type.TEXT, "The client that signed the request."),
     Field("pbft.state", Type.TEXT_OR_INT, "Digest of the state in a checkpoint."),
     Field(
         "pbft.signers",
         Type.TEXTS,
-        "The replicas whose signed messages form the proof: checkpoint messages for a stable checkpoint, or "
-        "view-change messages for a new view.",
+        "The replicas whose signed messages form the proof: checkpoint messages for a stable "
+        "checkpoint, or view-change messages for a new view.",
     ),
     Field(
         "pbft.stable",
         Type.INT,
-        "In a view change, the last stable checkpoint. In a new view, the latest of those reported.",
+        "In a view change, the last stable checkpoint. "
+        "In a new view, the latest of those reported.",
     ),
     Field(
         "pbft.prepared_sequences",
         Type.VECTOR,
-        "In a view change, the sequence numbers for which requests were prepared. In a new view, those of all the "
-        "view changes that it is based on, with one entry for each.",
+        "In a view change, the sequence numbers for which requests were prepared. In a new view, "
+        "those of all the view changes that it is based on, with one entry for each.",
     ),
     Field("pbft.prepared_views", Type.VECTOR, "The views in which they were prepared."),
     Field("pbft.prepared_digests", Type.TEXTS, "The digests of these requests."),
-    Field("pbft.new_sequences", Type.VECTOR, "In a new view, the sequence numbers that it begins with."),
-    Field("pbft.new_digests", Type.TEXTS, "The digests of the requests that the new view assigns to them."),
+    Field(
+        "pbft.new_sequences",
+        Type.VECTOR,
+        "In a new view, the sequence numbers that it begins with.",
+    ),
+    Field(
+        "pbft.new_digests",
+        Type.TEXTS,
+        "The digests of the requests that the new view assigns to them.",
+    ),
 )
 
 EVENTS = {
@@ -57,19 +72,23 @@ EVENTS = {
     "pbft.crash": "The replica stops (kind crash).",
     "pbft.request": "A client's request is sent or received. Replicas may forward it.",
     "pbft.pre_prepare": (
-        "A pre-prepare, in which the primary assigns a sequence number to a request, is sent or received."
+        "A pre-prepare, in which the primary assigns a sequence number to a request, "
+        "is sent or received."
     ),
     "pbft.prepare": (
-        "A backup's prepare is sent or received. It is an internal event if the receivers are not recorded."
+        "A backup's prepare is sent or received. It is an internal event if the receivers are not "
+        "recorded."
     ),
     "pbft.commit": (
-        "A commit, which says that the sender has prepared the request, is sent or received. It is an internal event "
-        "if the receivers are not recorded."
+        "A commit, which says that the sender has prepared the request, is sent or received. "
+        "It is an internal event if the receivers are not recorded."
     ),
     "pbft.execute": "The request is committed, and the replica executes it.",
     "pbft.reply": "The response to a client is sent or received.",
     "pbft.checkpoint": "The digest of a replica's state is sent or received.",
-    "pbft.stable_checkpoint": "The replica has the proof of a checkpoint, and discards older messages.",
+    "pbft.stable_checkpoint": (
+        "The replica has the proof of a checkpoint, and discards older messages."
+    ),
     "pbft.suspect": "The replica has timed out and wants a new view.",
     "pbft.view_change": "A request to enter a new view is sent or received.",
     "pbft.new_view": "The primary's announcement of a new view is sent or received.",
@@ -112,7 +131,9 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "pbft.pre_prepare": _phase("pre-prepare"),
     "pbft.prepare": _phase("prepare"),
     "pbft.commit": _phase("commit"),
-    "pbft.execute": lambda f: f"executes {f.get('pbft.digest', '?')}, sequence {f.get('pbft.sequence', '?')}",
+    "pbft.execute": lambda f: (
+        f"executes {f.get('pbft.digest', '?')}, sequence {f.get('pbft.sequence', '?')}"
+    ),
     "pbft.reply": lambda f: _sent(f, "reply"),
     "pbft.checkpoint": lambda f: _sent(
         f, f"checkpoint {f.get('pbft.sequence', '?')}, state {f.get('pbft.state', '?')}"
@@ -149,10 +170,14 @@ STATE = State(
     "PBFT",
     (
         Variable(
-            "view", latest("pbft.view", "pbft.init", "pbft.restart", "pbft.enter_view", *_ORDERING), is_keyed=False
+            "view",
+            latest("pbft.view", "pbft.init", "pbft.restart", "pbft.enter_view", *_ORDERING),
+            is_keyed=False,
         ),
         Variable("wants view", _WANTED_VIEW, NOTHING, is_keyed=False),
-        Variable("checkpoint", latest("pbft.sequence", "pbft.stable_checkpoint"), NOTHING, is_keyed=False),
+        Variable(
+            "checkpoint", latest("pbft.sequence", "pbft.stable_checkpoint"), NOTHING, is_keyed=False
+        ),
         Variable("phase", _PHASE, NOTHING, only_advances=True),
         Variable("request", latest("pbft.digest", *_ORDERING, "pbft.execute"), NOTHING),
     ),

@@ -12,12 +12,14 @@ VOCABULARY = Vocabulary(
         Field(
             "recorder.torn",
             Type.BOOL,
-            "At a restart, true if the log ended in a torn line. The call that recorded that event had not returned.",
+            "At a restart, true if the log ended in a torn line. "
+            "The call that recorded that event had not returned.",
         ),
         Field(
             "recorder.context",
             Type.TEXT,
-            "At a receive whose send is not known, the context that the message carried, or `none`.",
+            "At a receive whose send is not known, the context that the message carried, "
+            "or `none`.",
         ),
     ),
     events={},

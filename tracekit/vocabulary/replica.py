@@ -19,30 +19,35 @@ FIELDS = (
     Field(
         "replica.digest",
         Type.TEXT_OR_INT,
-        "A digest of all the replica's state that clients can see. Equal states must have equal digests on all "
-        "replicas, so leave out per-replica bookkeeping.",
+        "A digest of all the replica's state that clients can see. "
+        "Equal states must have equal digests on all replicas, so leave out per-replica "
+        "bookkeeping.",
     ),
     Field(
         "replica.server",
         Type.TEXT,
-        "The replica that served a client's operation, recorded with the response. If absent, each client is assumed "
-        "to use its own replica.",
+        "The replica that served a client's operation, recorded with the response. If absent, "
+        "each client is assumed to use its own replica.",
     ),
     Field("replica.key", Type.TEXT_OR_INT, "The key that replica.value is about."),
     Field(
         "replica.value",
         Type.TEXT_OR_INT,
-        "The value that the replica holds for that key after the event. Reports show it, and no check reads it.",
+        "The value that the replica holds for that key after the event. "
+        "Reports show it, and no check reads it.",
     ),
 )
 
 EVENTS = {
     "replica.deliver": (
-        "An update, local or remote, takes effect at this replica (internal). Merging a state delivers every update in "
-        "it, so record one event for each. Updates that were already delivered may be left out."
+        "An update, local or remote, takes effect at this replica (internal). "
+        "Merging a state delivers every update in it, so record one event for each. "
+        "Updates that were already delivered may be left out."
     ),
     "replica.state": "The replica's state after all its earlier events (internal).",
-    "replica.reset": "The replica loses its state, including all updates delivered so far (internal).",
+    "replica.reset": (
+        "The replica loses its state, including all updates delivered so far (internal)."
+    ),
 }
 
 
@@ -74,7 +79,12 @@ STATE = State(
     "Replicas",
     (
         Variable("value", _VALUE),
-        Variable("last update", (*latest("replica.update", "replica.deliver"), _RESET), NOTHING, is_keyed=False),
+        Variable(
+            "last update",
+            (*latest("replica.update", "replica.deliver"), _RESET),
+            NOTHING,
+            is_keyed=False,
+        ),
         Variable("last digest", (*latest("replica.digest"), _RESET), is_keyed=False),
     ),
     key="key",

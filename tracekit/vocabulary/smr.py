@@ -1,7 +1,8 @@
-"""Replicated state machines (Schneider 1990): commands applied in order to replicas of one deterministic machine.
+"""Replicated state machines (Schneider 1990): commands applied in order to replicas of one
+deterministic machine.
 
-Any replicated log may add these fields to its own events, such as an apply in Raft or a slot in Multi-Paxos. An event
-with `smr.command` applies a command, whatever its name is.
+Any replicated log may add these fields to its own events, such as an apply in Raft or a slot in
+Multi-Paxos. An event with `smr.command` applies a command, whatever its name is.
 """
 
 from __future__ import annotations
@@ -19,32 +20,35 @@ FIELDS = (
     Field(
         "smr.machine",
         Type.TEXT_OR_INT,
-        "The state machine that the event is about, if processes replicate several (shards, groups, partitions), each "
-        "with its own indexes. If absent, there is only one. A crash or restart without it applies to all machines of "
-        "the process.",
+        "The state machine that the event is about, if processes replicate several (shards, "
+        "groups, partitions), each with its own indexes. If absent, there is only one. "
+        "A crash or restart without it applies to all machines of the process.",
     ),
     Field(
         "smr.index",
         Type.INT,
-        "The index (slot) of the last command in the machine's state after the event. The first command is 1, and 0 "
-        "is the initial state. With smr.command, it is the index at which that command is applied. Every command has "
-        "its own index, including no-ops and each command of a batch.",
+        "The index (slot) of the last command in the machine's state after the event. "
+        "The first command is 1, and 0 is the initial state. "
+        "With smr.command, it is the index at which that command is applied. "
+        "Every command has its own index, including no-ops and each command of a batch.",
     ),
     Field(
         "smr.command",
         Type.TEXT,
-        "The command that the event applies, or its digest. Equal commands must have equal digests.",
+        "The command that the event applies, or its digest. "
+        "Equal commands must have equal digests.",
     ),
     Field(
         "smr.request",
         Type.TEXT,
-        "The client's request that the command carries out, unique in the trace. If absent, the command is a no-op.",
+        "The client's request that the command carries out, unique in the trace. "
+        "If absent, the command is a no-op.",
     ),
     Field(
         "smr.executed",
         Type.BOOL,
-        "Whether the command was executed. False if the machine recognized the request and only repeated its "
-        "response. The default is true.",
+        "Whether the command was executed. False if the machine recognized the request and only "
+        "repeated its response. The default is true.",
     ),
     Field(
         "smr.state",
@@ -55,8 +59,13 @@ FIELDS = (
 
 EVENTS = {
     "smr.init": "The machine starts in its initial state.",
-    "smr.restart": "The machine restarts from its persisted state, which is the state after smr.index (kind restart).",
-    "smr.install": "The machine installs another replica's state, which is the state after smr.index.",
+    "smr.restart": (
+        "The machine restarts from its persisted state, which is the state after smr.index (kind "
+        "restart)."
+    ),
+    "smr.install": (
+        "The machine installs another replica's state, which is the state after smr.index."
+    ),
     "smr.crash": "The machine stops (kind crash).",
     "smr.apply": "One command is applied.",
     "smr.checkpoint": "The state is persisted.",
@@ -79,7 +88,10 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 def _apply(fields: Mapping[str, Any]) -> str:
     machine = f" of machine {fields['smr.machine']}" if "smr.machine" in fields else ""
     known = ", which it has already executed" if fields.get("smr.executed") is False else ""
-    return f"applies command {fields.get('smr.index', '?')}{machine}: {fields.get('smr.command', '?')}{known}"
+    return (
+        f"applies command {fields.get('smr.index', '?')}{machine}: "
+        f"{fields.get('smr.command', '?')}{known}"
+    )
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
@@ -101,7 +113,12 @@ EXPECTED = (
     Expected(("smr.state",), ("smr.checkpoint",)),
 )
 
-_APPLIED = {"index": "smr.index", "command": "smr.command", "term": "entry_term", "group": "smr.machine"}
+_APPLIED = {
+    "index": "smr.index",
+    "command": "smr.command",
+    "term": "entry_term",
+    "group": "smr.machine",
+}
 VERBS = {"apply": Verb({"name": "smr.apply"}, _APPLIED, ("index", "command|term"), compares=True)}
 EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",)}
 

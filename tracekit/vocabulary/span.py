@@ -1,4 +1,5 @@
-"""Spans: the intervals in which a process worked on a request, as OpenTelemetry, Jaeger and Zipkin record them.
+"""Spans: the intervals in which a process worked on a request, as OpenTelemetry, Jaeger and Zipkin
+record them.
 
 See Sigelman et al. 2010, "Dapper, a Large-Scale Distributed Systems Tracing Infrastructure".
 """
@@ -35,7 +36,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     return f"{what} sends a message" if name == "span.send" else name
 
 
-_IN_PROGRESS = Collection("in progress", ("span.start",), ("span.end",), ("span.trace", "span.id"), ("{span.name}",))
+_IN_PROGRESS = Collection(
+    "in progress", ("span.start",), ("span.end",), ("span.trace", "span.id"), ("{span.name}",)
+)
 STATE = State("Spans", collections=(_IN_PROGRESS,))
 
 VOCABULARY = Vocabulary(
@@ -46,15 +49,26 @@ VOCABULARY = Vocabulary(
         Field(
             "span.id",
             Type.TEXT,
-            "The span's id. It is unique in its request, except that the two halves of a call may share one.",
+            "The span's id. It is unique in its request, except that the two halves of a call may "
+            "share one.",
         ),
         Field(
-            "span.parent", Type.TEXT, "At the start, the id of the parent span, whether or not that span is recorded."
+            "span.parent",
+            Type.TEXT,
+            "At the start, the id of the parent span, whether or not that span is recorded.",
         ),
-        Field("span.links", Type.TEXT, "At the start, the linked spans, each as TRACE-SPAN, separated by spaces."),
+        Field(
+            "span.links",
+            Type.TEXT,
+            "At the start, the linked spans, each as TRACE-SPAN, separated by spaces.",
+        ),
         Field("span.name", Type.TEXT, "The operation, such as GET /cart."),
         Field("span.kind", Type.TEXT, "client, server, producer, consumer or internal."),
-        Field("span.service", Type.TEXT, "The service. If its spans overlap, it has several processes."),
+        Field(
+            "span.service",
+            Type.TEXT,
+            "The service. If its spans overlap, it has several processes.",
+        ),
         Field("span.instance", Type.TEXT, "The instance of the service. Each has its own clock."),
         Field("span.status", Type.TEXT, "At the end, error or ok. If absent, no status was set."),
         Field("span.error", Type.TEXT, "At the end, what went wrong."),

@@ -1,4 +1,6 @@
-"""How a domain declares the state of a process, which the report and ``tracekit show --at`` display."""
+"""How a domain declares the state of a process, which the report and ``tracekit show --at``
+display.
+"""
 
 from __future__ import annotations
 
@@ -6,12 +8,14 @@ from tracekit.base.immutable import immutable_value
 
 UNKNOWN = "?"
 NOTHING = "–"
-"""Shown where nothing has been recorded yet of something that a process does once, such as a decision."""
+"""Shown where nothing has been recorded yet of something that a process does once, such as a
+decision."""
 
 
 @immutable_value
 class Assignment:
-    """One way in which an event sets a variable: to one of its fields, to a fixed text, or else to unknown.
+    """One way in which an event sets a variable: to one of its fields, to a fixed text, or else to
+    unknown.
 
     Attributes
     ----------
@@ -34,10 +38,12 @@ class Variable:
     ----------
     assignments: the first one that fits an event applies.
     initially: what is shown before the first assignment.
-    is_keyed: whether there is one for each value of `State.key`. An event without a key assigns all of them.
+    is_keyed: whether there is one for each value of `State.key`. An event without a key assigns all
+        of them.
     is_volatile: whether a crash or a restart makes it unknown.
     within: a field whose change makes it unknown, as a new term does with a vote.
-    only_advances: whether an assignment never undoes one that is listed before it, as when a message is sent again.
+    only_advances: whether an assignment never undoes one that is listed before it, as when a
+        message is sent again.
     """
 
     name: str
@@ -57,7 +63,8 @@ class Collection:
     ----------
     added_at, removed_at: event names. Adding an item again replaces it.
     identity: the fields that tell items apart.
-    label: phrases with one field each, such as ``token {lock.token}``. Those whose field is absent are left out.
+    label: phrases with one field each, such as ``token {lock.token}``. Those whose field is absent
+        are left out.
     cleared_at: the events that remove all items.
     is_volatile: whether a crash or a restart does so too.
     """
@@ -89,5 +96,7 @@ class State:
 
 
 def latest(field: str, *at: str) -> tuple[Assignment, ...]:
-    """The assignments of a variable that is simply a field's latest value, at these events or at any."""
+    """The assignments of a variable that is simply a field's latest value, at these events or at
+    any.
+    """
     return (Assignment(field, at),)

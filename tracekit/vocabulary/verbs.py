@@ -15,7 +15,8 @@ class Verb:
 
     Attributes
     ----------
-    constants: the columns that every such event has, with their values. The default kind is internal.
+    constants: the columns that every such event has, with their values. The default kind is
+        internal.
     fields: the column that each field goes to.
     needs: the fields that a line must give. ``a|b`` is either one.
     compares: whether its main rule compares processes, so that a single process cannot break it.
@@ -35,7 +36,13 @@ Evidence = Mapping[str, tuple[str, ...]]
 
 _MESSAGE = {"peer": "peer", "message": "message", "value": "snapshot.value"}
 _CALL = {"f": "f", "key": "key", "value": "value", "old": "old", "request": "op"}
-WHOLE_CALL = {"key": "key", "value": "value", "old": "old", "result": "answer", "outcome": "outcome"}
+WHOLE_CALL = {
+    "key": "key",
+    "value": "value",
+    "old": "old",
+    "result": "answer",
+    "outcome": "outcome",
+}
 """The fields of a verb such as `read`, whose line records a call together with its response."""
 
 VERBS = {

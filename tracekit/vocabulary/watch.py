@@ -1,4 +1,6 @@
-"""Watches: streams in which a store that numbers its changes (etcd's revisions) reports them to a client."""
+"""Watches: streams in which a store that numbers its changes (etcd's revisions) reports them to a
+client.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,11 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         change = "deleted" if fields.get("watch.type") == "delete" else "change"
         change += f" to {fields['watch.value']}" if "watch.value" in fields else ""
         return f"sees {key} {change} at revision {'?' if revision is None else revision}"
-    return f"is told that it is up to date at revision {revision}" if name == "watch.progress" else name
+    return (
+        f"is told that it is up to date at revision {revision}"
+        if name == "watch.progress"
+        else name
+    )
 
 
 EXPECTED = (
@@ -43,27 +49,53 @@ VOCABULARY = Vocabulary(
         Field(
             "watch.id",
             Type.TEXT_OR_INT,
-            "Identifies one of the process's watches. If absent, the process has one watch at a time.",
+            "Identifies one of the process's watches. If absent, the process has one watch at a "
+            "time.",
         ),
-        Field("watch.key", Type.TEXT_OR_INT, "The key that changed; at watch.create, the key that is watched."),
-        Field("watch.prefix", Type.BOOL, "At watch.create, true if all keys that begin with watch.key are watched."),
+        Field(
+            "watch.key",
+            Type.TEXT_OR_INT,
+            "The key that changed; at watch.create, the key that is watched.",
+        ),
+        Field(
+            "watch.prefix",
+            Type.BOOL,
+            "At watch.create, true if all keys that begin with watch.key are watched.",
+        ),
         Field(
             "watch.revision",
             Type.INT,
-            "The revision of the change or progress notification. At watch.create, the first revision that is "
-            "requested. If that is absent or 0, the watch starts at the current revision.",
+            "The revision of the change or progress notification. "
+            "At watch.create, the first revision that is requested. "
+            "If that is absent or 0, the watch starts at the current revision.",
         ),
         Field("watch.response", Type.INT, "Which of the watch's responses the event came in."),
         Field("watch.type", Type.TEXT, "The type of change: put or delete."),
-        Field("watch.value", Type.TEXT_OR_INT, "The value that was put, written like the field value of operations."),
+        Field(
+            "watch.value",
+            Type.TEXT_OR_INT,
+            "The value that was put, written like the field value of operations.",
+        ),
         Field("watch.created", Type.BOOL, "Whether the key did not exist before the change."),
-        Field("watch.previous_revision", Type.INT, "The revision of the key's previous change, if it existed."),
-        Field("watch.previous_value", Type.TEXT_OR_INT, "The value that the key has had since that revision."),
+        Field(
+            "watch.previous_revision",
+            Type.INT,
+            "The revision of the key's previous change, if it existed.",
+        ),
+        Field(
+            "watch.previous_value",
+            Type.TEXT_OR_INT,
+            "The value that the key has had since that revision.",
+        ),
     ),
     events={
-        "watch.create": "The process starts a watch. An earlier one with the same watch.id has ended.",
+        "watch.create": (
+            "The process starts a watch. An earlier one with the same watch.id has ended."
+        ),
         "watch.event": "The watch reports that a key was written or deleted.",
-        "watch.progress": "The store says that the watch has reported every change up to a revision (a bookmark).",
+        "watch.progress": (
+            "The store says that the watch has reported every change up to a revision (a bookmark)."
+        ),
     },
     describe=describe,
     expected=EXPECTED,

@@ -27,14 +27,20 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     if name not in PHRASES:
         return name.removeprefix("zab.")
     zxid = fields.get("zab.zxid")
-    phrase = PHRASES[name].format(zxid=hex(zxid) if isinstance(zxid, int) else "?", epoch=fields.get("zab.epoch", "?"))
+    phrase = PHRASES[name].format(
+        zxid=hex(zxid) if isinstance(zxid, int) else "?", epoch=fields.get("zab.epoch", "?")
+    )
     what = describe_transaction(fields)
     return f"{phrase}: {what}" if what else phrase
 
 
 def describe_transaction(fields: Mapping[str, Any]) -> str:
-    """The operation and path of a transaction, such as ``setData /a``; empty if neither is recorded."""
-    return " ".join(str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field))
+    """The operation and path of a transaction, such as ``setData /a``; empty if neither is
+    recorded.
+    """
+    return " ".join(
+        str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field)
+    )
 
 
 EXPECTED = (
@@ -46,11 +52,27 @@ VOCABULARY = Vocabulary(
     domain="zab",
     summary="Zab (ZooKeeper): leaders of epochs, and the transactions that servers keep on disk",
     fields=(
-        Field("zab.epoch", Type.INT, "The epoch that the server leads, or that the transaction was proposed in."),
+        Field(
+            "zab.epoch",
+            Type.INT,
+            "The epoch that the server leads, or that the transaction was proposed in.",
+        ),
         Field("zab.role", Type.TEXT, "Role after the event: looking, follower, leader."),
-        Field("zab.zxid", Type.INT, "A transaction's id: its epoch times 2^32, plus its number within the epoch."),
-        Field("zab.digest", Type.TEXT_OR_INT, "Digest of the transaction. Equal transactions must have equal digests."),
-        Field("zab.operation", Type.TEXT, "What the transaction does: create, setData, closeSession, ..."),
+        Field(
+            "zab.zxid",
+            Type.INT,
+            "A transaction's id: its epoch times 2^32, plus its number within the epoch.",
+        ),
+        Field(
+            "zab.digest",
+            Type.TEXT_OR_INT,
+            "Digest of the transaction. Equal transactions must have equal digests.",
+        ),
+        Field(
+            "zab.operation",
+            Type.TEXT,
+            "What the transaction does: create, setData, closeSession, ...",
+        ),
         Field("zab.path", Type.TEXT, "The znode that the transaction changes."),
         Field("zab.session", Type.INT, "The client session that asked for the transaction."),
     ),
@@ -64,8 +86,8 @@ VOCABULARY = Vocabulary(
         "zab.install": "The leader sends the server a snapshot of the state at zab.zxid.",
         "zab.snapshot": "The server's disk holds a snapshot of the state at zab.zxid.",
         "zab.log": (
-            "The server's disk holds this transaction, committed or not. These events are in log order and exclude "
-            "truncated transactions."
+            "The server's disk holds this transaction, committed or not. "
+            "These events are in log order and exclude truncated transactions."
         ),
     },
     describe=describe,

@@ -9,7 +9,9 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Tag(NamedTuple):
-    """Orders a register's values by a number and then by the writer, so that no two writes have the same tag."""
+    """Orders a register's values by a number and then by the writer, so that no two writes have the
+    same tag.
+    """
 
     number: int
     writer: str

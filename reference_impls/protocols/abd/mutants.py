@@ -30,7 +30,9 @@ class SloppyQuorum(AbdNode):
 
 
 def _mostly_reads(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Uses a single register, because only an immediate read can miss a value that few servers store."""
+    """Uses a single register, because only an immediate read can miss a value that few servers
+    store.
+    """
     return ("read", "k1", None) if random.random() < 0.7 else ("write", "k1", quota.new)
 
 
@@ -46,7 +48,11 @@ BUGS = (
         workload=KvClients(Request, Mix(_mostly_reads), "any", final_reads=True),
     ),
     Bug(
-        Mutant("sloppy-quorum", "both rounds wait for a majority (ABD, section 3)", "consistency.linearizable"),
+        Mutant(
+            "sloppy-quorum",
+            "both rounds wait for a majority (ABD, section 3)",
+            "consistency.linearizable",
+        ),
         SloppyQuorum,
         ("partition", "loss"),
     ),

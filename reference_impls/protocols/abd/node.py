@@ -61,10 +61,15 @@ class AbdNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Restores every acknowledged value, and the tag of every write that had started to propagate."""
+        """Restores every acknowledged value, and the tag of every write that had started to
+        propagate.
+        """
         self.stored = dict(stable.cells.get("stored", {}))
         self.written = dict(stable.cells.get("written", {}))
-        return [Note({}, "abd.restart" if stable.cells else "abd.init"), Persist({"stored": dict(self.stored)})]
+        return [
+            Note({}, "abd.restart" if stable.cells else "abd.init"),
+            Persist({"stored": dict(self.stored)}),
+        ]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a client's request, or a message of either round."""
@@ -106,16 +111,22 @@ class AbdNode:
         self._send(sender, Acknowledge(message.operation, message.new.tag))
 
     def _note_value(self, key: str) -> None:
-        """Adds the stored value to the event that caused this step. For that, the note must precede all sends."""
+        """Adds the stored value to the event that caused this step.
+
+        For that, the note must precede all sends.
+        """
         persisted = list(takewhile(lambda effect: isinstance(effect, Persist), self._effects))
-        self._effects.insert(len(persisted), Note({"replica.key": key, "replica.value": self.stored[key].value}))
+        self._effects.insert(
+            len(persisted), Note({"replica.key": key, "replica.value": self.stored[key].value})
+        )
 
     # The coordinator: every operation is two rounds, each of which waits for a majority
 
     def _on_request(self, command: Command) -> None:
         """Starts an operation. For one in progress, asks the servers that have not responded again.
 
-        A write that got its tag before a crash keeps it, because with a second tag it would be written twice.
+        A write that got its tag before a crash keeps it, because with a second tag it would be
+        written twice.
         """
         client = command.client
         number = command.number
@@ -124,7 +135,9 @@ class AbdNode:
         if number < max(last, current.command.number if current else 0):
             return  # a late duplicate
         if current is None or number > current.command.number:
-            current = self.pending[client] = PendingOperation(command, new=new if number == last else None)
+            current = self.pending[client] = PendingOperation(
+                command, new=new if number == last else None
+            )
         self._ask(current)
 
     def _ask(self, current: PendingOperation) -> None:
@@ -143,7 +156,9 @@ class AbdNode:
         return current if current and current.operation == operation else None
 
     def _on_answer(self, sender: str, message: Answer) -> None:
-        """First round: the newest value of a majority is at least as new as that of every completed operation."""
+        """First round: the newest value of a majority is at least as new as that of every completed
+        operation.
+        """
         current = self._current(message.operation)
         if current is None or current.new is not None:
             return
@@ -155,14 +170,17 @@ class AbdNode:
         if command.f == "read":
             self._after_query(current, newest)
             return
-        # With multiple writers, the writer's name breaks ties between equal numbers (Lynch & Shvartsman).
+        # With multiple writers, the writer's name breaks ties between equal numbers (Lynch &
+        # Shvartsman).
         current.new = Versioned(Tag(newest.tag.number + 1, command.client), command.value)
         self.written[command.client] = command.number, current.new
         self._effects.append(Persist({"written": dict(self.written)}))
         self._ask(current)
 
     def _after_query(self, current: PendingOperation, newest: Versioned) -> None:
-        """A reader writes back its result, so that no later read returns an older one (ABD, section 3)."""
+        """A reader writes back its result, so that no later read returns an older one (ABD, section
+        3).
+        """
         current.new = newest
         self._ask(current)
 
@@ -177,4 +195,6 @@ class AbdNode:
 
     def _complete(self, current: PendingOperation, result: Versioned) -> None:
         del self.pending[current.command.client]
-        self._effects.append(Reply(current.command.client, Response(current.command.number, result.value)))
+        self._effects.append(
+            Reply(current.command.client, Response(current.command.number, result.value))
+        )

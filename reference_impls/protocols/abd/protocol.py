@@ -10,8 +10,11 @@ from reference_impls.workloads.stores import store
 DESIGN = store(
     name="abd",
     summary="Linearizable multi-writer quorum registers (Attiya, Bar-Noy and Dolev)",
-    reference="Attiya, Bar-Noy & Dolev, Sharing Memory Robustly in Message-Passing Systems, 1995; several writers: "
-    "Lynch & Shvartsman, Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts, 1997",
+    reference=(
+        "Attiya, Bar-Noy & Dolev, Sharing Memory Robustly in Message-Passing Systems, 1995; "
+        "several writers: Lynch & Shvartsman, Robust Emulation of Shared Memory Using Dynamic "
+        "Quorum-Acknowledged Broadcasts, 1997"
+    ),
     claims=("clock.*", "channel.delivery", "consistency.linearizable"),
     node=AbdNode,
     bugs=BUGS,

@@ -24,14 +24,17 @@ class CoinFirst(BenOr):
 BUGS = by_name(
     Bug(
         Mutant(
-            "decide-early", "a value is decided if more than f processes propose it (step 3)", "consensus.agreement"
+            "decide-early",
+            "a value is decided if more than f processes propose it (step 3)",
+            "consensus.agreement",
         ),
         DecideEarly,
     ),
     Bug(
         Mutant(
             "coin-first",
-            "a process starts with its input as its estimate, so that a unanimous input is decided (step 0)",
+            "a process starts with its input as its estimate, so that a unanimous input is "
+            "decided (step 0)",
             "consensus.validity",
         ),
         CoinFirst,

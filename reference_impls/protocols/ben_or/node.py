@@ -13,7 +13,8 @@ from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
 COORDINATOR_TIMEOUT = 50 * MILLISECOND
-"""How long to wait for the coordinator's estimate. It exceeds the network's delay bound, if there is one."""
+"""How long to wait for the coordinator's estimate. It exceeds the network's delay bound, if there
+is one."""
 RETRANSMIT = 150 * MILLISECOND
 """A process resends its message after this long in one step."""
 
@@ -55,7 +56,10 @@ Step = tuple[int, int, str]
 
 
 def proposed(index: int, instance: int) -> int:
-    """A process's input. Usually both values occur, but in every fourth instance all inputs are the same."""
+    """A process's input.
+
+    Usually both values occur, but in every fourth instance all inputs are the same.
+    """
     return instance // 4 % 2 if instance % 4 == 0 else index % 2
 
 
@@ -76,7 +80,9 @@ class BenOr:
     decisions: its decision in each instance. They are persisted.
     """
 
-    def __init__(self, name: str, members: Sequence[str], random: Random, index: int, coin: bool) -> None:
+    def __init__(
+        self, name: str, members: Sequence[str], random: Random, index: int, coin: bool
+    ) -> None:
         self.name = name
         self.members = members
         self.others = [member for member in members if member != name]
@@ -99,7 +105,10 @@ class BenOr:
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         """Starts, or resumes where it was. It stays bound by the messages that it has sent."""
         started = "started" in stable.cells
-        self._effects = [Note({}, "consensus.restart" if started else "consensus.init"), Persist({"started": True})]
+        self._effects = [
+            Note({}, "consensus.restart" if started else "consensus.init"),
+            Persist({"started": True}),
+        ]
         self.decisions = dict(stable.cells.get("decisions", {}))
         last = stable.log[-1] if stable.log else None
         if last is None or last.instance in self.decisions:
@@ -117,7 +126,9 @@ class BenOr:
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: StepMessage) -> Sequence[Effect]:
-        """Stores messages for this round or a later one, and responds to requests about earlier steps."""
+        """Stores messages for this round or a later one, and responds to requests about earlier
+        steps.
+        """
         self._effects = []
         at = (message.instance, message.round, message.step)
         if message.step == TELL:
@@ -126,7 +137,9 @@ class BenOr:
             return self._effects
         if message.instance in self.decisions:
             if message.asks:
-                decision = StepMessage(TELL, message.instance, message.round, self.decisions[message.instance])
+                decision = StepMessage(
+                    TELL, message.instance, message.round, self.decisions[message.instance]
+                )
                 self._effects.append(Send(sender, decision))
             return self._effects
         if message.asks and at in self.sent:
@@ -155,7 +168,10 @@ class BenOr:
         self.sent = {}
         self._logged = 0
         self.estimate = self._first_estimate(proposed(self.index, self.instance))
-        input_ = {"consensus.instance": self.instance, "consensus.value": proposed(self.index, self.instance)}
+        input_ = {
+            "consensus.instance": self.instance,
+            "consensus.value": proposed(self.index, self.instance),
+        }
         self._effects.append(Note(input_, "consensus.begin"))
         self._next_round()
 
@@ -166,9 +182,15 @@ class BenOr:
     def _next_round(self) -> None:
         self.round += 1
         self.received = {
-            at: received for at, received in self.received.items() if at[:2] >= (self.instance, self.round)
+            at: received
+            for at, received in self.received.items()
+            if at[:2] >= (self.instance, self.round)
         }
-        fields = {"consensus.instance": self.instance, "consensus.round": self.round, "consensus.value": self.estimate}
+        fields = {
+            "consensus.instance": self.instance,
+            "consensus.round": self.round,
+            "consensus.value": self.estimate,
+        }
         self._effects.append(Note(fields, "consensus.round"))
         if self.coin:
             self._broadcast(REPORT, self.estimate)
@@ -180,7 +202,10 @@ class BenOr:
             self._effects += CancelTimer("again"), SetTimer("coordinator", COORDINATOR_TIMEOUT)
 
     def _broadcast(self, step: str, value: int | None) -> None:
-        """Broadcasts a value, also to itself. It is persisted first, so the process never contradicts itself."""
+        """Broadcasts a value, also to itself.
+
+        It is persisted first, so the process never contradicts itself.
+        """
         self.step = step
         own = StepMessage(step, self.instance, self.round, value)
         self.sent[self.instance, self.round, step] = own
@@ -224,7 +249,9 @@ class BenOr:
         return value if 2 * count > len(self.members) else None
 
     def _conclude(self, proposals: Counter[int]) -> None:
-        """Step 3: decides v after more than f proposals of it, adopts v after one, and otherwise flips a coin."""
+        """Step 3: decides v after more than f proposals of it, adopts v after one, and otherwise
+        flips a coin.
+        """
         if proposals:
             value, count = proposals.most_common(1)[0]
             if count >= self._proposals_needed():
@@ -236,7 +263,10 @@ class BenOr:
         self._next_round()
 
     def _proposals_needed(self) -> int:
-        """The proposals needed to decide. With this many, every process sees at least one of them."""
+        """The proposals needed to decide.
+
+        With this many, every process sees at least one of them.
+        """
         return self.f + 1
 
     def _decide(self, value: int) -> None:

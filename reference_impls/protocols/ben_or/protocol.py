@@ -68,8 +68,11 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 DESIGN = Design(
     name="ben-or",
     summary="Binary consensus, randomized or deterministic, with an optional adversarial scheduler",
-    reference="Ben-Or, Another Advantage of Free Choice, 1983; Fischer, Lynch & Paterson, Impossibility of Distributed "
-    "Consensus with One Faulty Process, 1985",
+    reference=(
+        "Ben-Or, Another Advantage of Free Choice, 1983; "
+        "Fischer, Lynch & Paterson, Impossibility of Distributed Consensus with One Faulty "
+        "Process, 1985"
+    ),
     domain="consensus",
     claims=("clock.*", "channel.delivery", "consensus.*"),
     node=BenOr,
@@ -80,14 +83,16 @@ DESIGN = Design(
     scheduler=scheduled,
     settings={
         "coin": Setting(
-            "Choose how ties are broken: each process flips a coin, as in Ben-Or's protocol (flipped), or adopts the "
-            "estimate of a rotating coordinator, which is deterministic (coordinator).",
+            "Choose how ties are broken: each process flips a coin, as in Ben-Or's protocol "
+            "(flipped), or adopts the estimate of a rotating coordinator, "
+            "which is deterministic (coordinator).",
             ("flipped", "coordinator"),
         ),
         "scheduler": Setting(
-            "Choose how messages are scheduled. `fair` delivers them in random order. `undecided` prevents a decision "
-            "for as long as delays are unbounded. `zero` and `one` do the same, but let that value win after half of "
-            "the rounds (--operations).",
+            "Choose how messages are scheduled. `fair` delivers them in random order. "
+            "`undecided` prevents a decision for as long as delays are unbounded. "
+            "`zero` and `one` do the same, but let that value win after half of the rounds "
+            "(--operations).",
             ("fair", "undecided", "zero", "one"),
         ),
     },

@@ -1,4 +1,5 @@
-"""The adversary of Fischer, Lynch & Paterson 1985, which schedules messages within the network's limits.
+"""The adversary of Fischer, Lynch & Paterson 1985, which schedules messages within the network's
+limits.
 
 Every message arrives, but one that would help two processes agree arrives slightly too late.
 """
@@ -39,7 +40,9 @@ class Adversary(Network):
     timely: how many reports from others each process gets in time, by instance and round.
     """
 
-    def __init__(self, network: Network, estimates: dict[str, int], winner: int | None, stall_rounds: int) -> None:
+    def __init__(
+        self, network: Network, estimates: dict[str, int], winner: int | None, stall_rounds: int
+    ) -> None:
         super().__init__(network.random)
         self.network = network
         self.estimates = estimates
@@ -54,7 +57,9 @@ class Adversary(Network):
         return self.network.bounds()
 
     def arrivals(self, sender: str, receiver: str, now: int, message: Any = None) -> Any:
-        self._late = isinstance(message, StepMessage) and self._would_help(sender, receiver, message)
+        self._late = isinstance(message, StepMessage) and self._would_help(
+            sender, receiver, message
+        )
         return super().arrivals(sender, receiver, now)
 
     def delay(self, now: int) -> int:
@@ -63,7 +68,9 @@ class Adversary(Network):
         return int(min(LATE if self._late else SOON, self.free_until + DELAY_BOUND - now))
 
     def _would_help(self, sender: str, receiver: str, message: StepMessage) -> bool:
-        """A coordinator must convince nobody, and no process may see a majority for its own estimate."""
+        """A coordinator must convince nobody, and no process may see a majority for its own
+        estimate.
+        """
         if message.step == COORDINATE:
             return message.value != self.winner or message.round <= self.stall_rounds
         if message.step != REPORT or message.value is None:

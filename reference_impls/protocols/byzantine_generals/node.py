@@ -32,7 +32,11 @@ class Order(Named):
     order: str
 
     def fields(self) -> Mapping[str, Any]:
-        return {"generals.battle": self.battle, "generals.path": list(self.path), "generals.order": self.order}
+        return {
+            "generals.battle": self.battle,
+            "generals.path": list(self.path),
+            "generals.order": self.order,
+        }
 
 
 class General:
@@ -49,7 +53,9 @@ class General:
     received: the orders received in this battle, by path.
     """
 
-    def __init__(self, name: str, members: Sequence[str], random: Random, m: int, battles: int) -> None:
+    def __init__(
+        self, name: str, members: Sequence[str], random: Random, m: int, battles: int
+    ) -> None:
         self.name = name
         self.members = members
         self.random = random
@@ -68,17 +74,26 @@ class General:
 
     def on_message(self, now_ns: int, sender: str, message: Order) -> Sequence[Effect]:
         """Stores an order that arrives in time. Its sender is authenticated (A2)."""
-        if (message.battle, len(message.path)) == (self.battle, self.round + 1) and message.path[-1] == sender:
+        if (message.battle, len(message.path)) == (self.battle, self.round + 1) and message.path[
+            -1
+        ] == sender:
             self.received[message.path] = message.order
         return []
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Starts a round. The commander sends in the first, the lieutenants relay in the next m, and then they act."""
+        """Starts a round.
+
+        The commander sends in the first, the lieutenants relay in the next m, and then they act.
+        """
         self.battle, self.round = map(int, name.split())
         commander = self.members[(self.battle - 1) % len(self.members)]
         if self.round > self.m:
             return [*self._act(commander), *self._next(self.battle + 1, 0)]
-        orders = self._command() if self.round == 0 and commander == self.name else self._relay(commander)
+        orders = (
+            self._command()
+            if self.round == 0 and commander == self.name
+            else self._relay(commander)
+        )
         return [*orders, *self._next(self.battle, self.round + 1)]
 
     def _next(self, battle: int, number: int) -> Sequence[Effect]:
@@ -91,12 +106,18 @@ class General:
         yield from self._send_order((self.name,), order)
 
     def _relay(self, commander: str) -> Iterable[Effect]:
-        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that it got or should have got (3)."""
+        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that it got or should
+        have got (3).
+        """
         for path in self._paths(commander, self.round):
             yield from self._send_order((*path, self.name), self.received.get(path, RETREAT))
 
     def _send_order(self, path: Path, order: str) -> Iterable[Effect]:
-        return [Send(other, Order(self.battle, path, order)) for other in self.members if other not in path]
+        return [
+            Send(other, Order(self.battle, path, order))
+            for other in self.members
+            if other not in path
+        ]
 
     def _paths(self, commander: str, length: int) -> Iterator[Path]:
         """All paths of this length along which an order can reach this general."""
@@ -114,8 +135,8 @@ class General:
     def _use(self, path: Path) -> str:
         """The value to use for the order that came along this path (3).
 
-        In OM(0) it is the value received. Otherwise it is the majority of that and of the values that the others
-        relayed.
+        In OM(0) it is the value received. Otherwise it is the majority of that and of the values
+        that the others relayed.
         """
         received = self.received.get(path, RETREAT)
         if len(path) > self.m:

@@ -19,7 +19,9 @@ def traitors(generals: int) -> int:
 
 
 def expected(simulation: Simulation) -> int:
-    """The m for which the generals run OM(m): the number of traitors allowed, even if that is too many."""
+    """The m for which the generals run OM(m): the number of traitors allowed, even if that is too
+    many.
+    """
     return traitors(simulation.nodes) + (simulation.settings["faulty"] == "f+1")
 
 

@@ -30,7 +30,11 @@ class TwoFaced(Contrary):
         return super().instead(sent) if self.members.index(sent.to) % 2 else [sent]
 
 
-STRATEGIES: Mapping[str, type[Strategy]] = {**byzantine.STRATEGIES, "contrary": Contrary, "two-faced": TwoFaced}
+STRATEGIES: Mapping[str, type[Strategy]] = {
+    **byzantine.STRATEGIES,
+    "contrary": Contrary,
+    "two-faced": TwoFaced,
+}
 """The strategies, by their value of the `byzantine` setting."""
 
 

@@ -50,12 +50,26 @@ class StaleStamp(CausalNode):
 
 ORDER = "broadcast.causal-order"
 BUGS = by_name(
-    Bug(Mutant("deliver-on-arrival", "a message waits until its causes are delivered", ORDER), OnArrival),
-    Bug(Mutant("fifo-only", "a message waits for all that its sender had delivered", ORDER), FifoOnly),
-    Bug(Mutant("skips-ahead", "a message must be the next one of its sender", ORDER), SkipsAhead),
-    Bug(Mutant("off-by-one", "only the sender's component may be ahead of the receiver's", ORDER), OffByOne),
     Bug(
-        Mutant("stale-stamp", "a message carries the vector that its sender has when it broadcasts", ORDER), StaleStamp
+        Mutant("deliver-on-arrival", "a message waits until its causes are delivered", ORDER),
+        OnArrival,
+    ),
+    Bug(
+        Mutant("fifo-only", "a message waits for all that its sender had delivered", ORDER),
+        FifoOnly,
+    ),
+    Bug(Mutant("skips-ahead", "a message must be the next one of its sender", ORDER), SkipsAhead),
+    Bug(
+        Mutant("off-by-one", "only the sender's component may be ahead of the receiver's", ORDER),
+        OffByOne,
+    ),
+    Bug(
+        Mutant(
+            "stale-stamp",
+            "a message carries the vector that its sender has when it broadcasts",
+            ORDER,
+        ),
+        StaleStamp,
     ),
 )
 """The bugs, by mutant name."""

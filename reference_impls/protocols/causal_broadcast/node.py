@@ -1,4 +1,6 @@
-"""A process that broadcasts from time to time, and holds messages back until their causes are delivered."""
+"""A process that broadcasts from time to time, and holds messages back until their causes are
+delivered.
+"""
 
 from __future__ import annotations
 
@@ -63,15 +65,24 @@ class CausalNode:
         return [Note({}, "cbcast.init"), *self._think()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Counts a new message, and sends it with the vector. A process never delays its own messages."""
+        """Counts a new message, and sends it with the vector.
+
+        A process never delays its own messages.
+        """
         self.left -= 1
         self.vector[self.name] += 1
         message = Broadcast(self.name, self._stamp())
-        notes = [Note(message.fields(), "broadcast.broadcast"), Note(message.fields(), "broadcast.deliver")]
+        notes = [
+            Note(message.fields(), "broadcast.broadcast"),
+            Note(message.fields(), "broadcast.deliver"),
+        ]
         return [*notes, *(Send(other, message) for other in self.others), *self._think()]
 
     def on_message(self, now_ns: int, sender: str, message: Broadcast) -> Sequence[Effect]:
-        """Holds the message back, and then delivers all that are ready. Each delivery may release others."""
+        """Holds the message back, and then delivers all that are ready.
+
+        Each delivery may release others.
+        """
         self.held.append(message)
         effects: list[Effect] = []
         while ready := next(filter(self._is_ready, self.held), None):
@@ -93,7 +104,11 @@ class CausalNode:
 
     def _has_its_causes(self, message: Broadcast) -> bool:
         """Whether it has delivered all that the sender had delivered from the other members."""
-        return all(count <= self.vector[member] for member, count in message.vector.items() if member != message.sender)
+        return all(
+            count <= self.vector[member]
+            for member, count in message.vector.items()
+            if member != message.sender
+        )
 
     def _think(self) -> list[Effect]:
         return [SetTimer("broadcast", self.random.randint(*THINK))] if self.left else []

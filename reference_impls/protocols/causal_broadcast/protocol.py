@@ -12,7 +12,9 @@ from reference_impls.workloads.counted import CountedWorkload
 
 DESIGN = Design(
     name="causal-broadcast",
-    summary="Birman, Schiper and Stephenson's causal broadcast, on reliable channels that are not FIFO",
+    summary=(
+        "Birman, Schiper and Stephenson's causal broadcast, on reliable channels that are not FIFO"
+    ),
     reference="Birman, Schiper & Stephenson, Lightweight Causal and Atomic Group Multicast, 1991",
     domain="broadcast",
     claims=("clock.*", "channel.delivery", "broadcast.integrity", "broadcast.causal-order"),

@@ -26,7 +26,8 @@ BUGS = (
     Bug(
         Mutant(
             "dependencies-unchecked",
-            "an update takes effect after everything it depends on (Ahamad et al., section 4; COPS, section 4)",
+            "an update takes effect after everything it depends on (Ahamad et al., section 4; "
+            "COPS, section 4)",
             "consistency.causal-convergence",
         ),
         DependenciesUnchecked,
@@ -35,8 +36,8 @@ BUGS = (
     Bug(
         Mutant(
             "skewed-last-writer",
-            "timestamps grow along causal order, so that a write wins over every write that it depends on (COPS, "
-            "section 4)",
+            "timestamps grow along causal order, so that a write wins over every write that it "
+            "depends on (COPS, section 4)",
             "consistency.causal-convergence",
         ),
         SkewedLastWriter,

@@ -9,8 +9,12 @@ from reference_impls.workloads.stores import store
 
 DESIGN = store(
     name="causal-kv",
-    summary="A causally consistent, convergent store in which the last writer wins by Lamport timestamp",
-    reference="Ahamad et al., Causal Memory, 1995; Lloyd et al., Don't Settle for Eventual (COPS), 2011",
+    summary=(
+        "A causally consistent, convergent store in which the last writer wins by Lamport timestamp"
+    ),
+    reference=(
+        "Ahamad et al., Causal Memory, 1995; Lloyd et al., Don't Settle for Eventual (COPS), 2011"
+    ),
     claims=(
         "clock.*",
         "channel.delivery",

@@ -43,7 +43,9 @@ class RecordedTwice(ChandyLamportNode):
     """Records its state again on every marker, without sending new markers."""
 
     def on_control(self, sender: str, message: Marker) -> list[Effect]:
-        again: list[Effect] = [] if self._first(message.snapshot) else [self.recorded(message.snapshot)]
+        again: list[Effect] = (
+            [] if self._first(message.snapshot) else [self.recorded(message.snapshot)]
+        )
         return [*again, *super().on_control(sender, message)]
 
 
@@ -67,7 +69,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "marker-after-message",
-            "the marker is sent before any further message along the channel (section 3, marker-sending rule)",
+            "the marker is sent before any further message along the channel (section 3, "
+            "marker-sending rule)",
             CHECK,
         ),
         MarkerAfterMessage,
@@ -75,21 +78,25 @@ BUGS = by_name(
     Bug(
         Mutant(
             "lost-channel-state",
-            "a channel's state is the messages that arrive after the receiver records its state and before the marker "
-            "(section 3, marker-receiving rule)",
+            "a channel's state is the messages that arrive after the receiver records its state "
+            "and before the marker (section 3, marker-receiving rule)",
             CHECK,
         ),
         LostChannelState,
     ),
     Bug(
-        Mutant("recorded-twice", "a process that has recorded its state does not record it again (section 3)", CHECK),
+        Mutant(
+            "recorded-twice",
+            "a process that has recorded its state does not record it again (section 3)",
+            CHECK,
+        ),
         RecordedTwice,
     ),
     Bug(
         Mutant(
             "marker-not-forwarded",
-            "a process that records its state sends a marker along every outgoing channel (section 3, "
-            "marker-sending rule)",
+            "a process that records its state sends a marker along every outgoing channel "
+            "(section 3, marker-sending rule)",
             CHECK,
         ),
         MarkerNotForwarded,

@@ -28,8 +28,8 @@ class ChandyLamportNode(BankNode):
 
     Attributes
     ----------
-    channels: for each snapshot that it has recorded, the transfers received since on each channel that still awaits its
-        marker.
+    channels: for each snapshot that it has recorded, the transfers received since on each channel
+        that still awaits its marker.
     """
 
     def __init__(self, name: str, names: Sequence[str], random: Random, quota: int) -> None:
@@ -50,7 +50,9 @@ class ChandyLamportNode(BankNode):
         return [*effects, self.channel_state(snapshot, sender, self._state(arrived))]
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """A transfer that arrives between the recording and its channel's marker is part of that channel's state."""
+        """A transfer that arrives between the recording and its channel's marker is part of that
+        channel's state.
+        """
         for channels in self.channels.values():
             if sender in channels:
                 channels[sender].append(transfer)

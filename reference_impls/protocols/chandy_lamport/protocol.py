@@ -10,7 +10,10 @@ from reference_impls.workloads.bank import BankWorkload, quota
 DESIGN = Design(
     name="chandy-lamport",
     summary="Chandy and Lamport's distributed snapshots of a bank, on reliable FIFO channels",
-    reference="Chandy & Lamport, Distributed Snapshots: Determining Global States of Distributed Systems, 1985",
+    reference=(
+        "Chandy & Lamport, Distributed Snapshots: Determining Global States of Distributed "
+        "Systems, 1985"
+    ),
     domain="bank",
     claims=("clock.*", "channel.delivery", "channel.fifo", "snapshot.chandy-lamport"),
     node=ChandyLamportNode,

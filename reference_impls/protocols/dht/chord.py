@@ -1,4 +1,6 @@
-"""A node's neighbors on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
+"""A node's neighbors on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003,
+IV-E).
+"""
 
 from __future__ import annotations
 
@@ -19,12 +21,19 @@ class ChordNode:
     Attributes
     ----------
     known: whether it is a member of the ring, because a member has it as its successor.
-    sure: whether its first successor is the next node, as far as it can tell. False while it looks for a new one.
-    fingers: the nodes at a half of the circle, a quarter, an eighth and so on, by exponent (Stoica et al. 2003, IV-D).
+    sure: whether its first successor is the next node, as far as it can tell. False while it looks
+        for a new one.
+    fingers: the nodes at a half of the circle, a quarter, an eighth and so on, by exponent (Stoica
+        et al. 2003, IV-D).
     """
 
     def __init__(
-        self, peer: Peer, predecessor: Peer, successors: tuple[Peer, ...], length: int, known: bool = False
+        self,
+        peer: Peer,
+        predecessor: Peer,
+        successors: tuple[Peer, ...],
+        length: int,
+        known: bool = False,
     ) -> None:
         self.peer = peer
         self.position = peer.position
@@ -46,10 +55,11 @@ class ChordNode:
         return self.successors[0] if self.sure else None
 
     def stabilize(self) -> Procedure[None]:
-        """Adopts the next live node as its successor, copies that node's successor list, and notifies it.
+        """Adopts the next live node as its successor, copies that node's successor list, and
+        notifies it.
 
-        These are Zave's steps "stabilize from successor" and "stabilize from predecessor", repeated while they find a
-        closer
+        These are Zave's steps "stabilize from successor" and "stabilize from predecessor", repeated
+        while they find a closer
         node.
         """
         while (links := (yield self._ask(self.successors[0]))) is None:
@@ -60,7 +70,8 @@ class ChordNode:
         while between(self.position, links.predecessor.position, successor.position):
             answer = yield self._ask(links.predecessor)
             if answer is None:
-                break  # only a live node may replace a live one (Zave 2012 shows what happens otherwise)
+                # only a live node may replace a live one (Zave 2012 shows what happens otherwise)
+                break
             successor = links.predecessor
             links = answer
         self._adopt(successor, links)
@@ -68,7 +79,9 @@ class ChordNode:
         yield Tell(successor.host, Notify(successor.position, self.peer, self.known))
 
     def rectify(self, candidate: Peer, known: bool) -> Procedure[None]:
-        """Adopts a notifying node as its predecessor, if the current one is farther away or has failed."""
+        """Adopts a notifying node as its predecessor, if the current one is farther away or has
+        failed.
+        """
         before = self.predecessor
         if candidate != before and not between(before.position, candidate.position, self.position):
             alive = yield self._ask(before)
@@ -78,9 +91,14 @@ class ChordNode:
         self.known |= known
 
     def _adopt(self, successor: Peer, links: Links) -> None:
-        """Takes over a successor and its list. On a small ring, the list ends before it wraps around to this node."""
+        """Takes over a successor and its list.
+
+        On a small ring, the list ends before it wraps around to this node.
+        """
         following = takewhile(lambda peer: peer != self.peer, links.successors)
-        self.successors = (successor, *following)[: self.length] if successor != self.peer else (self.peer,)
+        self.successors = (
+            (successor, *following)[: self.length] if successor != self.peer else (self.peer,)
+        )
 
     @staticmethod
     def _ask(peer: Peer) -> Ask:

@@ -1,4 +1,6 @@
-"""Clients that put and get keys, while an administrator makes hosts leave the ring and rejoin it."""
+"""Clients that put and get keys, while an administrator makes hosts leave the ring and rejoin
+it.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,10 @@ def founders(nodes: Sequence[str], copies: int) -> Sequence[str]:
 
 
 def _put_or_get(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Chooses half puts of new keys and half gets. Some gets are for keys that another client may have put."""
+    """Chooses half puts of new keys and half gets.
+
+    Some gets are for keys that another client may have put.
+    """
     if random.random() < 0.5 or not quota.seen:
         return "write", f"k{quota.new}", quota.new
     if random.random() < 0.3:
@@ -43,7 +48,10 @@ def _put_or_get(quota: Quota, random: Random) -> tuple[str, str, str | None]:
 
 @dataclass
 class Agenda:
-    """State that the workload shares with the administrator. over: whether it should stop."""
+    """State that the workload shares with the administrator.
+
+    over: whether it should stop.
+    """
 
     over: bool = False
 

@@ -1,7 +1,9 @@
-"""Replica placement. Each host makes sure that its keys are on all the hosts where they belong, and only there.
+"""Replica placement.
 
-A key's replicas are at the nodes that follow it (Stoica et al. 2003, IV-E: "failure and replication"), on different
-hosts (DeCandia et al. 2007, 4.3).
+Each host makes sure that its keys are on all the hosts where they belong, and only there.
+
+A key's replicas are at the nodes that follow it (Stoica et al. 2003, IV-E: "failure and
+replication"), on different hosts (DeCandia et al. 2007, 4.3).
 """
 
 from __future__ import annotations
@@ -31,10 +33,13 @@ class Copies(Lookups):
     ----------
     table: the keys that it holds, with their values.
     incarnation: how many times the host has started.
-    placed: for each arc, by its owner's position: where it starts, and the nodes whose hosts have all its keys.
+    placed: for each arc, by its owner's position: where it starts, and the nodes whose hosts have
+        all its keys.
     """
 
-    def __init__(self, name: str, others: Sequence[str], bits: int, timeout: int, random: Random, copies: int) -> None:
+    def __init__(
+        self, name: str, others: Sequence[str], bits: int, timeout: int, random: Random, copies: int
+    ) -> None:
         super().__init__(name, others, bits, timeout, random)
         self.copies = copies
         self.table = KeyTable()
@@ -46,14 +51,17 @@ class Copies(Lookups):
         return position_of(key, self.bits)
 
     def replica(self, node: Peer) -> Hashable:
-        """What counts as one replica. It is the host, because the nodes of one host fail together."""
+        """What counts as one replica.
+
+        It is the host, because the nodes of one host fail together.
+        """
         return node.host
 
     def rebalance(self, leaving: bool = False) -> Procedure[None]:
         """Places all the keys that it holds, arc by arc.
 
-        If it is `leaving`, this host does not count as a replica, and the procedure returns only when everything is
-        done.
+        If it is `leaving`, this host does not count as a replica, and the procedure returns only
+        when everything is done.
         Otherwise arcs are placed concurrently, so that lost replicas are replaced quickly.
         """
         position = self.table.first(0)
@@ -77,16 +85,22 @@ class Copies(Lookups):
         return self.placed.get(step.successors[0].position) == arrangement
 
     def _place_arc(self, position: int, leaving: bool = False) -> Procedure[None]:
-        """Copies an arc's keys to those of its hosts that lack them, and drops them if this host is not one."""
+        """Copies an arc's keys to those of its hosts that lack them, and drops them if this host is
+        not one.
+        """
         call = self.begin("rebalance", position)
         step = yield from self.find(position)
         if step is None:
             return
         owner = step.successors[0].position
         keys = self.table.within(step.node.position, owner)
-        replies, complete = yield from self.ask_hosts(step, lambda node: Compare(node, tuple(keys)), leaving=leaving)
+        replies, complete = yield from self.ask_hosts(
+            step, lambda node: Compare(node, tuple(keys)), leaving=leaving
+        )
         for node, reply in replies.values():
-            items = tuple((key, self.table.values[key]) for key in reply.content if key in self.table.values)
+            items = tuple(
+                (key, self.table.values[key]) for key in reply.content if key in self.table.values
+            )
             if items:
                 complete &= (yield Ask(node.host, Keep(node.position, call, items))) is not None
         if not complete:
@@ -108,15 +122,17 @@ class Copies(Lookups):
     ) -> Procedure[tuple[Replies, bool]]:
         """Asks the hosts that should hold a position's keys, by following successor links from it.
 
-        `enough` says when to stop, by default when all have responded. Returns the replies and whether it got that far,
-        since
+        `enough` says when to stop, by default when all have responded. Returns the replies and
+        whether it got that far, since
         a node may have failed or be looking for its successor.
         """
         first = node = step.successors[0]
         replies: Replies = {}
         while True:
             new = self.replica(node) not in replies and not (leaving and node.host == self.name)
-            reply = yield Ask(node.host, question(node.position) if new else AskLinks(node.position))
+            reply = yield Ask(
+                node.host, question(node.position) if new else AskLinks(node.position)
+            )
             if reply is None:
                 return replies, False
             if new:
@@ -144,12 +160,20 @@ class Copies(Lookups):
     # Recording
 
     def begin(self, name: str, position: int) -> str:
-        """Records the start of a lookup or a rebalancing, and returns a name for it that is unique in the run."""
+        """Records the start of a lookup or a rebalancing, and returns a name for it that is unique
+        in the run.
+        """
         self.calls += 1
-        call = f"{self.name}#{self.calls}" if self.incarnation == 1 else f"{self.name}.{self.incarnation}#{self.calls}"
+        call = (
+            f"{self.name}#{self.calls}"
+            if self.incarnation == 1
+            else f"{self.name}.{self.incarnation}#{self.calls}"
+        )
         self.note(name, call=call, position=position)
         return call
 
     def note(self, name: str, **fields: Any) -> None:
         """Records a ``dht.*`` event."""
-        self.effects.append(Note({f"dht.{field}": value for field, value in fields.items()}, f"dht.{name}"))
+        self.effects.append(
+            Note({f"dht.{field}": value for field, value in fields.items()}, f"dht.{name}")
+        )

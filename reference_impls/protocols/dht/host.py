@@ -1,4 +1,7 @@
-"""A host of the table. It joins and leaves the ring with its nodes, maintains its keys, and serves clients."""
+"""A host of the table.
+
+It joins and leaves the ring with its nodes, maintains its keys, and serves clients.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,8 @@ from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.store_messages import Request, Response
 
 PERIOD = 100 * MILLISECOND
-"""The interval at which a node stabilizes while nothing changes. A host rebalances half as often."""
+"""The interval at which a node stabilizes while nothing changes. A host rebalances half as
+often."""
 ATTEMPTS = 20
 """How many times a host tries a request before it leaves the retry to the client."""
 
@@ -66,7 +70,9 @@ class DhtHost(Copies):
         virtual: int,
         timeout: int,
     ) -> None:
-        super().__init__(name, [member for member in members if member != name], bits, timeout, random, copies)
+        super().__init__(
+            name, [member for member in members if member != name], bits, timeout, random, copies
+        )
         self.ring = ring
         self.virtual = virtual
         self.length = successors_needed(copies, virtual)
@@ -75,9 +81,13 @@ class DhtHost(Copies):
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """The initial ring starts with correct links. Every other host joins, as does any host after a crash."""
+        """The initial ring starts with correct links.
+
+        Every other host joins, as does any host after a crash.
+        """
         self.incarnation = stable.cells.get("incarnation", 0) + 1
-        self.number = self.incarnation << 32  # so that responses from before a crash match no new question
+        # so that responses from before a crash match no new question
+        self.number = self.incarnation << 32
         self.effects = [
             Note({}, "dht.init" if self.incarnation == 1 else "dht.restart"),
             Persist({"incarnation": self.incarnation}),
@@ -87,7 +97,9 @@ class DhtHost(Copies):
         for index, peer in enumerate(self.ring):
             if peer.host == self.name and self.incarnation == 1:
                 following = (*self.ring[index + 1 :], *self.ring[:index])
-                self.nodes[peer.position] = self.make_node(peer, following[-1], following, self.length, known=True)
+                self.nodes[peer.position] = self.make_node(
+                    peer, following[-1], following, self.length, known=True
+                )
                 self.on_ring = True
         for node in self.nodes.values():
             self.run(self._maintain(node))
@@ -134,12 +146,16 @@ class DhtHost(Copies):
                 self.store(asked.call, asked.items)
                 return Held(node.successor)
             case Compare():
-                return Held(node.successor, tuple(key for key in asked.keys if key not in self.table.values))
+                return Held(
+                    node.successor, tuple(key for key in asked.keys if key not in self.table.values)
+                )
             case Fetch():
                 return Held(node.successor, self.table.values.get(asked.key))
 
     def on_notice(self, message: Notify | Dropped) -> None:
-        """Handles a possible new predecessor, or the news that a host dropped keys that it may soon need again."""
+        """Handles a possible new predecessor, or the news that a host dropped keys that it may soon
+        need again.
+        """
         if isinstance(message, Dropped):
             self.placed.clear()
         elif message.node in self.nodes:
@@ -157,7 +173,11 @@ class DhtHost(Copies):
         while True:
             position = self.random.randrange(1 << self.bits)
             step = yield from self.find(position)
-            if step is not None and step.successors[0].position != position and position not in self.nodes:
+            if (
+                step is not None
+                and step.successors[0].position != position
+                and position not in self.nodes
+            ):
                 break
         self.note("state", node=position, status="joining")
         node = self.make_node(Peer(position, self.name), step.node, step.successors, self.length)
@@ -170,14 +190,22 @@ class DhtHost(Copies):
             if node.known and not self.leaving:
                 before = node.predecessor.position
                 following = node.successors[0].position
-                self.note("state", node=node.position, status="member", predecessor=before, successor=following)
+                self.note(
+                    "state",
+                    node=node.position,
+                    status="member",
+                    predecessor=before,
+                    successor=following,
+                )
             links = node.links
             yield from node.stabilize()
             yield from self.fix_finger(node)
             yield Wait(PERIOD if node.links == links else PAUSE)
 
     def leave(self) -> Procedure[None]:
-        """Hands its keys over, and then leaves (Stoica et al. 2003, IV-E: "voluntary node departures")."""
+        """Hands its keys over, and then leaves (Stoica et al. 2003, IV-E: "voluntary node
+        departures").
+        """
         self.leaving = True
         for position in self.nodes:
             self.note("state", node=position, status="leaving")
@@ -217,10 +245,14 @@ class DhtHost(Copies):
         return lambda node: Keep(node, call, items), None
 
     def _get(self, command: Command) -> tuple[Callable[[int], Asked], Callable[[Replies], bool]]:
-        """Asks up to one host more than there are replicas, since a host that just joined may not have the key yet."""
+        """Asks up to one host more than there are replicas, since a host that just joined may not
+        have the key yet.
+        """
 
         def enough(replies: Replies) -> bool:
-            return len(replies) > self.copies or any(reply.content is not None for _, reply in replies.values())
+            return len(replies) > self.copies or any(
+                reply.content is not None for _, reply in replies.values()
+            )
 
         return lambda node: Fetch(node, command.key), enough
 
@@ -229,7 +261,9 @@ class DhtHost(Copies):
         value = command.value
         self.note("found", call=call, position=position, owner=owner.position)
         if value is None:
-            value = next((reply.content for _, reply in replies.values() if reply.content is not None), None)
+            value = next(
+                (reply.content for _, reply in replies.values() if reply.content is not None), None
+            )
         else:
             self.note("put", key=command.key, position=position, replicas=self.copies)
         self.effects.append(Reply(command.client, Response(command.number, value)))
@@ -238,6 +272,7 @@ class DhtHost(Copies):
 def successors_needed(copies: int, virtual: int) -> int:
     """The length of a successor list.
 
-    One successor survives as long as fewer hosts fail than a key has replicas, and in any case if one host leaves.
+    One successor survives as long as fewer hosts fail than a key has replicas, and in any case if
+    one host leaves.
     """
     return max(copies, 2) * virtual

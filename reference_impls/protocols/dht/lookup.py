@@ -26,7 +26,9 @@ class Lookups(Procedures):
     others: all other hosts. A host without a node on the ring asks one of them at random.
     """
 
-    def __init__(self, name: str, others: Sequence[str], bits: int, timeout: int, random: Random) -> None:
+    def __init__(
+        self, name: str, others: Sequence[str], bits: int, timeout: int, random: Random
+    ) -> None:
         super().__init__(name, timeout)
         self.nodes: dict[int, ChordNode] = {}
         self.others = others
@@ -36,8 +38,8 @@ class Lookups(Procedures):
     def find(self, position: int) -> Procedure[Route | None]:
         """Finds the node before a position and its successors, or returns None if the lookup fails.
 
-        Each node that is asked names a closer one, until the predecessor itself names its successors. No other node
-        knows them
+        Each node that is asked names a closer one, until the predecessor itself names its
+        successors. No other node knows them
         for certain.
         """
         failed: tuple[Peer, ...] = ()
@@ -78,13 +80,19 @@ class Lookups(Procedures):
                 return Route(node.peer, node.successors if node.sure else ())
         known = {node.peer for node in members}
         known |= {peer for node in members for peer in (*node.successors, *node.fingers.values())}
-        return Route(min(known.difference(question.failed), key=lambda peer: self._distance(peer, position)))
+        return Route(
+            min(known.difference(question.failed), key=lambda peer: self._distance(peer, position))
+        )
 
     def fix_finger(self, node: ChordNode) -> Procedure[None]:
-        """Refreshes one finger ("fix fingers", IV-E), unless the successor list already reaches that far."""
+        """Refreshes one finger ("fix fingers", IV-E), unless the successor list already reaches
+        that far.
+        """
         node.finger = (node.finger + 1) % self.bits
         target = (node.position + (1 << node.finger)) % (1 << self.bits)
-        reached = len(node.successors) < node.length or in_arc(node.position, target, node.successors[-1].position)
+        reached = len(node.successors) < node.length or in_arc(
+            node.position, target, node.successors[-1].position
+        )
         result = None if reached else (yield from self.find(target))
         if result is not None:
             node.fingers[node.finger] = result.successors[0]
@@ -95,5 +103,8 @@ class Lookups(Procedures):
         return [node for node in self.nodes.values() if node.known]
 
     def _distance(self, peer: Peer, position: int) -> tuple[int, str]:
-        """The clockwise distance from just after a node to the position. The host's name breaks ties."""
+        """The clockwise distance from just after a node to the position.
+
+        The host's name breaks ties.
+        """
         return (position - peer.position - 1) % (1 << self.bits), peer.host

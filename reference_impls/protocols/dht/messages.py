@@ -1,4 +1,7 @@
-"""The messages between hosts. Every question is answered immediately, so silence means that the host has failed."""
+"""The messages between hosts.
+
+Every question is answered immediately, so silence means that the host has failed.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ class Find:
 
 
 class Route(NamedTuple):
-    """The node that precedes the position, with its successors. Without successors, it is just a closer node."""
+    """The node that precedes the position, with its successors.
+
+    Without successors, it is just a closer node.
+    """
 
     node: Peer
     successors: tuple[Peer, ...] = ()
@@ -49,7 +55,10 @@ class Links(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Keep:
-    """Asks a host to store these keys. `call` names the put or the rebalancing that this belongs to."""
+    """Asks a host to store these keys.
+
+    `call` names the put or the rebalancing that this belongs to.
+    """
 
     EVENT: ClassVar[str] = "dht.keep"
     node: int
@@ -113,7 +122,10 @@ class Answer(Named):
 
 @dataclass(frozen=True, slots=True)
 class Notify(Named):
-    """The sender's node believes that it is this node's predecessor. known: whether it is a ring member."""
+    """The sender's node believes that it is this node's predecessor.
+
+    known: whether it is a ring member.
+    """
 
     EVENT = "dht.notify"
     node: int

@@ -17,12 +17,17 @@ from tracekit.protocols import Mutant
 class OriginalNode(ChordNode):
     """Joins and repairs as in the papers before Zave's.
 
-    A joining node knows only its successor until it stabilizes. It adopts its successor's predecessor, and any node
-    that notifies it, without checking that they are alive.
+    A joining node knows only its successor until it stabilizes. It adopts its successor's
+    predecessor, and any node that notifies it, without checking that they are alive.
     """
 
     def __init__(
-        self, peer: Peer, predecessor: Peer, successors: tuple[Peer, ...], length: int, known: bool = False
+        self,
+        peer: Peer,
+        predecessor: Peer,
+        successors: tuple[Peer, ...],
+        length: int,
+        known: bool = False,
     ) -> None:
         super().__init__(peer, predecessor, successors, length if known else 1, known)
         self.length = length
@@ -99,8 +104,14 @@ class FingerAnswers(DhtHost):
         step = super().route(question)
         if step is None or step.successors:
             return step
-        known = {peer for node in self.nodes.values() for peer in (*node.successors, *node.fingers.values())}
-        following = sorted(known, key=lambda peer: (peer.position - question.position) % (1 << self.bits))
+        known = {
+            peer
+            for node in self.nodes.values()
+            for peer in (*node.successors, *node.fingers.values())
+        }
+        following = sorted(
+            known, key=lambda peer: (peer.position - question.position) % (1 << self.bits)
+        )
         return Route(step.node, tuple(following)) if following else step
 
 
@@ -108,7 +119,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "original-chord",
-            "a joining node copies its predecessor's successor list, and only live nodes replace others (Zave 2017)",
+            "a joining node copies its predecessor's successor list, "
+            "and only live nodes replace others (Zave 2017)",
             "dht.ring",
         ),
         OriginalChord,
@@ -117,8 +129,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "hash-modulo-n",
-            "when a node joins or leaves, only the keys in its arcs move (Karger et al. 1997; Stoica et al. "
-            "2003, IV-B)",
+            "when a node joins or leaves, only the keys in its arcs move (Karger et al. 1997; "
+            "Stoica et al. 2003, IV-B)",
             "dht.movement",
         ),
         ModuloHashing,
@@ -127,7 +139,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "finger-answers",
-            "a lookup is resolved by the key's predecessor, and fingers only route to it (Stoica et al. 2003, IV-D)",
+            "a lookup is resolved by the key's predecessor, and fingers only route to it (Stoica "
+            "et al. 2003, IV-D)",
             "dht.lookup",
         ),
         FingerAnswers,
@@ -154,7 +167,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "copies-on-one-host",
-            "replicas are on different hosts, not just on different virtual nodes (DeCandia et al. 2007, 4.3)",
+            "replicas are on different hosts, not just on different virtual nodes (DeCandia et "
+            "al. 2007, 4.3)",
             "dht.replication",
         ),
         SameHost,

@@ -1,4 +1,5 @@
-"""Procedures that ask other hosts and wait for the responses, so that the code reads like the papers' pseudocode.
+"""Procedures that ask other hosts and wait for the responses, so that the code reads like the
+papers' pseudocode.
 
 A procedure is a generator. It yields a request, and is resumed with the result::
 
@@ -100,7 +101,10 @@ class Procedures:
             self.effects.append(Reply(sender, Answer(question.number, answer)))
 
     def resume(self, name: str, answer: Any = None) -> None:
-        """Resumes a procedure with an answer or after its timeout. Anything that arrives later is ignored."""
+        """Resumes a procedure with an answer or after its timeout.
+
+        Anything that arrives later is ignored.
+        """
         procedure = self._waiting.pop(name, None)
         if procedure is not None:
             self.effects.append(CancelTimer(name))

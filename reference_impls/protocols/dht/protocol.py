@@ -14,7 +14,8 @@ from reference_impls.runtime.plan import Design
 from tracekit.protocols import Setting, Simulation
 
 TIMEOUTS = {"sim": 25 * MILLISECOND, "tcp": 250 * MILLISECOND}
-"""A host is considered failed after this long without an answer. A simulated round trip takes at most 20 ms."""
+"""A host is considered failed after this long without an answer. A simulated round trip takes at
+most 20 ms."""
 
 SETTINGS = {
     "replicas": Setting("Store each key on this many hosts.", ("3", "2", "1")),
@@ -37,9 +38,14 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 DESIGN = Design(
     name="dht",
-    summary="A Chord-style distributed hash table with consistent hashing, virtual nodes and replication",
-    reference="Karger et al., Consistent Hashing and Random Trees, 1997; Stoica et al., Chord, 2003; Zave, Reasoning "
-    "about Identifier Spaces: How to Make Chord Correct, 2017",
+    summary=(
+        "A Chord-style distributed hash table with consistent hashing, "
+        "virtual nodes and replication"
+    ),
+    reference=(
+        "Karger et al., Consistent Hashing and Random Trees, 1997; Stoica et al., Chord, 2003; "
+        "Zave, Reasoning about Identifier Spaces: How to Make Chord Correct, 2017"
+    ),
     domain="dht",
     claims=("clock.*", "channel.delivery", "dht.*"),
     node=DhtHost,

@@ -1,4 +1,6 @@
-"""The identifier circle (Karger et al. 1997; Stoica et al. 2003, IV-B), and a host's keys in circle order."""
+"""The identifier circle (Karger et al. 1997; Stoica et al. 2003, IV-B), and a host's keys in circle
+order.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,10 @@ class Peer(NamedTuple):
 
 
 def between(start: int, position: int, end: int) -> bool:
-    """Whether a position is strictly between `start` and `end`, clockwise. Equal ends span the whole circle."""
+    """Whether a position is strictly between `start` and `end`, clockwise.
+
+    Equal ends span the whole circle.
+    """
     if start < end:
         return start < position < end
     return position > start or position < end
@@ -34,7 +39,10 @@ def position_of(key: str, bits: int) -> int:
 
 
 def first_ring(seed: int, hosts: Sequence[str], virtual: int, bits: int) -> list[Peer]:
-    """The nodes of the initial ring, in order. Each host has `virtual` of them, at random positions."""
+    """The nodes of the initial ring, in order.
+
+    Each host has `virtual` of them, at random positions.
+    """
     positions = Random(f"{seed}/ring").sample(range(1 << bits), virtual * len(hosts))
     return sorted(Peer(position, hosts[i // virtual]) for i, position in enumerate(positions))
 

@@ -36,7 +36,8 @@ BUGS = (
     Bug(
         Mutant(
             "lost-tombstone",
-            "an add has no effect if it arrives after its own removal (2P-Set, RR-7506, section 3.3.2)",
+            "an add has no effect if it arrives after its own removal (2P-Set, RR-7506, "
+            "section 3.3.2)",
             "consistency.strong-eventual",
         ),
         LostTombstone,

@@ -8,10 +8,12 @@ from collections.abc import Iterable
 
 
 class ObservedRemoveSet:
-    """An OR-Set (section 3.3.5). Each add has a unique tag, and a removal removes the adds that it has observed.
+    """An OR-Set (section 3.3.5).
 
-    In the report, a removal reaches a replica after the adds that it observed. Here it may overtake them, so removed
-    tags
+    Each add has a unique tag, and a removal removes the adds that it has observed.
+
+    In the report, a removal reaches a replica after the adds that it observed. Here it may overtake
+    them, so removed tags
     are kept as tombstones, as in the U-Set and 2P-Set (section 3.3.2).
     """
 
@@ -42,7 +44,10 @@ class ObservedRemoveSet:
 
 
 class PnCounter:
-    """A PN-Counter (section 3.1.3). It keeps each replica's sums of increments and of decrements, which only grow."""
+    """A PN-Counter (section 3.1.3).
+
+    It keeps each replica's sums of increments and of decrements, which only grow.
+    """
 
     def __init__(self) -> None:
         self.plus: Counter[str] = Counter()

@@ -34,21 +34,37 @@ class RecordedTwice(LaiYangNode):
     """Records its state again whenever another process sends its count."""
 
     def on_control(self, sender: str, message: Count) -> list[Effect]:
-        again: list[Effect] = [self.recorded(message.snapshot)] if message.snapshot <= self.color else []
+        again: list[Effect] = (
+            [self.recorded(message.snapshot)] if message.snapshot <= self.color else []
+        )
         return [*again, *super().on_control(sender, message)]
 
 
 CHECK = "snapshot.lai-yang"
 BUGS = by_name(
-    Bug(Mutant("white-after-recording", "a red process sends only red messages", CHECK), WhiteAfterRecording),
     Bug(
-        Mutant("red-message-taken", "a white process records its state before it handles a red message", CHECK),
+        Mutant("white-after-recording", "a red process sends only red messages", CHECK),
+        WhiteAfterRecording,
+    ),
+    Bug(
+        Mutant(
+            "red-message-taken",
+            "a white process records its state before it handles a red message",
+            CHECK,
+        ),
         RedMessageTaken,
     ),
     Bug(
-        Mutant("lost-channel-state", "a channel's state is the white messages that a red process receives", CHECK),
+        Mutant(
+            "lost-channel-state",
+            "a channel's state is the white messages that a red process receives",
+            CHECK,
+        ),
         LostChannelState,
     ),
-    Bug(Mutant("recorded-twice", "a process records its state once per snapshot", CHECK), RecordedTwice),
+    Bug(
+        Mutant("recorded-twice", "a process records its state once per snapshot", CHECK),
+        RecordedTwice,
+    ),
 )
 """The bugs, by mutant name."""

@@ -12,7 +12,9 @@ from reference_impls.workloads.bank import BankNode, Transfer
 
 
 class Count(NamedTuple):
-    """The total number of messages that the sender has sent to the receiver while white for this snapshot."""
+    """The total number of messages that the sender has sent to the receiver while white for this
+    snapshot.
+    """
 
     snapshot: int
     white: int
@@ -67,9 +69,16 @@ class LaiYangNode(BankNode):
         return super().send_transfer(to, transfer._replace(color=self._message_color()))
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """A white process turns red before it accepts a red message. A red process records white messages."""
+        """A white process turns red before it accepts a red message.
+
+        A red process records white messages.
+        """
         assert transfer.color is not None, "every transfer has a color here"
-        effects = self._turn_red(transfer.color, before_receive=True) if self._must_turn_red(transfer.color) else []
+        effects = (
+            self._turn_red(transfer.color, before_receive=True)
+            if self._must_turn_red(transfer.color)
+            else []
+        )
         self.taken[sender] += 1
         effects += super().take_transfer(sender, transfer)
         for snapshot, recording in list(self.recordings.items()):
@@ -93,7 +102,9 @@ class LaiYangNode(BankNode):
         return self.color
 
     def _turn_red(self, color: int, before_receive: bool = False) -> list[Effect]:
-        """Records its state for every snapshot up to `color`, and starts recording white messages."""
+        """Records its state for every snapshot up to `color`, and starts recording white
+        messages.
+        """
         effects: list[Effect] = []
         for snapshot in range(self.color + 1, color + 1):
             self.recordings[snapshot] = Recording(self.taken, self.others)

@@ -9,7 +9,9 @@ from reference_impls.workloads.bank import BankWorkload, quota
 
 DESIGN = Design(
     name="lai-yang",
-    summary="Lai and Yang's distributed snapshots of a bank, on reliable channels that are not FIFO",
+    summary=(
+        "Lai and Yang's distributed snapshots of a bank, on reliable channels that are not FIFO"
+    ),
     reference="Lai & Yang, On Distributed Snapshots, Information Processing Letters 25, 1987",
     domain="bank",
     claims=("clock.*", "channel.delivery", "snapshot.lai-yang"),

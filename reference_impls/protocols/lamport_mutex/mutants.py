@@ -56,7 +56,11 @@ BUGS = by_name(
         OneMissing,
     ),
     Bug(
-        Mutant("last-first", "a process enters only if its request is first in its queue (rule 5 i)", ORDER),
+        Mutant(
+            "last-first",
+            "a process enters only if its request is first in its queue (rule 5 i)",
+            ORDER,
+        ),
         LastFirst,
     ),
     Bug(
@@ -68,7 +72,11 @@ BUGS = by_name(
         TimeOnly,
     ),
     Bug(
-        Mutant("non-fifo-channel", "messages are received in the order sent (assumed for rules 1 to 5)", EXCLUSION),
+        Mutant(
+            "non-fifo-channel",
+            "messages are received in the order sent (assumed for rules 1 to 5)",
+            EXCLUSION,
+        ),
         LamportNode,
         fifo=False,
     ),

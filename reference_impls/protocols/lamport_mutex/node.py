@@ -119,7 +119,11 @@ class LamportNode:
         time = self._tick()
         self.queue[self.name] = Stamp(time, self.rank[self.name])
         asked = Note({"lock.name": LOCK, "lock.timestamp": time}, "lock.request")
-        return [asked, *(Send(other, Request(time)) for other in self.others), *self._enter_if_granted()]
+        return [
+            asked,
+            *(Send(other, Request(time)) for other in self.others),
+            *self._enter_if_granted(),
+        ]
 
     def _enter_if_granted(self) -> list[Effect]:
         """Rule 5, which the process evaluates locally."""
@@ -135,7 +139,9 @@ class LamportNode:
         return own == min(self.queue.values())
 
     def _all_are_later(self, own: Stamp) -> bool:
-        """Rule 5 (ii): it has received a message with a later timestamp from every other process."""
+        """Rule 5 (ii): it has received a message with a later timestamp from every other
+        process.
+        """
         return all(Stamp(self.latest[other], self.rank[other]) > own for other in self.others)
 
     def _release(self) -> list[Effect]:

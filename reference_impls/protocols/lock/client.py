@@ -1,4 +1,6 @@
-"""A client that acquires locks, writes to the storage while it holds them, and tracks when its lease ends."""
+"""A client that acquires locks, writes to the storage while it holds them, and tracks when its
+lease ends.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,16 @@ from reference_impls.protocols.lock.messages import (
     Written,
     held,
 )
-from reference_impls.runtime.effects import CancelTimer, Done, Effect, Message, Note, Persist, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Done,
+    Effect,
+    Message,
+    Note,
+    Persist,
+    Send,
+    SetTimer,
+)
 from reference_impls.runtime.process import Stable
 
 RETRY = 40 * MILLISECOND
@@ -45,7 +56,8 @@ class Section:
     ----------
     number: the number of the pending request. Responses to earlier ones are ignored.
     asked_ns: the client's clock when it asked for the lock, or for the pending extension.
-    token, until_ns: once the lock is granted, its token and the client's clock when its part of the lease ends.
+    token, until_ns: once the lock is granted, its token and the client's clock when its part of the
+        lease ends.
     writes: how many writes remain.
     extension: the number of the pending extension, or 0.
     leaving: how many times the release has been sent. It is 0 before and while the lock is used.
@@ -99,7 +111,9 @@ class LockClient:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """After a crash it remembers its last request number and its remaining work, but not its locks."""
+        """After a crash it remembers its last request number and its remaining work, but not its
+        locks.
+        """
         self._effects = []
         if stable.cells:
             self.number = stable.cells["number"]
@@ -135,7 +149,10 @@ class LockClient:
         section = self.section
         if isinstance(message, Answer) and message.status == "granted":
             self._on_granted(message)
-        elif section is None or message.number not in (section.number, section.extension or section.number):
+        elif section is None or message.number not in (
+            section.number,
+            section.extension or section.number,
+        ):
             pass  # a stale response
         elif isinstance(message, Written):
             self._on_written(section, message)
@@ -169,7 +186,9 @@ class LockClient:
             self._send(self.server, Release(self._next_number(), message.lock, message.token))
 
     def _on_extended(self, section: Section, message: Answer) -> None:
-        """An extension also counts from its request, and may also have expired by the time it arrives."""
+        """An extension also counts from its request, and may also have expired by the time it
+        arrives.
+        """
         if message.number != section.extension or section.leaving:
             return
         section.extension = 0
@@ -184,7 +203,10 @@ class LockClient:
 
     def _record_holding(self, section: Section, event: str) -> None:
         left = section.until_ns - self.now
-        self._effects += [Note({**self._lock_fields(section), "lock.lease_ns": left}, event), SetTimer("lapse", left)]
+        self._effects += [
+            Note({**self._lock_fields(section), "lock.lease_ns": left}, event),
+            SetTimer("lapse", left),
+        ]
 
     def _on_lease_over(self, section: Section) -> None:
         """Stops considering the lock its own. Nobody needs to be told."""
@@ -215,8 +237,8 @@ class LockClient:
     def _work(self, section: Section) -> None:
         """Makes the next write, or leaves the section.
 
-        It does not check its clock first, because it could be paused right after the check or the write could be
-        delayed. The
+        It does not check its clock first, because it could be paused right after the check or the
+        write could be delayed. The
         token is what protects the resource (Kleppmann 2016).
         """
         if not section.writes:
@@ -276,7 +298,10 @@ class LockClient:
             self._end()
 
     def _on_redirect(self, section: Section, sender: str, message: Answer) -> None:
-        """Asks the leader, or retries a little later. While it uses the lock, it has nothing to ask."""
+        """Asks the leader, or retries a little later.
+
+        While it uses the lock, it has nothing to ask.
+        """
         if sender != self.server:
             return  # the request has since been sent elsewhere
         using = section.token is not None and not section.leaving

@@ -147,7 +147,11 @@ class Answer(Named):
     leader: str | None = None
 
     def fields(self) -> Mapping[str, Any]:
-        return {"lock.name": self.lock, "lock.status": self.status, "lock.message_token": self.token}
+        return {
+            "lock.name": self.lock,
+            "lock.status": self.status,
+            "lock.message_token": self.token,
+        }
 
 
 # Servers
@@ -186,7 +190,10 @@ class Store(Named):
     table: Table
 
     def fields(self) -> Mapping[str, Any]:
-        return {"lock.message_epoch": self.version.epoch, "lock.message_version": self.version.number}
+        return {
+            "lock.message_epoch": self.version.epoch,
+            "lock.message_version": self.version.number,
+        }
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,7 +88,11 @@ FENCING = "lock.fencing"
 LEASES = "lock.lease"
 BUGS = by_name(
     Bug(
-        Mutant("no-fencing", "the resource refuses a token below one that it has accepted (Kleppmann 2016)", FENCING),
+        Mutant(
+            "no-fencing",
+            "the resource refuses a token below one that it has accepted (Kleppmann 2016)",
+            FENCING,
+        ),
         faults=("pause", "loss"),
         workload=Locking(storage=WithoutFencing),
     ),
@@ -103,17 +107,27 @@ BUGS = by_name(
         workload=Locking(storage=ForgetfulStorage),
     ),
     Bug(
-        Mutant("tokens-start-again", "tokens only increase, even across a failover (Chubby, section 2.4)", FENCING),
+        Mutant(
+            "tokens-start-again",
+            "tokens only increase, even across a failover (Chubby, section 2.4)",
+            FENCING,
+        ),
         ForgetsTokens,
         faults=("crash", "partition"),
     ),
     Bug(
-        Mutant("release-without-owner", "only the holder of a lock can release it", "lock.owner-release"),
+        Mutant(
+            "release-without-owner",
+            "only the holder of a lock can release it",
+            "lock.owner-release",
+        ),
         ReleaseByAnybody,
         faults=("pause", "slow"),
     ),
     Bug(
-        Mutant("extend-after-expiry", "an expired lease cannot be extended (Gray & Cheriton)", LEASES),
+        Mutant(
+            "extend-after-expiry", "an expired lease cannot be extended (Gray & Cheriton)", LEASES
+        ),
         ExtendsWhatIsOver,
         faults=("pause", "slow", "reordering", "loss"),
     ),

@@ -1,4 +1,7 @@
-"""A server of the lock service. The leader decides about locks, and followers store its decisions."""
+"""A server of the lock service.
+
+The leader decides about locks, and followers store its decisions.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,16 @@ from reference_impls.protocols.lock.messages import (
     Table,
     Version,
 )
-from reference_impls.runtime.effects import CancelTimer, Effect, Message, Note, Persist, Reply, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Effect,
+    Message,
+    Note,
+    Persist,
+    Reply,
+    Send,
+    SetTimer,
+)
 from reference_impls.runtime.process import Stable
 
 HEARTBEAT = 20 * MILLISECOND
@@ -56,12 +68,14 @@ class LockNode:
 
     Attributes
     ----------
-    epoch: the latest epoch that it leads or has promised to follow. Epoch e belongs to the server with index e mod n.
+    epoch: the latest epoch that it leads or has promised to follow. Epoch e belongs to the server
+        with index e mod n.
     version, table: the newest table that it stores.
     role: follower, candidate or leader.
     promises: on a candidate, the promise of each server that follows it.
     stored: on the leader, the servers that store the current table.
-    deciding: on the leader, whether that table still lacks a majority. Nothing else is decided meanwhile.
+    deciding: on the leader, whether that table still lacks a majority. Nothing else is decided
+        meanwhile.
     inbox: on the leader, the requests that wait to be decided.
     waiting: on the leader, the requests that wait for each lock to become free.
     until: on the leader, when each lock's lease ends on its clock.
@@ -95,7 +109,10 @@ class LockNode:
         self.epoch = stable.cells.get("epoch", 0)
         self.version = stable.cells.get("version", self.version)
         self.table = stable.cells.get("table", self.table)
-        self._effects = [Persist({"epoch": self.epoch}), Note({}, "lock.restart" if again else "lock.init")]
+        self._effects = [
+            Persist({"epoch": self.epoch}),
+            Note({}, "lock.restart" if again else "lock.init"),
+        ]
         self._reset_election_timer(0 if self.name == self.names[0] and not again else None)
         return self._effects
 
@@ -116,7 +133,9 @@ class LockNode:
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Handles an election timeout, a heartbeat, the end of a lease, or a client's wait timeout."""
+        """Handles an election timeout, a heartbeat, the end of a lease, or a client's wait
+        timeout.
+        """
         self._effects = []
         self.now = now_ns
         what, _, which = name.partition(" ")
@@ -133,7 +152,10 @@ class LockNode:
     # Following: the acceptor of Paxos, phases 1 (b) and 2 (b)
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Promises to follow no earlier epoch and reports its table. A stale candidate is told the current epoch."""
+        """Promises to follow no earlier epoch and reports its table.
+
+        A stale candidate is told the current epoch.
+        """
         if message.epoch < self.epoch:
             self._send(sender, Stored(self.epoch, self.version))
             return
@@ -160,7 +182,9 @@ class LockNode:
         self._reset_election_timer()
 
     def _step_down(self) -> None:
-        """Steps down, and forgets the leader's volatile state: the waiting requests and the lease deadlines."""
+        """Steps down, and forgets the leader's volatile state: the waiting requests and the lease
+        deadlines.
+        """
         timers = [f"lease {lock}" for lock in self.until] + [
             f"wait {client}" for asked in self.waiting.values() for client, _ in asked
         ]
@@ -197,9 +221,11 @@ class LockNode:
             self._lead_if_followed()
 
     def _lead_if_followed(self) -> None:
-        """Becomes leader once it has a majority, starting from the newest table among their promises.
+        """Becomes leader once it has a majority, starting from the newest table among their
+        promises.
 
-        Anything that an earlier leader revealed was stored by a majority, so one of them has that table or a newer one.
+        Anything that an earlier leader revealed was stored by a majority, so one of them has that
+        table or a newer one.
         """
         if len(self.promises) < self.majority:
             return
@@ -207,8 +233,8 @@ class LockNode:
         self.table = self._recovered(list(self.promises.values()))
         self.version = Version(self.epoch, 0)
         self._effects.append(CancelTimer("silence"))
-        # Every lease restarts, because a client may have got a grant or an extension just before the takeover (Chubby,
-        # section 2.9).
+        # Every lease restarts, because a client may have got a grant or an extension just before
+        # the takeover (Chubby, section 2.9).
         for lock, hold in sorted(self.table.holds.items()):
             if hold.held:
                 self._begin_lease(lock, self._lease_at_takeover())
@@ -228,7 +254,11 @@ class LockNode:
             self.inbox.append((sender, request))
             self._decide()
             return
-        leader = self.names[self.epoch % len(self.names)] if self.role == "follower" and self.epoch else None
+        leader = (
+            self.names[self.epoch % len(self.names)]
+            if self.role == "follower" and self.epoch
+            else None
+        )
         self._reply(sender, Answer(request.number, "redirect", request.lock, leader=leader))
 
     def _decide(self) -> None:
@@ -245,7 +275,10 @@ class LockNode:
                 self._on_expire(request)
 
     def _on_acquire(self, sender: str, request: Acquire) -> None:
-        """Grants a free lock with the next token. For a held lock, the request waits as long as the client allows."""
+        """Grants a free lock with the next token.
+
+        For a held lock, the request waits as long as the client allows.
+        """
         hold = self.table.holds.get(request.lock)
         if hold and (hold.holder, hold.number) == (sender, request.number):
             if hold.held:  # a retry after a lost response
@@ -289,7 +322,11 @@ class LockNode:
         """Releases the lock, if the sender is its holder."""
         hold = self.table.holds.get(request.lock)
         if hold is not None and self._may_release(sender, request, hold):
-            self._propose(Operation("release", request.lock, hold._replace(held=False), sender, request.number))
+            self._propose(
+                Operation(
+                    "release", request.lock, hold._replace(held=False), sender, request.number
+                )
+            )
         else:
             self._refuse(sender, request)
 
@@ -310,7 +347,9 @@ class LockNode:
             self._propose(Operation("expire", lock, hold._replace(held=False), self.name))
         else:
             # A timer may fire a nanosecond early on this clock.
-            self._effects.append(SetTimer(f"lease {lock}", max(MILLISECOND, self.until[lock] - self.now)))
+            self._effects.append(
+                SetTimer(f"lease {lock}", max(MILLISECOND, self.until[lock] - self.now))
+            )
 
     def _may_extend(self, sender: str, request: Extend, hold: Hold) -> bool:
         return hold.held and (hold.holder, hold.token) == (sender, request.token)
@@ -321,7 +360,8 @@ class LockNode:
     def _propose(self, operation: Operation) -> None:
         """Phase 2 (a): proposes the next table, which takes effect once a majority stores it.
 
-        The server's lease starts here, which is after the client asked and so after the client's part of it started.
+        The server's lease starts here, which is after the client asked and so after the client's
+        part of it started.
         """
         self.table = self.table.after(operation)
         if operation.what in ("grant", "extend"):
@@ -354,7 +394,10 @@ class LockNode:
             self._on_majority()
 
     def _on_majority(self) -> None:
-        """Completes an operation that a majority stores, so that any new leader finds it. Then starts the next."""
+        """Completes an operation that a majority stores, so that any new leader finds it.
+
+        Then starts the next.
+        """
         if not self.deciding or len(self.stored) < self.majority:
             return
         self.deciding = False
@@ -362,8 +405,8 @@ class LockNode:
             self._effects.append(Note({"lock.epoch": self.epoch}, "lock.lead"))
         operation = self.table.last
         if operation is not None:
-            # After a takeover the last operation is announced again, since the old leader may have crashed before it
-            # could.
+            # After a takeover the last operation is announced again, since the old leader may have
+            # crashed before it could.
             self._announce(operation)
         if self.version.number == 1:
             self._record_kept_locks(operation)
@@ -371,7 +414,11 @@ class LockNode:
 
     def _announce(self, operation: Operation) -> None:
         what, lock, hold, by, number = operation
-        fields: dict[str, Any] = {"lock.name": lock, "lock.holder": hold.holder, "lock.token": hold.token}
+        fields: dict[str, Any] = {
+            "lock.name": lock,
+            "lock.holder": hold.holder,
+            "lock.token": hold.token,
+        }
         if what in ("grant", "extend"):
             fields["lock.lease_ns"] = self.until[lock] - self.now
         if what == "release":
@@ -392,13 +439,19 @@ class LockNode:
     def _record_kept_locks(self, announced: Operation | None) -> None:
         """After a takeover, records that the held locks are still held."""
         for lock, hold in sorted(self.table.holds.items()):
-            if hold.held and not (announced is not None and announced.lock == lock and announced.what == "grant"):
+            if hold.held and not (
+                announced is not None and announced.lock == lock and announced.what == "grant"
+            ):
                 fields = {"lock.name": lock, "lock.holder": hold.holder, "lock.token": hold.token}
-                self._effects.append(Note({**fields, "lock.lease_ns": self.until[lock] - self.now}, "lock.keep"))
+                self._effects.append(
+                    Note({**fields, "lock.lease_ns": self.until[lock] - self.now}, "lock.keep")
+                )
 
     def _refuse(self, sender: str, request: Acquire | Extend | Release | Expire) -> None:
         assert not isinstance(request, Expire), "nobody asked for it"
-        self._effects.append(Note({"lock.name": request.lock, "lock.holder": sender}, "lock.refuse"))
+        self._effects.append(
+            Note({"lock.name": request.lock, "lock.holder": sender}, "lock.refuse")
+        )
         token = None if isinstance(request, Acquire) else request.token
         self._reply(sender, Answer(request.number, "refused", request.lock, token))
 

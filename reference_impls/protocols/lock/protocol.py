@@ -12,9 +12,14 @@ from tracekit.protocols import Setting
 
 DESIGN = Design(
     name="lock",
-    summary="A replicated lock service with leases and fencing tokens, and a storage server that checks the tokens",
-    reference="Gray & Cheriton, Leases, 1989; Burrows, The Chubby Lock Service for Loosely-Coupled Distributed "
-    "Systems, 2006; fencing tokens: Kleppmann, How to do distributed locking, 2016",
+    summary=(
+        "A replicated lock service with leases and fencing tokens, "
+        "and a storage server that checks the tokens"
+    ),
+    reference=(
+        "Gray & Cheriton, Leases, 1989; Burrows, The Chubby Lock Service for Loosely-Coupled "
+        "Distributed Systems, 2006; fencing tokens: Kleppmann, How to do distributed locking, 2016"
+    ),
     domain="lock",
     claims=(
         "clock.*",
@@ -31,5 +36,9 @@ DESIGN = Design(
     tolerates=tuple(fault for fault in FAULTS if fault not in ("clock-step", "disk-loss")),
     bounds={"drift_ppm": DRIFT_PPM},
     arguments=lambda simulation, index: {"lease": LEASES[simulation.settings["lease"]]},
-    settings={"lease": Setting("Set how long a lease lasts, measured by the leader's clock.", tuple(LEASES))},
+    settings={
+        "lease": Setting(
+            "Set how long a lease lasts, measured by the leader's clock.", tuple(LEASES)
+        )
+    },
 )

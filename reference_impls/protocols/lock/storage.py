@@ -1,4 +1,7 @@
-"""The resource that the locks guard. It checks fencing tokens (Kleppmann 2016; Chubby's sequencers, section 2.4)."""
+"""The resource that the locks guard.
+
+It checks fencing tokens (Kleppmann 2016; Chubby's sequencers, section 2.4).
+"""
 
 from __future__ import annotations
 
@@ -20,10 +23,16 @@ class Storage:
         """Tokens survive a crash, because each is persisted before its write is accepted."""
         again = bool(stable.cells)
         self.largest = dict(stable.cells.get("largest", {}))
-        return [Persist({"largest": dict(self.largest)}), Note({}, "lock.restart" if again else "lock.init")]
+        return [
+            Persist({"largest": dict(self.largest)}),
+            Note({}, "lock.restart" if again else "lock.init"),
+        ]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """Accepts a write unless a later holder has written. A duplicate write is accepted twice."""
+        """Accepts a write unless a later holder has written.
+
+        A duplicate write is accepted twice.
+        """
         assert isinstance(message, Write), "nobody sends anything else"
         accepted = self._accepts(message)
         fields = {"lock.name": message.lock, "lock.holder": sender, "lock.token": message.token}

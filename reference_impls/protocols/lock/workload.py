@@ -1,4 +1,7 @@
-"""The clients of a lock service, and the storage that the locks guard. Faults hit them as well as the servers."""
+"""The clients of a lock service, and the storage that the locks guard.
+
+Faults hit them as well as the servers.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +24,14 @@ LOCKS = 2
 
 @dataclass(frozen=True)
 class Locking:
-    """The client and storage classes of the protocol or a mutant. Calling it with a simulation creates the workload.
+    """The client and storage classes of the protocol or a mutant.
+
+    Calling it with a simulation creates the workload.
 
     Attributes
     ----------
-    client: creates a client from its name, the servers, the storage's name, the locks, its number of sections, its
-        random generator and the lease length.
+    client: creates a client from its name, the servers, the storage's name, the locks, its number
+        of sections, its random generator and the lease length.
     storage: creates the storage.
     """
 
@@ -67,7 +72,9 @@ class LockingWorkload:
             quota = count // clients + (i < count % clients)
             random = stage.random(name)
             lease = LEASES[self.simulation.settings["lease"]]
-            make = partial(self.make.client, name, stage.nodes, STORAGE, locks, quota, random, lease)
+            make = partial(
+                self.make.client, name, stage.nodes, STORAGE, locks, quota, random, lease
+            )
             stage.start(name, make, at_risk=True)
 
     def completed(self, operations: int) -> None:
@@ -82,4 +89,6 @@ class LockingWorkload:
 
     def _acquired(self, name: str) -> None:
         self.acquired += 1
-        self.stage.progress(min(self.acquired, self.simulation.operations), self.simulation.operations)
+        self.stage.progress(
+            min(self.acquired, self.simulation.operations), self.simulation.operations
+        )

@@ -1,7 +1,8 @@
 """The replicated state machine S = (Q, Sigma, delta, q0) of Schneider 1990.
 
-It is deterministic, so the same commands in the same order lead to the same state. Q is the store's contents and every
-client's latest result. Sigma is the commands of `kv_store`, and the no-op. delta is `apply`, and q0 is the empty store.
+It is deterministic, so the same commands in the same order lead to the same state. Q is the store's
+contents and every client's latest result. Sigma is the commands of `kv_store`, and the no-op. delta
+is `apply`, and q0 is the empty store.
 """
 
 from __future__ import annotations
@@ -16,7 +17,10 @@ NO_OP = "no-op"
 
 
 class Outcome(NamedTuple):
-    """The outcome of a command. `executed` is false if the client's session already had its result."""
+    """The outcome of a command.
+
+    `executed` is false if the client's session already had its result.
+    """
 
     executed: bool
     result: Result | None
@@ -67,7 +71,9 @@ class Machine:
         return Outcome(executed, self.store.sessions[command.client][1])
 
     def _is_new(self, command: Command) -> bool:
-        """Clients number their requests, so a command chosen for two slots is executed once (PMMC: perform)."""
+        """Clients number their requests, so a command chosen for two slots is executed once (PMMC:
+        perform).
+        """
         return command.number > self.store.sessions.get(command.client, (0, None))[0]
 
     def _execute(self, command: Command) -> Result:

@@ -1,4 +1,7 @@
-"""Mutants of Multi-Paxos, each with one rule broken. Faults give a bug the chance to show, but never force it."""
+"""Mutants of Multi-Paxos, each with one rule broken.
+
+Faults give a bug the chance to show, but never force it.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +57,9 @@ class ApplyTwice(MultiPaxosNode):
         return machine
 
     def _recover(self) -> None:
-        assert isinstance(self.machine, Forgetful), "every incarnation starts with one, or with a copy of one"
+        assert isinstance(self.machine, Forgetful), (
+            "every incarnation starts with one, or with a copy of one"
+        )
         self.applied = 0
         self.machine.deduplicates = False
         super()._recover()
@@ -89,7 +94,9 @@ class NonDeterministic(MultiPaxosNode):
 
 
 class IgnoreReports(MultiPaxosNode):
-    """A new leader treats every slot whose decision it does not know as a gap, and fills it with a no-op."""
+    """A new leader treats every slot whose decision it does not know as a gap, and fills it with a
+    no-op.
+    """
 
     def _reported(self) -> dict[int, Pvalue]:
         return {}
@@ -103,7 +110,9 @@ class ForgetPromise(MultiPaxosNode):
     """Persists what it accepts, but not what it promises."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        accepted = [pvalue.ballot for cell, pvalue in stable.cells.items() if cell.startswith("accepted ")]
+        accepted = [
+            pvalue.ballot for cell, pvalue in stable.cells.items() if cell.startswith("accepted ")
+        ]
         stable.cells |= {"promised": max(accepted, default=0)} if stable.cells else {}
         return super().on_start(stable)
 
@@ -143,27 +152,37 @@ PROMISES = Ambush("paxos.prepare", chance=0.5, down_ns=2 * MILLISECOND, times=40
 
 BUGS = by_name(
     Bug(
-        Mutant("out-of-order", "a command is applied only after all earlier ones (3)", "smr.prefix"),
+        Mutant(
+            "out-of-order", "a command is applied only after all earlier ones (3)", "smr.prefix"
+        ),
         OutOfOrder,
         ("loss", "reordering"),
     ),
     Bug(
         Mutant(
-            "apply-twice", "commands in the recovered state are not applied again (PMMC: perform)", "smr.exactly-once"
+            "apply-twice",
+            "commands in the recovered state are not applied again (PMMC: perform)",
+            "smr.exactly-once",
         ),
         ApplyTwice,
         ("loss",),
         (RESTARTS,),
     ),
     Bug(
-        Mutant("forget-session", "a command chosen for two slots is executed once (PMMC: perform)", "smr.exactly-once"),
+        Mutant(
+            "forget-session",
+            "a command chosen for two slots is executed once (PMMC: perform)",
+            "smr.exactly-once",
+        ),
         ForgetSession,
         ("loss", "partition"),
         (LEADERS,),
     ),
     Bug(
         Mutant(
-            "non-deterministic", "the next state is a function of state and command (3; Schneider 1990)", "smr.state"
+            "non-deterministic",
+            "the next state is a function of state and command (3; Schneider 1990)",
+            "smr.state",
         ),
         NonDeterministic,
     ),
@@ -189,20 +208,28 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "decide-alone", "a command is chosen when a majority of the acceptors has accepted it (2.2)", "paxos.quorum"
+            "decide-alone",
+            "a command is chosen when a majority of the acceptors has accepted it (2.2)",
+            "paxos.quorum",
         ),
         DecideAlone,
         ("loss", "partition"),
     ),
     Bug(
         Mutant(
-            "shifted-catch-up", "a replica learns for each slot the command chosen for it (3)", "smr.slot-agreement"
+            "shifted-catch-up",
+            "a replica learns for each slot the command chosen for it (3)",
+            "smr.slot-agreement",
         ),
         ShiftedCatchUp,
         ("loss",),
     ),
     Bug(
-        Mutant("local-reads", "a read is given a slot, like any other command (3)", "consistency.linearizable"),
+        Mutant(
+            "local-reads",
+            "a read is given a slot, like any other command (3)",
+            "consistency.linearizable",
+        ),
         LocalReads,
         ("partition", "loss"),
     ),

@@ -1,4 +1,7 @@
-"""A node as a pure state machine: acceptor, replica and leader. Numbers in comments are sections of the paper."""
+"""A node as a pure state machine: acceptor, replica and leader.
+
+Numbers in comments are sections of the paper.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +25,23 @@ from reference_impls.protocols.multi_paxos.messages import (
     Refusal,
     proposal_fields,
 )
-from reference_impls.runtime.effects import CancelTimer, Effect, Message, Note, Persist, Reply, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Effect,
+    Message,
+    Note,
+    Persist,
+    Reply,
+    Send,
+    SetTimer,
+)
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.kv_store import Command
 
 MILLISECOND = 1_000_000
 ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)
-"""How long a node waits for a leader before it starts a ballot. It is random, to avoid collisions (2.4)."""
+"""How long a node waits for a leader before it starts a ballot. It is random, to avoid collisions
+(2.4)."""
 HEARTBEAT = 50 * MILLISECOND
 """The interval at which a leader sends heartbeats and repeats unanswered requests."""
 CHECKPOINT = 25
@@ -42,7 +55,10 @@ LEADING = "leading"
 
 
 class MultiPaxosNode:
-    """One node. A handler first persists what it is about to promise, then records it, and only then sends it."""
+    """One node.
+
+    A handler first persists what it is about to promise, then records it, and only then sends it.
+    """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         self.name = name
@@ -50,15 +66,18 @@ class MultiPaxosNode:
         self.others = [member for member in members if member != name]
         self.rank = members.index(name)
         self.random = random
-        # Acceptor (stable): one promise for all slots, and what it accepted in slots with an unknown decision (2.5)
+        # Acceptor (stable): one promise for all slots, and what it accepted in slots with an
+        # unknown decision (2.5)
         self.promised = 0
         self.accepted: dict[int, Pvalue] = {}
-        # Replica: the gap-free prefix of decisions (stable), those after a gap, and the machine up to `applied`
+        # Replica: the gap-free prefix of decisions (stable), those after a gap, and the machine up
+        # to `applied`
         self.decided: list[Command | None] = []
         self.ahead: dict[int, Command | None] = {}
         self.machine = self.make_machine()
         self.applied = 0
-        # Leader (volatile): its ballot, the promises for it, and the pending proposals with their acceptors
+        # Leader (volatile): its ballot, the promises for it, and the pending proposals with their
+        # acceptors
         self.role = FOLLOWING
         self.ballot = 0
         self.highest_seen = 0
@@ -70,7 +89,9 @@ class MultiPaxosNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Restores the acceptor's state, the decisions and a checkpoint from stable storage (2.5)."""
+        """Restores the acceptor's state, the decisions and a checkpoint from stable storage
+        (2.5).
+        """
         self._effects = []
         self.decided = list(stable.log)
         self.promised = stable.cells.get("promised", 0)
@@ -112,21 +133,30 @@ class MultiPaxosNode:
     def _start_ballot(self) -> None:
         """Phase 1(a), for every slot whose decision the node does not know, and all later ones (3).
 
-        Its own acceptor promises first. That puts the ballot on stable storage, so it is never reused.
+        Its own acceptor promises first. That puts the ballot on stable storage, so it is never
+        reused.
         """
         n = len(self.members)
         self.role = PREPARING
         self.pending = {}
-        self.ballot = self.promised = (max(self.promised, self.highest_seen) // n + 1) * n + self.rank
+        self.ballot = self.promised = (
+            max(self.promised, self.highest_seen) // n + 1
+        ) * n + self.rank
         self.promises = {self.name: tuple(self.accepted.values())}
         self._effects.append(Persist({"promised": self.promised}))
-        self._effects.append(Note({"paxos.ballot": self.ballot, "paxos.promised": self.promised}, "paxos.start_ballot"))
+        self._effects.append(
+            Note(
+                {"paxos.ballot": self.ballot, "paxos.promised": self.promised}, "paxos.start_ballot"
+            )
+        )
         self._send_all(Prepare(self.ballot, len(self.decided) + 1))
         self._await_leader()
         self._count_promises()
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Phase 1(b): one promise for all slots, with what was accepted in the undecided ones (2.2, 3)."""
+        """Phase 1(b): one promise for all slots, with what was accepted in the undecided ones (2.2,
+        3).
+        """
         if message.ballot <= self.promised:
             if message.ballot < self.promised:
                 self._send(sender, Refusal(message.ballot, self.promised))
@@ -136,7 +166,9 @@ class MultiPaxosNode:
         self._effects.append(Persist({"promised": self.promised}))
         self._effects.append(Note({"paxos.promised": self.promised}))
         chosen = tuple(self.decided[message.first - 1 :])
-        self._send(sender, Promise(message.ballot, tuple(self.accepted.values()), message.first, chosen))
+        self._send(
+            sender, Promise(message.ballot, tuple(self.accepted.values()), message.first, chosen)
+        )
 
     def _on_promise(self, sender: str, message: Promise) -> None:
         if self.role != PREPARING or message.ballot != self.ballot:
@@ -148,7 +180,9 @@ class MultiPaxosNode:
         self._apply()
 
     def _count_promises(self) -> None:
-        """With promises from a majority, becomes leader, completes the reported proposals and fills the gaps (3)."""
+        """With promises from a majority, becomes leader, completes the reported proposals and fills
+        the gaps (3).
+        """
         if len(self.promises) < self._quorum():
             return
         self.role = LEADING
@@ -184,7 +218,10 @@ class MultiPaxosNode:
     # Phase 2: commands (3)
 
     def _on_request(self, client: str, message: ClientRequest) -> None:
-        """Handles a client's request. A non-leader redirects it to the owner of the highest ballot that it knows."""
+        """Handles a client's request.
+
+        A non-leader redirects it to the owner of the highest ballot that it knows.
+        """
         command = message.command
         if self.role != LEADING:
             owner = self.members[self.promised % len(self.members)]
@@ -193,9 +230,12 @@ class MultiPaxosNode:
             return
         known = self.machine.store.known(command)
         if known is not None:  # already executed, so the response was lost
-            self._reply(client, ClientResponse(command.number, "ok" if known.ok else "fail", known.value))
+            self._reply(
+                client, ClientResponse(command.number, "ok" if known.ok else "fail", known.value)
+            )
             return
-        # A retry of a pending request takes a second slot, which sessions make harmless (PMMC: perform).
+        # A retry of a pending request takes a second slot, which sessions make harmless (PMMC:
+        # perform).
         self.asked.add((command.client, command.number))
         self._submit(self._last_slot({}) + 1, command)
 
@@ -206,11 +246,16 @@ class MultiPaxosNode:
         self._propose(slot, command)
 
     def _propose(self, slot: int, command: Command | None) -> None:
-        """Phase 2(a). Its own acceptor accepts at once, since with a higher promise the node would not be leader."""
+        """Phase 2(a).
+
+        Its own acceptor accepts at once, since with a higher promise the node would not be leader.
+        """
         pvalue = Pvalue(self.ballot, slot, command)
         self.pending[slot] = (pvalue, {self.name})
         self._accept(pvalue)
-        self._effects.append(Note({**proposal_fields(pvalue), **_acceptance(pvalue)}, "paxos.accepted"))
+        self._effects.append(
+            Note({**proposal_fields(pvalue), **_acceptance(pvalue)}, "paxos.accepted")
+        )
         self._send_all(Accept(pvalue))
         self._count_acceptances(slot)
 
@@ -229,7 +274,9 @@ class MultiPaxosNode:
         self.promised = pvalue.ballot
         if pvalue.slot > len(self.decided):
             self.accepted[pvalue.slot] = pvalue
-        self._effects.append(Persist({"promised": self.promised, f"accepted {pvalue.slot}": pvalue}))
+        self._effects.append(
+            Persist({"promised": self.promised, f"accepted {pvalue.slot}": pvalue})
+        )
 
     def _on_accepted(self, sender: str, message: Accepted) -> None:
         slot = message.pvalue.slot
@@ -238,7 +285,9 @@ class MultiPaxosNode:
             self._count_acceptances(slot)
 
     def _count_acceptances(self, slot: int) -> None:
-        """A command that a majority has accepted is chosen: the leader learns it and tells the others (2.3)."""
+        """A command that a majority has accepted is chosen: the leader learns it and tells the
+        others (2.3).
+        """
         pvalue, acceptors = self.pending[slot]
         if len(acceptors) >= self._replicas_needed():
             self._learn(slot, pvalue.command)
@@ -291,7 +340,9 @@ class MultiPaxosNode:
         self.pending.pop(slot, None)
         if slot <= len(self.decided) or slot in self.ahead:
             return
-        self._effects.append(Note({"paxos.instance": slot, "paxos.value": digest_of(command)}, "paxos.learn"))
+        self._effects.append(
+            Note({"paxos.instance": slot, "paxos.value": digest_of(command)}, "paxos.learn")
+        )
         self.ahead[slot] = command
         first = len(self.decided) + 1
         while len(self.decided) + 1 in self.ahead:
@@ -336,15 +387,29 @@ class MultiPaxosNode:
     def _execute(self, index: int, command: Command | None) -> None:
         """Applies a slot's command. The node that got the request responds to the client."""
         executed, result = self.machine.apply(command)
-        fields = {"smr.index": index, "smr.command": digest_of(command), "smr.state": self.machine.digest}
+        fields = {
+            "smr.index": index,
+            "smr.command": digest_of(command),
+            "smr.state": self.machine.digest,
+        }
         if command is not None:
-            fields |= {"smr.request": f"{command.client} #{command.number}", "smr.executed": executed}
+            fields |= {
+                "smr.request": f"{command.client} #{command.number}",
+                "smr.executed": executed,
+            }
         self._effects.append(Note(fields, "smr.apply"))
         if index % CHECKPOINT == 0:
             self._effects.append(Persist({"checkpoint": (index, self.machine.contents())}))
-        if command is not None and result is not None and (command.client, command.number) in self.asked:
+        if (
+            command is not None
+            and result is not None
+            and (command.client, command.number) in self.asked
+        ):
             self.asked.discard((command.client, command.number))
-            self._reply(command.client, ClientResponse(command.number, "ok" if result.ok else "fail", result.value))
+            self._reply(
+                command.client,
+                ClientResponse(command.number, "ok" if result.ok else "fail", result.value),
+            )
 
     # Sending
 

@@ -12,8 +12,10 @@ from reference_impls.workloads.kv_workload import KvClients
 DESIGN = Design(
     name="multi-paxos",
     summary="Multi-Paxos: a replicated key-value store with a stable leader",
-    reference="Lamport, Paxos Made Simple, 2001, section 3; van Renesse & Altinbuken, Paxos Made Moderately Complex, "
-    "2015",
+    reference=(
+        "Lamport, Paxos Made Simple, 2001, section 3; van Renesse & Altinbuken, "
+        "Paxos Made Moderately Complex, 2015"
+    ),
     domain="smr",
     claims=("clock.*", "channel.delivery", "paxos.*", "smr.*", "consistency.linearizable"),
     node=MultiPaxosNode,

@@ -1,4 +1,6 @@
-"""The messages of the two phases (2.2), of learning (2.3) and of clients, with the fields of their rows."""
+"""The messages of the two phases (2.2), of learning (2.3) and of clients, with the fields of their
+rows.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +72,9 @@ class Prepare(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Promise(_Message):
-    """Phase 1(b): the promise, with the highest-numbered proposal that the acceptor has accepted, if any (2.2)."""
+    """Phase 1(b): the promise, with the highest-numbered proposal that the acceptor has accepted,
+    if any (2.2).
+    """
 
     EVENT = "paxos.promise"
     ballot: int
@@ -107,7 +111,10 @@ class Accepted(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Refusal(_Message):
-    """The acceptor says that it ignores a request. This helps progress and is not needed for safety (2.2)."""
+    """The acceptor says that it ignores a request.
+
+    This helps progress and is not needed for safety (2.2).
+    """
 
     EVENT = "paxos.refusal"
     ballot: int

@@ -1,4 +1,7 @@
-"""Mutants of Paxos, each with one rule broken. Faults give a bug the chance to show, but never force it."""
+"""Mutants of Paxos, each with one rule broken.
+
+Faults give a bug the chance to show, but never force it.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +74,14 @@ class SharedNumbers(PaxosNode):
     """All proposers choose from one set of numbers: 1, 2, 3, ..."""
 
     def _next_ballot(self, instance: int) -> int:
-        return max(self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0)) + 1
+        return (
+            max(
+                self.tried.get(instance, 0),
+                self.promised.get(instance, 0),
+                self.highest_seen.get(instance, 0),
+            )
+            + 1
+        )
 
     def _may_promise(self, ballot: int, promised: int) -> bool:
         return ballot >= promised  # two proposers' requests look alike
@@ -96,7 +106,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "ignore-accepted",
-            "a proposer proposes the value of the highest-numbered proposal reported to it (2.2, P2c)",
+            "a proposer proposes the value of the highest-numbered proposal reported to it (2.2, "
+            "P2c)",
             "paxos.value-choice",
         ),
         IgnoreAccepted,
@@ -124,14 +135,18 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "small-quorum", "an accept request follows promises from a majority of the acceptors (2.2)", "paxos.quorum"
+            "small-quorum",
+            "an accept request follows promises from a majority of the acceptors (2.2)",
+            "paxos.quorum",
         ),
         SmallQuorum,
         ("loss", "partition"),
     ),
     Bug(
         Mutant(
-            "learn-from-one", "a value is chosen when a majority of the acceptors has accepted it (2.2)", "paxos.quorum"
+            "learn-from-one",
+            "a value is chosen when a majority of the acceptors has accepted it (2.2)",
+            "paxos.quorum",
         ),
         LearnFromOne,
         ("loss", "partition"),
@@ -147,13 +162,19 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "shared-numbers", "different proposers choose their numbers from disjoint sets (2.5)", "paxos.unique-ballot"
+            "shared-numbers",
+            "different proposers choose their numbers from disjoint sets (2.5)",
+            "paxos.unique-ballot",
         ),
         SharedNumbers,
         ("loss",),
     ),
     Bug(
-        Mutant("invent-value", "only a value that has been proposed may be chosen (2.1)", "paxos.validity"),
+        Mutant(
+            "invent-value",
+            "only a value that has been proposed may be chosen (2.1)",
+            "paxos.validity",
+        ),
         InventValue,
     ),
 )

@@ -1,4 +1,7 @@
-"""A node as a pure state machine: proposer, acceptor and learner. Numbers in comments are sections of the paper."""
+"""A node as a pure state machine: proposer, acceptor and learner.
+
+Numbers in comments are sections of the paper.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,15 @@ from reference_impls.protocols.paxos.messages import (
     Refusal,
     Submit,
 )
-from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, Reply, Send, SetTimer
+from reference_impls.runtime.effects import (
+    CancelTimer,
+    Effect,
+    Note,
+    Persist,
+    Reply,
+    Send,
+    SetTimer,
+)
 from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
@@ -54,7 +65,10 @@ class Attempt:
 
 
 class PaxosNode:
-    """One node. A handler first persists what it is about to promise, then records it, and only then sends it."""
+    """One node.
+
+    A handler first persists what it is about to promise, then records it, and only then sends it.
+    """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         self.name = name
@@ -62,11 +76,13 @@ class PaxosNode:
         self.others = [member for member in members if member != name]
         self.rank = members.index(name)
         self.random = random
-        # Stable: the proposer's highest ballot, and what the acceptor has promised and accepted (2.5)
+        # Stable: the proposer's highest ballot, and what the acceptor has promised and accepted
+        # (2.5)
         self.tried: dict[int, int] = {}
         self.promised: dict[int, int] = {}
         self.accepted: dict[int, Proposal] = {}
-        # Volatile: the proposer's attempts, the highest ballot that it has seen, and the learned values
+        # Volatile: the proposer's attempts, the highest ballot that it has seen, and the learned
+        # values
         self.attempts: dict[int, Attempt] = {}
         self.highest_seen: dict[int, int] = {}
         self.learned: dict[int, str] = {}
@@ -84,7 +100,10 @@ class PaxosNode:
         self.tried, self.promised, self.accepted = (known[what] for what in STABLE)
         fields = {"paxos.acceptors": list(self.members)}
         first = "started" not in stable.cells
-        return [Note(fields, "paxos.init" if first else "paxos.restart"), Persist({"started": True})]
+        return [
+            Note(fields, "paxos.init" if first else "paxos.restart"),
+            Persist({"started": True}),
+        ]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a client's value, or a message from another node."""
@@ -114,7 +133,9 @@ class PaxosNode:
             self._start_ballot(instance)
 
     def _start_ballot(self, instance: int) -> None:
-        """Phase 1(a): selects a proposal number and sends a prepare request to the acceptors, itself included."""
+        """Phase 1(a): selects a proposal number and sends a prepare request to the acceptors,
+        itself included.
+        """
         attempt = self.attempts[instance]
         attempt.ballot = ballot = self._next_ballot(instance)
         attempt.promises = {}
@@ -130,9 +151,15 @@ class PaxosNode:
         self._count_promises(instance)
 
     def _next_ballot(self, instance: int) -> int:
-        """Proposers use disjoint sets of numbers, and each number exceeds any that the proposer has tried (2.5)."""
+        """Proposers use disjoint sets of numbers, and each number exceeds any that the proposer has
+        tried (2.5).
+        """
         n = len(self.members)
-        highest = max(self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0))
+        highest = max(
+            self.tried.get(instance, 0),
+            self.promised.get(instance, 0),
+            self.highest_seen.get(instance, 0),
+        )
         return (highest // n + 1) * n + self.rank
 
     def _on_promise(self, sender: str, message: Promise) -> None:
@@ -142,23 +169,32 @@ class PaxosNode:
             self._count_promises(message.instance)
 
     def _count_promises(self, instance: int) -> None:
-        """Phase 2(a): proposes a value once a majority has promised. Its own acceptor accepts immediately.
+        """Phase 2(a): proposes a value once a majority has promised.
 
-        If its own acceptor has since promised a higher ballot, the proposer abandons this one (2.2).
+        Its own acceptor accepts immediately.
+
+        If its own acceptor has since promised a higher ballot, the proposer abandons this one
+        (2.2).
         """
         attempt = self.attempts[instance]
         if len(attempt.promises) < self._quorum() or self.promised[instance] > attempt.ballot:
             return
         attempt.proposal = Proposal(attempt.ballot, self._choose(attempt))
         self._accept(instance, attempt.proposal)
-        fields = {"paxos.instance": instance, "paxos.ballot": attempt.ballot, "paxos.value": attempt.proposal.value}
+        fields = {
+            "paxos.instance": instance,
+            "paxos.ballot": attempt.ballot,
+            "paxos.value": attempt.proposal.value,
+        }
         self._effects.append(Note({**fields, **self._acceptance(instance)}, "paxos.accepted"))
         attempt.acceptors.add(self.name)
         self._effects += [Send(other, Accept(instance, attempt.proposal)) for other in self.others]
         self._count_acceptances(instance)
 
     def _choose(self, attempt: Attempt) -> str:
-        """P2c: the value of the highest-numbered proposal among the responses, or any if they report none (2.2)."""
+        """P2c: the value of the highest-numbered proposal among the responses, or any if they
+        report none (2.2).
+        """
         reported = [last for last in attempt.promises.values() if last is not None]
         return max(reported).value if reported else attempt.own_value
 
@@ -177,7 +213,9 @@ class PaxosNode:
     # Acceptor (2.2)
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Phase 1(b): a number greater than that of any prepare request answered before gets a promise."""
+        """Phase 1(b): a number greater than that of any prepare request answered before gets a
+        promise.
+        """
         instance = message.instance
         ballot = message.ballot
         promised = self.promised.get(instance, 0)
@@ -185,12 +223,16 @@ class PaxosNode:
             self.promised[instance] = ballot
             self._persist(instance, "promised")
             self._effects.append(Note({"paxos.promised": ballot}))
-            self._effects.append(Send(sender, Promise(instance, ballot, self.accepted.get(instance))))
+            self._effects.append(
+                Send(sender, Promise(instance, ballot, self.accepted.get(instance)))
+            )
         elif ballot < promised:
             self._effects.append(Send(sender, Refusal(instance, ballot, promised)))
 
     def _on_accept(self, sender: str, message: Accept) -> None:
-        """Phase 2(b): P1a: accepts unless it has answered a prepare request with a greater number."""
+        """Phase 2(b): P1a: accepts unless it has answered a prepare request with a greater
+        number.
+        """
         instance = message.instance
         proposal = message.proposal
         promised = self.promised.get(instance, 0)
@@ -210,14 +252,21 @@ class PaxosNode:
         return ballot >= promised
 
     def _accept(self, instance: int, proposal: Proposal) -> None:
-        """Accepts a proposal. This also promises its ballot, so the promised number never decreases."""
+        """Accepts a proposal.
+
+        This also promises its ballot, so the promised number never decreases.
+        """
         self.promised[instance] = proposal.ballot
         self.accepted[instance] = proposal
         self._persist(instance, "promised", "accepted")
 
     def _acceptance(self, instance: int) -> dict[str, Any]:
         ballot, value = self.accepted[instance]
-        return {"paxos.promised": ballot, "paxos.accepted_ballot": ballot, "paxos.accepted_value": value}
+        return {
+            "paxos.promised": ballot,
+            "paxos.accepted_ballot": ballot,
+            "paxos.accepted_value": value,
+        }
 
     # Learner (2.3)
 
@@ -228,7 +277,10 @@ class PaxosNode:
             self._count_acceptances(message.instance)
 
     def _count_acceptances(self, instance: int) -> None:
-        """A proposal that a majority has accepted is chosen. Learns it and tells the others (2.3)."""
+        """A proposal that a majority has accepted is chosen.
+
+        Learns it and tells the others (2.3).
+        """
         attempt = self.attempts[instance]
         if attempt.proposal is None or len(attempt.acceptors) < self._replicas_needed():
             return
@@ -247,7 +299,9 @@ class PaxosNode:
     def _learn(self, instance: int, value: str) -> None:
         """Learns the chosen value, ends the proposer's attempt, and responds to its clients."""
         self.learned[instance] = value
-        self._effects.append(Note({"paxos.instance": instance, "paxos.value": value}, "paxos.learn"))
+        self._effects.append(
+            Note({"paxos.instance": instance, "paxos.value": value}, "paxos.learn")
+        )
         attempt = self.attempts.pop(instance, None)
         if attempt is not None:
             self._effects.append(CancelTimer(str(instance)))
@@ -255,7 +309,9 @@ class PaxosNode:
 
     def _persist(self, instance: int, *what: str) -> None:
         """Writes what changed to stable storage, before the response to it is sent (2.5)."""
-        self._effects.append(Persist({f"{name} {instance}": getattr(self, name)[instance] for name in what}))
+        self._effects.append(
+            Persist({f"{name} {instance}": getattr(self, name)[instance] for name in what})
+        )
 
 
 _HANDLERS: dict[type, str] = {

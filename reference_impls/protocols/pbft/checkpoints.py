@@ -37,7 +37,9 @@ class Checkpoints(Replica):
         return self._quorum()
 
     def _prove(self, proof: Stable) -> None:
-        """Makes a checkpoint stable: discards all messages up to it, and raises the water marks (4.3)."""
+        """Makes a checkpoint stable: discards all messages up to it, and raises the water marks
+        (4.3).
+        """
         last = proof.sequence
         if last not in self.states:  # the replica is behind, and needs the state from another one
             self.ahead = max(self.ahead, last)
@@ -45,31 +47,52 @@ class Checkpoints(Replica):
             return
         self.stable = proof
         self._effects.append(Persist({"stable": (proof, self.states[last])}))
-        fields = {"pbft.sequence": last, "pbft.state": proof.state, "pbft.signers": list(proof.signers)}
+        fields = {
+            "pbft.sequence": last,
+            "pbft.state": proof.state,
+            "pbft.signers": list(proof.signers),
+        }
         self._effects.append(Note(fields, "pbft.stable_checkpoint"))
         self.accepted = {n: proposal for n, proposal in self.accepted.items() if n > last}
         self.open = {n for n in self.open if n > last}
         self.prepared = {n: prepared for n, prepared in self.prepared.items() if n > last}
-        self.prepares = {proposal: names for proposal, names in self.prepares.items() if proposal.sequence > last}
-        self.commits = {proposal: names for proposal, names in self.commits.items() if proposal.sequence > last}
-        self.checkpoints = {about: names for about, names in self.checkpoints.items() if about[0] > last}
+        self.prepares = {
+            proposal: names for proposal, names in self.prepares.items() if proposal.sequence > last
+        }
+        self.commits = {
+            proposal: names for proposal, names in self.commits.items() if proposal.sequence > last
+        }
+        self.checkpoints = {
+            about: names for about, names in self.checkpoints.items() if about[0] > last
+        }
         self.states = {n: state for n, state in self.states.items() if n >= last}
-        known = (*self.prepares, *self.accepted.values(), *(prepared.proposal for prepared in self.prepared.values()))
+        known = (
+            *self.prepares,
+            *self.accepted.values(),
+            *(prepared.proposal for prepared in self.prepared.values()),
+        )
         used = {proposal.digest for proposal in known}
-        self.requests = {d: request for d, request in self.requests.items() if d in used or d in self.waiting}
+        self.requests = {
+            d: request for d, request in self.requests.items() if d in used or d in self.waiting
+        }
 
     def _on_state(self, sender: str, message: State) -> None:
         """Installs another replica's stable checkpoint, if its proof is valid (4.3, end of 4.4)."""
         proof = message.stable
         machine = Machine()
         machine.restore(message.contents)
-        proven = len(self._distinct(proof.signers)) >= self._proof_needed() and machine.digest == proof.state
+        proven = (
+            len(self._distinct(proof.signers)) >= self._proof_needed()
+            and machine.digest == proof.state
+        )
         if not proven or proof.sequence <= self.executed:
             return
         self.machine = machine
         self.executed = proof.sequence
         self.states[proof.sequence] = message.contents
-        self._effects.append(Note({"smr.index": proof.sequence, "smr.state": proof.state}, "pbft.install_state"))
+        self._effects.append(
+            Note({"smr.index": proof.sequence, "smr.state": proof.state}, "pbft.install_state")
+        )
         self._prove(proof)
         sessions = machine.store.sessions
         for digest in [*self.waiting]:

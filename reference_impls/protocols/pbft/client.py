@@ -1,4 +1,7 @@
-"""The client's side of 4.1. It accepts a result from f + 1 replicas, because at least one of them is correct."""
+"""The client's side of 4.1.
+
+It accepts a result from f + 1 replicas, because at least one of them is correct.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,11 @@ class PbftClient(KvClient):
         if command is None or message.number != command.number:
             return []
         self.replies[sender] = message
-        same = [r for r in self.replies.values() if (r.status, r.value) == (message.status, message.value)]
+        same = [
+            r
+            for r in self.replies.values()
+            if (r.status, r.value) == (message.status, message.value)
+        ]
         if len(same) <= (len(self.servers) - 1) // 3:
             return []
         self.view = min(reply.view for reply in same)

@@ -1,4 +1,6 @@
-"""The messages of a client's request (4.1), of the three phases (4.2), of checkpoints (4.3) and view changes (4.4)."""
+"""The messages of a client's request (4.1), of the three phases (4.2), of checkpoints (4.3) and
+view changes (4.4).
+"""
 
 from __future__ import annotations
 
@@ -12,7 +14,9 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Proposal(NamedTuple):
-    """A view, a sequence number and a request digest: the v, n and d on which messages of the three phases match."""
+    """A view, a sequence number and a request digest: the v, n and d on which messages of the three
+    phases match.
+    """
 
     view: int
     sequence: int
@@ -27,7 +31,9 @@ class Prepared(NamedTuple):
 
 
 class Stable(NamedTuple):
-    """A stable checkpoint: the state digest after a request, and the signers of its checkpoint messages (4.3)."""
+    """A stable checkpoint: the state digest after a request, and the signers of its checkpoint
+    messages (4.3).
+    """
 
     sequence: int
     state: str
@@ -48,7 +54,9 @@ class Request(Named):
 
 @dataclass(frozen=True, slots=True)
 class Reply(Named):
-    """<REPLY, v, t, c, i, r>, in the terms of the store's clients: `number` is t; status and value are r (4.1)."""
+    """<REPLY, v, t, c, i, r>, in the terms of the store's clients: `number` is t; status and value
+    are r (4.1).
+    """
 
     EVENT = "pbft.reply"
     view: int
@@ -107,7 +115,9 @@ class Checkpoint(Named):
 
 @dataclass(frozen=True, slots=True)
 class ViewChange(Named):
-    """<VIEW-CHANGE, v + 1, n, C, P, i>: the stable checkpoint n with its proof C, and the prepared set P (4.4)."""
+    """<VIEW-CHANGE, v + 1, n, C, P, i>: the stable checkpoint n with its proof C, and the prepared
+    set P (4.4).
+    """
 
     EVENT = "pbft.view_change"
     view: int
@@ -115,12 +125,18 @@ class ViewChange(Named):
     prepared: tuple[Prepared, ...]
 
     def fields(self) -> Mapping[str, Any]:
-        return {"pbft.view": self.view, "pbft.stable": self.stable.sequence, **prepared_fields(self.prepared)}
+        return {
+            "pbft.view": self.view,
+            "pbft.stable": self.stable.sequence,
+            **prepared_fields(self.prepared),
+        }
 
 
 @dataclass(frozen=True, slots=True)
 class NewView(Named):
-    """<NEW-VIEW, v + 1, V, O>: V is keyed by signer, and O assigns each open sequence number a request (4.4)."""
+    """<NEW-VIEW, v + 1, V, O>: V is keyed by signer, and O assigns each open sequence number a
+    request (4.4).
+    """
 
     EVENT = "pbft.new_view"
     view: int
@@ -161,7 +177,9 @@ class Status(Named):
 
 @dataclass(frozen=True, slots=True)
 class State(Named):
-    """A stable checkpoint with the state itself, for a replica that is behind it (4.3, end of 4.4)."""
+    """A stable checkpoint with the state itself, for a replica that is behind it (4.3, end of
+    4.4).
+    """
 
     EVENT = "pbft.send_state"
     stable: Stable

@@ -1,4 +1,7 @@
-"""Mutants of PBFT, each with one rule broken. Faults and Byzantine replicas expose a bug, but never force it."""
+"""Mutants of PBFT, each with one rule broken.
+
+Faults and Byzantine replicas expose a bug, but never force it.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +62,9 @@ class DropPrepared(PbftNode):
     """Starts a new view without the requests that were prepared in earlier ones."""
 
     def _carried_over(self, view: int, messages: Iterable[ViewChange]) -> tuple[Proposal, ...]:
-        return tuple(proposal._replace(digest=NO_OP) for proposal in super()._carried_over(view, messages))
+        return tuple(
+            proposal._replace(digest=NO_OP) for proposal in super()._carried_over(view, messages)
+        )
 
 
 class StableAlone(PbftNode):
@@ -69,7 +74,9 @@ class StableAlone(PbftNode):
         return 1
 
 
-PRIMARIES = Ambush("pbft.prepare", chance=0.02, down_ns=400 * MILLISECOND, times=6, fault="partition")
+PRIMARIES = Ambush(
+    "pbft.prepare", chance=0.02, down_ns=400 * MILLISECOND, times=6, fault="partition"
+)
 """Replicas are partitioned while requests are being prepared."""
 
 BUGS = by_name(
@@ -129,7 +136,11 @@ BUGS = by_name(
         settings={"byzantine": "equivocate"},
     ),
     Bug(
-        Mutant("drop-prepared", "a new view carries over what was prepared before (4.4)", "pbft.view-change"),
+        Mutant(
+            "drop-prepared",
+            "a new view carries over what was prepared before (4.4)",
+            "pbft.view-change",
+        ),
         DropPrepared,
         ("loss",),
         (PRIMARIES,),

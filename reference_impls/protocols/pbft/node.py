@@ -22,13 +22,17 @@ from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
 VIEW_CHANGE_TIMEOUT = 150 * MILLISECOND
-"""How long a backup waits for a request to execute before it suspects the primary. It doubles each time (4.5.2)."""
+"""How long a backup waits for a request to execute before it suspects the primary. It doubles each
+time (4.5.2)."""
 STATUS_TIMEOUT = 60 * MILLISECOND
 """How long a replica without progress waits before it sends its status."""
 
 
 class PbftNode(Views):
-    """One node. A handler first persists what it is about to send, then records it, and only then sends it."""
+    """One node.
+
+    A handler first persists what it is about to send, then records it, and only then sends it.
+    """
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
@@ -37,12 +41,18 @@ class PbftNode(Views):
         self._last_progress: object = None  # the replica's progress when the status timer was set
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Resumes from the last stable checkpoint, with everything that it has accepted and prepared since."""
+        """Resumes from the last stable checkpoint, with everything that it has accepted and
+        prepared since.
+        """
         self._effects = []
         cells = stable.cells
         if "view" in cells:
             self._recover(cells)
-        state = {"pbft.view": self.view, "smr.index": self.executed, "smr.state": self.machine.digest}
+        state = {
+            "pbft.view": self.view,
+            "smr.index": self.executed,
+            "smr.state": self.machine.digest,
+        }
         self._effects.append(Note(state, "pbft.restart" if "view" in cells else "pbft.init"))
         if "view" not in cells:
             self._effects.append(Persist({"view": (0, None)}))
@@ -61,7 +71,9 @@ class PbftNode(Views):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Suspects the primary if a request or a new view takes too long (4.4), or sends its status if it is stuck."""
+        """Suspects the primary if a request or a new view takes too long (4.4), or sends its status
+        if it is stuck.
+        """
         self._effects = []
         if name == "status":
             if self._last_progress == self._progress():
@@ -93,8 +105,8 @@ class PbftNode(Views):
     def _set_timers(self) -> None:
         """Sets the view change timer and the status timer (4.4, 4.5.2).
 
-        A backup suspects the primary if a request waits too long. During a view change, it suspects the next primary
-        once a
+        A backup suspects the primary if a request waits too long. During a view change, it suspects
+        the next primary once a
         quorum wants that view.
         """
         suspects: object = None
@@ -104,9 +116,13 @@ class PbftNode(Views):
             suspects = (self.view, next(iter(self.waiting)))
         if suspects != self._suspects:
             self._suspects = suspects
-            timer = CancelTimer("suspect") if suspects is None else SetTimer("suspect", self.timeout)
+            timer = (
+                CancelTimer("suspect") if suspects is None else SetTimer("suspect", self.timeout)
+            )
             self._effects.append(timer)
-        if self._last_progress is None and (not self.active or self.waiting or self.open or self.ahead > self.executed):
+        if self._last_progress is None and (
+            not self.active or self.waiting or self.open or self.ahead > self.executed
+        ):
             self._last_progress = self._progress()
             self._effects.append(SetTimer("status", STATUS_TIMEOUT))
 
@@ -122,8 +138,12 @@ class PbftNode(Views):
             self.states = {self.executed: contents}
         entries = {cell: value for cell, value in cells.items() if " " in cell}
         prepared = [value for cell, value in entries.items() if cell.startswith("prepared ")]
-        self.prepared = {p.proposal.sequence: p for p in prepared if p.proposal.sequence > self.stable.sequence}
-        for proposal, request in (value for cell, value in entries.items() if cell.startswith("accepted ")):
+        self.prepared = {
+            p.proposal.sequence: p for p in prepared if p.proposal.sequence > self.stable.sequence
+        }
+        for proposal, request in (
+            value for cell, value in entries.items() if cell.startswith("accepted ")
+        ):
             if proposal.sequence <= self.stable.sequence:
                 continue
             if request is not None:

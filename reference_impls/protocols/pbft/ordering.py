@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP, digest_of
 from reference_impls.protocols.pbft.checkpoints import Checkpoints
-from reference_impls.protocols.pbft.messages import Commit, Prepare, Prepared, PrePrepare, Proposal, Reply, Request
+from reference_impls.protocols.pbft.messages import (
+    Commit,
+    Prepare,
+    Prepared,
+    PrePrepare,
+    Proposal,
+    Reply,
+    Request,
+)
 from reference_impls.protocols.pbft.replica import CHECKPOINT
 from reference_impls.runtime import effects
 from reference_impls.runtime.effects import Note, Persist
@@ -17,7 +25,10 @@ class Ordering(Checkpoints):
     # The request (4.1)
 
     def _on_request(self, sender: str, message: Request) -> None:
-        """Resends the reply to an executed request. The primary orders a new one, and a backup relays it (4.1)."""
+        """Resends the reply to an executed request.
+
+        The primary orders a new one, and a backup relays it (4.1).
+        """
         command = message.command
         if not self._is_signed(message):
             return
@@ -26,7 +37,12 @@ class Ordering(Checkpoints):
             if command.number == number and result is not None:
                 self._reply(command, result)
             return
-        if sender == command.client and self.active and not self._leads() and command.digest not in self.waiting:
+        if (
+            sender == command.client
+            and self.active
+            and not self._leads()
+            and command.digest not in self.waiting
+        ):
             self._send(self._primary(self.view), message)
         self._await(command.digest, message)
 
@@ -37,7 +53,10 @@ class Ordering(Checkpoints):
     def _await(self, digest: str, request: Request) -> None:
         """Starts waiting for the request to be executed, unless it already has been (4.4)."""
         self.requests[digest] = request
-        if request.command.number > self.machine.store.sessions.get(request.command.client, (0, None))[0]:
+        if (
+            request.command.number
+            > self.machine.store.sessions.get(request.command.client, (0, None))[0]
+        ):
             self.waiting.setdefault(digest)
 
     def _reply(self, command: Command, result: Result) -> None:
@@ -47,7 +66,9 @@ class Ordering(Checkpoints):
     # Pre-prepare (4.2)
 
     def _propose(self) -> None:
-        """The primary assigns each waiting request the next sequence number, up to the high water mark (4.2)."""
+        """The primary assigns each waiting request the next sequence number, up to the high water
+        mark (4.2).
+        """
         ordered = {proposal.digest for proposal in self.accepted.values()}
         for digest in [digest for digest in self.waiting if digest not in ordered]:
             sequence = max(self.accepted, default=max(self.stable.sequence, self.executed)) + 1
@@ -61,9 +82,17 @@ class Ordering(Checkpoints):
         """A backup accepts the proposal of its view's primary, and broadcasts a prepare (4.2)."""
         proposal = message.proposal
         request = message.request
-        if not (self.active and proposal.view == self.view and sender == self._primary(self.view) != self.name):
+        if not (
+            self.active
+            and proposal.view == self.view
+            and sender == self._primary(self.view) != self.name
+        ):
             return
-        if self._is_free(proposal) and self._is_signed(request) and self._is_digest(proposal.digest, request):
+        if (
+            self._is_free(proposal)
+            and self._is_signed(request)
+            and self._is_digest(proposal.digest, request)
+        ):
             self._await(proposal.digest, request)
             self._accept(proposal)
             self._prepare(proposal)
@@ -92,11 +121,17 @@ class Ordering(Checkpoints):
     def _on_prepare(self, sender: str, message: Prepare) -> None:
         """Counts the prepares of backups. The primary's pre-prepare serves as its prepare (4.2)."""
         proposal = message.proposal
-        if proposal.view >= self.view and self._is_open(proposal.sequence) and sender != self._primary(proposal.view):
+        if (
+            proposal.view >= self.view
+            and self._is_open(proposal.sequence)
+            and sender != self._primary(proposal.view)
+        ):
             self.prepares.setdefault(proposal, []).append(sender)
 
     def _commit_prepared(self) -> None:
-        """prepared(m, v, n, i): the request, a pre-prepare, and 2f matching prepares are in the log (4.2)."""
+        """prepared(m, v, n, i): the request, a pre-prepare, and 2f matching prepares are in the log
+        (4.2).
+        """
         for sequence in sorted(self.open):
             proposal = self.accepted[sequence]
             backups = self._distinct(self.prepares.get(proposal, ()))
@@ -119,7 +154,9 @@ class Ordering(Checkpoints):
             self.commits.setdefault(proposal, []).append(sender)
 
     def _is_committed(self, proposal: Proposal) -> bool:
-        """committed-local(m, v, n, i): it is prepared, and 2f + 1 replicas have sent matching commits (4.2)."""
+        """committed-local(m, v, n, i): it is prepared, and 2f + 1 replicas have sent matching
+        commits (4.2).
+        """
         prepared = self.prepared.get(proposal.sequence)
         if prepared is None or prepared.proposal != proposal or not self._has(proposal.digest):
             return False
@@ -130,8 +167,12 @@ class Ordering(Checkpoints):
         return self._quorum()
 
     def _execute(self) -> None:
-        """Requests are executed in the order of their sequence numbers, once they are committed (4.2)."""
-        while (following := self.accepted.get(self.executed + 1)) is not None and self._is_committed(following):
+        """Requests are executed in the order of their sequence numbers, once they are committed
+        (4.2).
+        """
+        while (
+            following := self.accepted.get(self.executed + 1)
+        ) is not None and self._is_committed(following):
             self.executed += 1
             request = self.requests.get(following.digest)
             self._apply(following, request.command if request else None)
@@ -140,13 +181,27 @@ class Ordering(Checkpoints):
                 self._take_checkpoint()
 
     def _apply(self, proposal: Proposal, command: Command | None) -> None:
-        """Executes a request at most once, and replies to the client (4.2). The null request does nothing."""
+        """Executes a request at most once, and replies to the client (4.2).
+
+        The null request does nothing.
+        """
         executed, result = self.machine.apply(command)
         digest = digest_of(command)
-        fields = {"pbft.view": proposal.view, "pbft.sequence": proposal.sequence, "pbft.digest": digest}
-        fields |= {"smr.index": proposal.sequence, "smr.command": digest, "smr.state": self.machine.digest}
+        fields = {
+            "pbft.view": proposal.view,
+            "pbft.sequence": proposal.sequence,
+            "pbft.digest": digest,
+        }
+        fields |= {
+            "smr.index": proposal.sequence,
+            "smr.command": digest,
+            "smr.state": self.machine.digest,
+        }
         if command is not None:
-            fields |= {"pbft.client": command.client, "smr.request": f"{command.client} #{command.number}"}
+            fields |= {
+                "pbft.client": command.client,
+                "smr.request": f"{command.client} #{command.number}",
+            }
             fields["smr.executed"] = executed
         self._effects.append(Note(fields, "pbft.execute"))
         if command is not None and result is not None and executed:

@@ -6,13 +6,21 @@ from collections.abc import Iterable, Sequence
 from random import Random
 
 from reference_impls.protocols.multi_paxos.machine import Contents, Machine
-from reference_impls.protocols.pbft.messages import NewView, Prepared, Proposal, Request, Stable, ViewChange
+from reference_impls.protocols.pbft.messages import (
+    NewView,
+    Prepared,
+    Proposal,
+    Request,
+    Stable,
+    ViewChange,
+)
 from reference_impls.runtime.effects import Effect, Message, Send
 
 CHECKPOINT = 10
 """A replica takes a checkpoint after this many requests (4.3)."""
 WINDOW = 2 * CHECKPOINT
-"""The distance from the low water mark, which is the stable checkpoint, to the high one (4.2, 4.3)."""
+"""The distance from the low water mark, which is the stable checkpoint, to the high one (4.2,
+4.3)."""
 
 
 class Replica:
@@ -20,8 +28,10 @@ class Replica:
 
     Attributes
     ----------
-    view, active: the replica's view. If it is not active, this is the view that it wants to enter (4.4).
-    new_view: the message with which it entered the view. It is None in the first view and during a view change.
+    view, active: the replica's view. If it is not active, this is the view that it wants to enter
+        (4.4).
+    new_view: the message with which it entered the view. It is None in the first view and during a
+        view change.
     accepted: the pre-prepares of this view, by sequence number.
     prepares, commits: the senders of each, in order of arrival and including the replica itself.
     open: the sequence numbers that are accepted in this view but not yet prepared.
@@ -67,7 +77,10 @@ class Replica:
         return self.active and self._primary(self.view) == self.name
 
     def _quorum(self) -> int:
-        """2f + 1 of 3f + 1. Any two quorums share f + 1 replicas, and so a correct one (4.2, 4.5.1)."""
+        """2f + 1 of 3f + 1.
+
+        Any two quorums share f + 1 replicas, and so a correct one (4.2, 4.5.1).
+        """
         return (len(self.members) + self.f) // 2 + 1
 
     def _distinct(self, signers: Iterable[str]) -> tuple[str, ...]:

@@ -7,7 +7,14 @@ from dataclasses import replace
 from typing import Any
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP
-from reference_impls.protocols.pbft.messages import Checkpoint, Commit, Prepare, PrePrepare, Reply, Request
+from reference_impls.protocols.pbft.messages import (
+    Checkpoint,
+    Commit,
+    Prepare,
+    PrePrepare,
+    Reply,
+    Request,
+)
 from reference_impls.runtime import byzantine, effects
 from reference_impls.runtime.byzantine import Strategy
 from reference_impls.runtime.effects import Effect, Send
@@ -35,7 +42,10 @@ class Primary(Strategy):
         return message
 
     def before(self, message: PrePrepare) -> Request:
-        """The previous request, which is also validly signed. For the first request, that request itself."""
+        """The previous request, which is also validly signed.
+
+        For the first request, that request itself.
+        """
         return self.proposed.get(message.proposal.sequence - 1, message.request)
 
     def is_odd(self, name: str) -> bool:
@@ -44,7 +54,9 @@ class Primary(Strategy):
 
 
 class Equivocate(Primary):
-    """Assigns each sequence number to two requests when it is the primary, and votes for both with its accomplices."""
+    """Assigns each sequence number to two requests when it is the primary, and votes for both with
+    its accomplices.
+    """
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         if isinstance(sent.message, (Prepare, Commit)):
@@ -56,7 +68,9 @@ class Equivocate(Primary):
         other = PrePrepare(sent.message.proposal._replace(digest=request.command.digest), request)
         # Half of the backups get one request first, and half get the other.
         both = [other, sent.message] if self.is_odd(sent.to) else [sent.message, other]
-        messages = [m for message in dict.fromkeys(both) for m in (message, Commit(message.proposal))]
+        messages = [
+            m for message in dict.fromkeys(both) for m in (message, Commit(message.proposal))
+        ]
         return [Send(sent.to, message) for message in messages]
 
     def hear(self, sender: str, message: Any) -> Sequence[Effect]:
@@ -67,19 +81,25 @@ class Equivocate(Primary):
 
 
 class ConflictingVotes(Strategy):
-    """Sends votes for the null request to half of the other replicas, and wrong responses to clients."""
+    """Sends votes for the null request to half of the other replicas, and wrong responses to
+    clients.
+    """
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         message = sent.message
         if isinstance(message, Reply):
             return [effects.Reply(sent.to, replace(message, value="-1"))]
         if isinstance(message, (Prepare, Commit)) and self.members.index(sent.to) % 2:
-            return [Send(sent.to, replace(message, proposal=message.proposal._replace(digest=NO_OP)))]
+            return [
+                Send(sent.to, replace(message, proposal=message.proposal._replace(digest=NO_OP)))
+            ]
         return [sent]
 
 
 class WrongDigest(Primary):
-    """Sends false checkpoints and, as the primary, sends half of the backups a request that does not fit its digest."""
+    """Sends false checkpoints and, as the primary, sends half of the backups a request that does
+    not fit its digest.
+    """
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         if isinstance(sent.message, Checkpoint):
@@ -95,7 +115,9 @@ class Forge(Primary):
 
     def propose(self, to: str, message: PrePrepare) -> PrePrepare:
         command = message.request.command._replace(key="k0")
-        return PrePrepare(message.proposal._replace(digest=command.digest), Request(command, self.name))
+        return PrePrepare(
+            message.proposal._replace(digest=command.digest), Request(command, self.name)
+        )
 
 
 STRATEGIES: Mapping[str, type[Strategy]] = {

@@ -1,4 +1,7 @@
-"""View changes (4.4). When a primary fails, the next one continues with whatever may have been committed."""
+"""View changes (4.4).
+
+When a primary fails, the next one continues with whatever may have been committed.
+"""
 
 from __future__ import annotations
 
@@ -34,15 +37,22 @@ class Views(Ordering):
         """Whether the checkpoint and everything in P are proven (4.4)."""
         last = message.stable.sequence
         quorum = self._quorum()
-        return (last == 0 or len(self._distinct(message.stable.signers)) >= self._proof_needed()) and all(
+        return (
+            last == 0 or len(self._distinct(message.stable.signers)) >= self._proof_needed()
+        ) and all(
             proposal.view < message.view
             and last < proposal.sequence <= last + WINDOW
-            and len(self._distinct(name for name in backups if name != self._primary(proposal.view))) >= quorum - 1
+            and len(
+                self._distinct(name for name in backups if name != self._primary(proposal.view))
+            )
+            >= quorum - 1
             for proposal, backups in message.prepared
         )
 
     def _join(self) -> None:
-        """Joins a view change that f + 1 replicas want, because at least one of them is correct (4.5.2)."""
+        """Joins a view change that f + 1 replicas want, because at least one of them is correct
+        (4.5.2).
+        """
         wanted = {
             sender: view
             for view in sorted(self.view_changes, reverse=True)
@@ -55,16 +65,22 @@ class Views(Ordering):
     # The new primary
 
     def _begin_view(self) -> None:
-        """The new primary starts its view once it has view-change messages from a quorum, its own included (4.4)."""
+        """The new primary starts its view once it has view-change messages from a quorum, its own
+        included (4.4).
+        """
         messages = self.view_changes.get(self.view, {})
         if self.active or self._primary(self.view) != self.name or len(messages) < self._quorum():
             return
-        message = NewView(self.view, tuple(messages.items()), self._carried_over(self.view, messages.values()))
+        message = NewView(
+            self.view, tuple(messages.items()), self._carried_over(self.view, messages.values())
+        )
         self._send_all(message)
         self._enter(message)
 
     def _carried_over(self, view: int, messages: Iterable[ViewChange]) -> tuple[Proposal, ...]:
-        """O: each number from min-s to max-s gets what was prepared for it in the highest view, else null (4.4)."""
+        """O: each number from min-s to max-s gets what was prepared for it in the highest view,
+        else null (4.4).
+        """
         latest: dict[int, Proposal] = {}
         for proposal, _ in (prepared for message in messages for prepared in message.prepared):
             known = latest.get(proposal.sequence)
@@ -89,16 +105,28 @@ class Views(Ordering):
             self._enter(message)
 
     def _enter(self, message: NewView) -> None:
-        """Enters a view: adopts the latest stable checkpoint and O, for which backups send prepares (4.4)."""
+        """Enters a view: adopts the latest stable checkpoint and O, for which backups send prepares
+        (4.4).
+        """
         self.view = message.view
         self.active = True
         self.new_view = message
         self._effects.append(Persist({"view": (self.view, message)}))
         self._effects.append(Note({"pbft.view": self.view}, "pbft.enter_view"))
         self._prove(latest_stable(change for _, change in message.view_changes))
-        self.view_changes = {view: changes for view, changes in self.view_changes.items() if view > self.view}
-        self.prepares = {proposal: names for proposal, names in self.prepares.items() if proposal.view >= self.view}
-        self.commits = {proposal: names for proposal, names in self.commits.items() if proposal.view >= self.view}
+        self.view_changes = {
+            view: changes for view, changes in self.view_changes.items() if view > self.view
+        }
+        self.prepares = {
+            proposal: names
+            for proposal, names in self.prepares.items()
+            if proposal.view >= self.view
+        }
+        self.commits = {
+            proposal: names
+            for proposal, names in self.commits.items()
+            if proposal.view >= self.view
+        }
         self.accepted = {}
         self.open = set()
         for proposal in message.proposals:

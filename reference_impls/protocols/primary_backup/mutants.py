@@ -30,7 +30,11 @@ class VolatileBackup(Server):
 
 BUGS = (
     Bug(
-        Mutant("out-of-order", "backups apply the primary's log in order", "consistency.strong-eventual"),
+        Mutant(
+            "out-of-order",
+            "backups apply the primary's log in order",
+            "consistency.strong-eventual",
+        ),
         OutOfOrder,
         ("reordering", "loss"),
     ),

@@ -9,9 +9,15 @@ from reference_impls.workloads.stores import store
 
 DESIGN = store(
     name="primary-backup",
-    summary="Asynchronous primary-backup replication with reads at backups, which keeps all session guarantees but one",
-    reference="Alsberg & Day, A Principle for Resilient Sharing of Distributed Resources, 1976; lazy master: Gray et "
-    "al., The Dangers of Replication and a Solution, 1996; guarantees: Terry et al., 1994",
+    summary=(
+        "Asynchronous primary-backup replication with reads at backups, "
+        "which keeps all session guarantees but one"
+    ),
+    reference=(
+        "Alsberg & Day, A Principle for Resilient Sharing of Distributed Resources, 1976; "
+        "lazy master: Gray et al., The Dangers of Replication and a Solution, 1996; "
+        "guarantees: Terry et al., 1994"
+    ),
     claims=(
         "clock.*",
         "channel.delivery",

@@ -1,4 +1,6 @@
-"""An administrator that requests membership changes and leadership transfers while the clients work."""
+"""An administrator that requests membership changes and leadership transfers while the clients
+work.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +81,9 @@ class Administrator:
         return []
 
     def _draw_request(self) -> AdminRequest:
-        """Draws a new leader, or a new configuration with at least a majority as voters and some others as learners."""
+        """Draws a new leader, or a new configuration with at least a majority as voters and some
+        others as learners.
+        """
         draw = self.random
         servers = list(self.servers)
         if not self.agenda.members or draw.random() < TRANSFERS:
@@ -104,7 +108,10 @@ class RaftWorkload(KvWorkload):
         super().begin(stage)
         self.agenda = Agenda(self.simulation.settings.get("membership") != "none")
         if self.simulation.operations and len(stage.nodes) > 1:
-            stage.start("admin", partial(Administrator, "admin", stage.nodes, self.agenda, stage.random("admin")))
+            stage.start(
+                "admin",
+                partial(Administrator, "admin", stage.nodes, self.agenda, stage.random("admin")),
+            )
 
     def ended(self, name: str) -> None:
         """Handles the end of a client or of the administrator."""
@@ -122,5 +129,7 @@ def clients_and_administrator(simulation: Simulation) -> Workload:
 
 
 def readers_and_writers(simulation: Simulation) -> Workload:
-    """A workload with long phases of reading, so that clients stay with a leader that can no longer write."""
+    """A workload with long phases of reading, so that clients stay with a leader that can no longer
+    write.
+    """
     return RaftWorkload(KvClients(ClientRequest, PHASES), simulation)

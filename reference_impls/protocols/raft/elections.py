@@ -1,4 +1,6 @@
-"""Leader election (5.2, 5.4.1), with pre-vote (thesis 9.6) and protection against disruption (6; thesis 4.2.3)."""
+"""Leader election (5.2, 5.4.1), with pre-vote (thesis 9.6) and protection against disruption (6;
+thesis 4.2.3).
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,9 @@ class Elections(Server):
         self._effects.append(SetTimer("election", self.random.randint(*ELECTION_TIMEOUT)))
 
     def _on_leader_contact(self, leader: str) -> None:
-        """Follows this term's leader (5.2), and disregards vote requests for the minimum election timeout (6)."""
+        """Follows this term's leader (5.2), and disregards vote requests for the minimum election
+        timeout (6).
+        """
         self.role = FOLLOWER
         self.leader = leader
         self._await_leader()
@@ -47,7 +51,10 @@ class Elections(Server):
         return (self.quiet or self.role == LEADER) and not transfer
 
     def _become_follower(self, term: int) -> None:
-        """Figure 2: set currentTerm = T, convert to follower. It sends nothing, and the caller records the change."""
+        """Figure 2: set currentTerm = T, convert to follower.
+
+        It sends nothing, and the caller records the change.
+        """
         if self.role == LEADER:
             self._effects.append(CancelTimer("heartbeat"))
             self._await_leader()
@@ -60,8 +67,8 @@ class Elections(Server):
     def _election_timed_out(self) -> None:
         """Starts an election because no leader was heard from (5.2).
 
-        A non-voter does not campaign, unless its configuration is not known to be committed. That configuration may be
-        in no
+        A non-voter does not campaign, unless its configuration is not known to be committed. That
+        configuration may be in no
         other log, and the servers that it removes may be needed to commit it (thesis 4.2.2).
         """
         if self.name in self.configuration.electors or self.used > self.commit:
@@ -70,7 +77,9 @@ class Elections(Server):
             self._await_leader()
 
     def _become_pre_candidate(self) -> None:
-        """Thesis 9.6: first asks whether a majority would vote for it, without changing any term."""
+        """Thesis 9.6: first asks whether a majority would vote for it, without changing any
+        term.
+        """
         self.role = PRE_CANDIDATE
         self.leader = ""
         self.votes = {self.name}
@@ -82,7 +91,9 @@ class Elections(Server):
         self._count_votes()
 
     def _become_candidate(self, transfer: bool = False) -> None:
-        """Figure 2, candidates: increment currentTerm, vote for self, reset the timer, ask all others."""
+        """Figure 2, candidates: increment currentTerm, vote for self, reset the timer, ask all
+        others.
+        """
         self.role = CANDIDATE
         self.leader = ""
         self.term += 1
@@ -92,12 +103,19 @@ class Elections(Server):
         self._record("raft.become_candidate")
         for other in self.configuration.electors:
             if other != self.name:
-                self._send(other, RequestVote(self.term, self.log.last_index, self.log.last_term, transfer))
+                self._send(
+                    other, RequestVote(self.term, self.log.last_index, self.log.last_term, transfer)
+                )
         self._count_votes()
 
     def _on_pre_vote(self, sender: str, message: PreVote) -> None:
-        """Thesis 9.6: grants a pre-vote to an up-to-date log if no leader is believed to exist. No state changes."""
-        granted = message.term > self.term and self._up_to_date(message) and not self._disregards(message)
+        """Thesis 9.6: grants a pre-vote to an up-to-date log if no leader is believed to exist.
+
+        No state changes.
+        """
+        granted = (
+            message.term > self.term and self._up_to_date(message) and not self._disregards(message)
+        )
         self._record()
         self._send(sender, PreVoteResponse(message.term if granted else self.term, granted))
 
@@ -108,8 +126,12 @@ class Elections(Server):
             self._count_votes()
 
     def _on_request_vote(self, sender: str, message: RequestVote) -> None:
-        """Figure 2, RequestVote, receiver: 1. refuse an old term; 2. vote once per term, for an up-to-date log."""
-        granted = message.term == self.term and self._may_vote_for(sender) and self._up_to_date(message)
+        """Figure 2, RequestVote, receiver: 1. refuse an old term; 2. vote once per term, for an
+        up-to-date log.
+        """
+        granted = (
+            message.term == self.term and self._may_vote_for(sender) and self._up_to_date(message)
+        )
         if granted:
             self.vote = sender
             self._await_leader()
@@ -121,8 +143,13 @@ class Elections(Server):
         return self.vote in ("", candidate)
 
     def _up_to_date(self, message: RequestVote | PreVote) -> bool:
-        """Whether the candidate's log is at least as up to date: by the last entry's term, then by length (5.4.1)."""
-        return (message.last_log_term, message.last_log_index) >= (self.log.last_term, self.log.last_index)
+        """Whether the candidate's log is at least as up to date: by the last entry's term, then by
+        length (5.4.1).
+        """
+        return (message.last_log_term, message.last_log_index) >= (
+            self.log.last_term,
+            self.log.last_index,
+        )
 
     def _on_request_vote_response(self, sender: str, message: RequestVoteResponse) -> None:
         self._record()
@@ -140,7 +167,13 @@ class Elections(Server):
             self._lead()
 
     def _on_timeout_now(self, sender: str, message: TimeoutNow) -> None:
-        """Thesis 3.10: starts an election immediately, because the leader is transferring leadership."""
+        """Thesis 3.10: starts an election immediately, because the leader is transferring
+        leadership.
+        """
         self._record()
-        if message.term == self.term and self.role == FOLLOWER and self.name in self.configuration.electors:
+        if (
+            message.term == self.term
+            and self.role == FOLLOWER
+            and self.name in self.configuration.electors
+        ):
             self._become_candidate(transfer=True)

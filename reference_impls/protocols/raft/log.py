@@ -14,7 +14,8 @@ class Configuration(NamedTuple):
     Attributes
     ----------
     voters: the servers whose majority decides.
-    outgoing: in joint consensus, the voters of the old configuration, whose majority is needed too (paper 6).
+    outgoing: in joint consensus, the voters of the old configuration, whose majority is needed too
+        (paper 6).
     learners: servers that get every entry but have no vote (thesis 4.2.1).
     """
 
@@ -26,7 +27,9 @@ class Configuration(NamedTuple):
     def digest(self) -> str:
         """A string that is equal only for equal configurations."""
         parts = ("", self.voters), ("outgoing ", self.outgoing), ("learners ", self.learners)
-        return "configuration " + ", ".join(word + " ".join(names) for word, names in parts if names or not word)
+        return "configuration " + ", ".join(
+            word + " ".join(names) for word, names in parts if names or not word
+        )
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -44,8 +47,13 @@ class Configuration(NamedTuple):
         return (self.voters, self.outgoing) if self.outgoing else (self.voters,)
 
     def agree(self, names: Collection[str]) -> bool:
-        """Whether these servers are a majority. In joint consensus, they must be one in both configurations."""
-        return all(sum(voter in names for voter in group) > len(group) // 2 for group in self.groups)
+        """Whether these servers are a majority.
+
+        In joint consensus, they must be one in both configurations.
+        """
+        return all(
+            sum(voter in names for voter in group) > len(group) // 2 for group in self.groups
+        )
 
     @property
     def recorded(self) -> str:
@@ -54,7 +62,10 @@ class Configuration(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """A log entry: the term in which a leader created it, and its command. None is a no-op (paper 8)."""
+    """A log entry: the term in which a leader created it, and its command.
+
+    None is a no-op (paper 8).
+    """
 
     term: int
     command: Command | Configuration | None
@@ -89,7 +100,8 @@ class Log:
 
     Attributes
     ----------
-    base, base_term: the index and term of the last entry that the snapshot includes, or 0 without a snapshot.
+    base, base_term: the index and term of the last entry that the snapshot includes, or 0 without a
+        snapshot.
     """
 
     __slots__ = ("base", "base_term", "entries")
@@ -110,7 +122,10 @@ class Log:
         return self.entries[-1].term if self.entries else self.base_term
 
     def term_at(self, index: int) -> int:
-        """The term of an entry, or 0 for index 0. The index must not be below the snapshot's last entry."""
+        """The term of an entry, or 0 for index 0.
+
+        The index must not be below the snapshot's last entry.
+        """
         return self.entries[index - self.base - 1].term if index > self.base else self.base_term
 
     def at(self, index: int) -> Entry:
@@ -127,9 +142,11 @@ class Log:
         self.entries[index - self.base - 1 :] = entries
 
     def compact(self, index: int, term: int) -> bool:
-        """Replaces the log up to an entry with a snapshot, and returns whether the rest was retained.
+        """Replaces the log up to an entry with a snapshot, and returns whether the rest was
+        retained.
 
-        The rest is retained if the log has that very entry (Figure 13, rule 6). Otherwise it is discarded (rule 7).
+        The rest is retained if the log has that very entry (Figure 13, rule 6). Otherwise it is
+        discarded (rule 7).
         """
         retained = self.base <= index <= self.last_index and self.term_at(index) == term
         self.entries = self.entries[index - self.base :] if retained else []

@@ -1,4 +1,6 @@
-"""Membership changes (paper 6; thesis 4), learners (thesis 4.2.1) and leadership transfer (thesis 3.10)."""
+"""Membership changes (paper 6; thesis 4), learners (thesis 4.2.1) and leadership transfer (thesis
+3.10).
+"""
 
 from __future__ import annotations
 
@@ -47,14 +49,18 @@ class Membership(Server):
         """The leader accepts the request. It replaces an earlier one that has not been started."""
         self._record()
         if self.role != LEADER or self.transfer:
-            self._reply(sender, AdminResponse(message.number, "redirect", "" if self.transfer else self.leader))
+            self._reply(
+                sender,
+                AdminResponse(message.number, "redirect", "" if self.transfer else self.leader),
+            )
             return
         if message.voters:
             self.goal = (message.voters, message.learners)
         elif message.leader in self.configuration.voters and message.leader != self.name:
             self.transfer = message.leader
             self.handed_over = False
-            # Thesis 3.10: if the transfer does not complete within about an election timeout, it is abandoned
+            # Thesis 3.10: if the transfer does not complete within about an election timeout, it is
+            # abandoned
             self._effects.append(SetTimer("transfer", ELECTION_TIMEOUT[0]))
         self._reply(sender, AdminResponse(message.number, "ok"))
         self._continue_change()
@@ -75,9 +81,11 @@ class Membership(Server):
         self._step_down_if_removed()
 
     def _may_change(self) -> bool:
-        """Whether the latest configuration is committed, so that only one change is in progress at a time.
+        """Whether the latest configuration is committed, so that only one change is in progress at
+        a time.
 
-        An entry of this leader's own term must be committed too, or single-server changes are unsafe (Ongaro 2015).
+        An entry of this leader's own term must be committed too, or single-server changes are
+        unsafe (Ongaro 2015).
         """
         return self.configurations[-1][0] <= self.commit and self._own_term_committed()
 
@@ -103,20 +111,31 @@ class Membership(Server):
             return None
         if voters == current.voters:
             return Configuration(voters, (), learners)
-        return self._change_one_server(current) if self.single else Configuration(voters, current.voters, learners)
+        return (
+            self._change_one_server(current)
+            if self.single
+            else Configuration(voters, current.voters, learners)
+        )
 
     def _change_one_server(self, current: Configuration) -> Configuration:
-        """Thesis 4.1: changes one server, so that the old and new majorities overlap. The leader is removed last."""
+        """Thesis 4.1: changes one server, so that the old and new majorities overlap.
+
+        The leader is removed last.
+        """
         assert self.goal is not None, "only asked for on the way to it"
         voters, learners = self.goal
         joining = [server for server in voters if server not in current.voters]
-        leaving = sorted((s for s in current.voters if s not in voters), key=lambda s: s == self.name)
+        leaving = sorted(
+            (s for s in current.voters if s not in voters), key=lambda s: s == self.name
+        )
         step = {*current.voters, joining[0]} if joining else {*current.voters} - {leaving[0]}
         rest = {*current.learners, *learners} - step
         return Configuration(tuple(sorted(step)), (), tuple(sorted(rest)))
 
     def _step_down_if_removed(self) -> None:
-        """6: a leader that is not in the new configuration leads until that is committed, and then steps down."""
+        """6: a leader that is not in the new configuration leads until that is committed, and then
+        steps down.
+        """
         current = self.configuration
         if not current.outgoing and self.name not in current.voters and self.used <= self.commit:
             self._become_follower(self.term)

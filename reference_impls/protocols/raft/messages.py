@@ -1,4 +1,6 @@
-"""The messages of Raft (Figures 2 and 13), of its clients (8) and of its administrator, with their rows' fields."""
+"""The messages of Raft (Figures 2 and 13), of its clients (8) and of its administrator, with their
+rows' fields.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,8 @@ class RequestVote(NamedTuple):
 
     Attributes
     ----------
-    transfer: the leader itself asked for this election, so voters must not disregard it (thesis 4.2.3).
+    transfer: the leader itself asked for this election, so voters must not disregard it (thesis
+        4.2.3).
     """
 
     term: int
@@ -53,7 +56,10 @@ class RequestVoteResponse(NamedTuple):
 
 
 class PreVote(NamedTuple):
-    """Asks whether a vote request would be granted (thesis 9.6). `term` is the term that it would have."""
+    """Asks whether a vote request would be granted (thesis 9.6).
+
+    `term` is the term that it would have.
+    """
 
     term: int
     last_log_index: int
@@ -74,7 +80,10 @@ class PreVote(NamedTuple):
 
 
 class PreVoteResponse(NamedTuple):
-    """The response to a pre-vote. `term` is the request's if it is granted, and otherwise the responder's."""
+    """The response to a pre-vote.
+
+    `term` is the request's if it is granted, and otherwise the responder's.
+    """
 
     term: int
     granted: bool
@@ -90,7 +99,9 @@ class PreVoteResponse(NamedTuple):
 
 
 class AppendEntries(NamedTuple):
-    """Invoked by the leader to replicate entries (5.3), and as a heartbeat (5.2). The leader is the sender.
+    """Invoked by the leader to replicate entries (5.3), and as a heartbeat (5.2).
+
+    The leader is the sender.
 
     Attributes
     ----------
@@ -126,8 +137,8 @@ class AppendEntriesResponse(NamedTuple):
     Attributes
     ----------
     match: on success, the index up to which the follower's log is known to match the leader's.
-    hint: on failure, the index from which the leader should retry: the first of the conflicting term, or the end of a
-        log that is too short (the optimization at the end of 5.3).
+    hint: on failure, the index from which the leader should retry: the first of the conflicting
+        term, or the end of a log that is too short (the optimization at the end of 5.3).
     round: the round of the request, or 0 if its term was refused.
     """
 
@@ -144,14 +155,19 @@ class AppendEntriesResponse(NamedTuple):
 
     def fields(self) -> Mapping[str, Any]:
         """The fields of its rows."""
-        fields: dict[str, Any] = {"raft.message_term": self.term, "raft.message_reject": not self.success}
+        fields: dict[str, Any] = {
+            "raft.message_term": self.term,
+            "raft.message_reject": not self.success,
+        }
         if self.success:
             fields["raft.message_index"] = self.match
         return fields
 
 
 class InstallSnapshot(NamedTuple):
-    """Invoked by the leader for a follower whose next entry it has compacted away (7, Figure 13)."""
+    """Invoked by the leader for a follower whose next entry it has compacted away (7, Figure
+    13).
+    """
 
     term: int
     snapshot: Snapshot
@@ -172,7 +188,10 @@ class InstallSnapshot(NamedTuple):
 
 
 class InstallSnapshotResponse(NamedTuple):
-    """The response to InstallSnapshot. `match` is as in AppendEntriesResponse, or 0 if the term was refused."""
+    """The response to InstallSnapshot.
+
+    `match` is as in AppendEntriesResponse, or 0 if the term was refused.
+    """
 
     term: int
     match: int
@@ -270,7 +289,10 @@ class AdminRequest(NamedTuple):
 
 
 class AdminResponse(NamedTuple):
-    """The response to an administrator, as in ClientResponse. The requested change may complete later."""
+    """The response to an administrator, as in ClientResponse.
+
+    The requested change may complete later.
+    """
 
     number: int
     status: str

@@ -1,7 +1,7 @@
 """Mutants of Raft, each with one rule broken. These bugs have occurred in real implementations.
 
-Some bugs show only in rare situations. Their runs get faults that create those situations, unless `--faults` says
-otherwise. The bug itself is never forced.
+Some bugs show only in rare situations. Their runs get faults that create those situations, unless
+`--faults` says otherwise. The bug itself is never forced.
 """
 
 from __future__ import annotations
@@ -66,7 +66,9 @@ class StaleReads(RaftNode):
 
 
 class TruncateCommitted(RaftNode):
-    """Truncates its log after the entries of every AppendEntries, even a stale one without a conflict."""
+    """Truncates its log after the entries of every AppendEntries, even a stale one without a
+    conflict.
+    """
 
     def _store(self, previous: int, entries: Sequence[Entry]) -> None:
         super()._store(previous, entries)
@@ -86,7 +88,9 @@ class DropUncommitted(RaftNode):
 
 
 class OneMajority(RaftNode):
-    """In joint consensus, commits what a majority of the new configuration stores and ignores the old one."""
+    """In joint consensus, commits what a majority of the new configuration stores and ignores the
+    old one.
+    """
 
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
         return self.configuration.groups[:1]
@@ -100,10 +104,14 @@ class ChangeInAnyTerm(RaftNode):
 
 
 class LateConfiguration(RaftNode):
-    """Keeps using the old configuration until the new one is committed, although it is in its log."""
+    """Keeps using the old configuration until the new one is committed, although it is in its
+    log.
+    """
 
     def _effective(self) -> tuple[int, Configuration]:
-        return next(pair for pair in reversed(self.configurations) if pair[0] <= max(self.commit, self.used))
+        return next(
+            pair for pair in reversed(self.configurations) if pair[0] <= max(self.commit, self.used)
+        )
 
 
 class CountLearners(RaftNode):
@@ -117,7 +125,10 @@ class CountLearners(RaftNode):
 
 
 class ReadWithoutQuorum(RaftNode):
-    """Never confirms that it is still leader. It serves reads at its commit index and never steps down."""
+    """Never confirms that it is still leader.
+
+    It serves reads at its commit index and never steps down.
+    """
 
     def _lost_majority(self) -> bool:
         return False
@@ -142,7 +153,9 @@ ELECTIONS = Ambush("raft.become_leader", chance=0.9, down_ns=300 * MILLISECOND, 
 """New leaders crash, which causes many elections."""
 FREQUENT_ELECTIONS = Ambush("raft.become_leader", chance=0.5, down_ns=150 * MILLISECOND, times=40)
 """Half of the new leaders crash, so that many requests reach a leader that is still new."""
-ISOLATED_LEADERS = Ambush("raft.commit", chance=0.03, down_ns=600 * MILLISECOND, times=6, fault="partition")
+ISOLATED_LEADERS = Ambush(
+    "raft.commit", chance=0.03, down_ns=600 * MILLISECOND, times=6, fault="partition"
+)
 """Leaders are occasionally partitioned from the others, and still get requests."""
 
 BUGS = by_name(
@@ -156,7 +169,9 @@ BUGS = by_name(
         ("crash", "partition"),
     ),
     Bug(
-        Mutant("vote-twice", "a server votes at most once in a term (5.2)", "raft.one-vote-per-term"),
+        Mutant(
+            "vote-twice", "a server votes at most once in a term (5.2)", "raft.one-vote-per-term"
+        ),
         VoteTwice,
         ("loss", "reordering"),
         (ELECTIONS,),
@@ -174,7 +189,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "vote-without-log-check",
-            "a server votes only for a candidate whose log is at least as up to date as its own (5.4.1)",
+            "a server votes only for a candidate whose log is at least as up to date as its own "
+            "(5.4.1)",
             "raft.vote-up-to-date",
         ),
         VoteWithoutLogCheck,
@@ -190,7 +206,11 @@ BUGS = by_name(
         ("loss", "crash"),
     ),
     Bug(
-        Mutant("stale-reads", "a read reflects every write completed before it (8)", "consistency.linearizable"),
+        Mutant(
+            "stale-reads",
+            "a read reflects every write completed before it (8)",
+            "consistency.linearizable",
+        ),
         StaleReads,
         ("partition", "loss"),
     ),
@@ -206,7 +226,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "drop-uncommitted",
-            "entries are removed only because of a conflict, never because of a new term (Figure 2, receiver 3)",
+            "entries are removed only because of a conflict, never because of a new term (Figure "
+            "2, receiver 3)",
             "raft.truncate-on-conflict",
         ),
         DropUncommitted,
@@ -224,7 +245,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "change-in-any-term",
-            "a leader changes a single server only after it has committed an entry of its own term (Ongaro 2015)",
+            "a leader changes a single server only after it has committed an entry of its own "
+            "term (Ongaro 2015)",
             "raft.configuration-change",
         ),
         ChangeInAnyTerm,
@@ -241,14 +263,19 @@ BUGS = by_name(
         LateConfiguration,
     ),
     Bug(
-        Mutant("count-learners", "learners are not counted toward majorities (thesis 4.2.1)", "raft.commit-quorum"),
+        Mutant(
+            "count-learners",
+            "learners are not counted toward majorities (thesis 4.2.1)",
+            "raft.commit-quorum",
+        ),
         CountLearners,
         ("partition", "loss"),
     ),
     Bug(
         Mutant(
             "read-index-without-quorum",
-            "a leader serves a read only after a majority acknowledges a round of heartbeats (thesis 6.4)",
+            "a leader serves a read only after a majority acknowledges a round of heartbeats "
+            "(thesis 6.4)",
             "consistency.linearizable",
         ),
         ReadWithoutQuorum,

@@ -1,6 +1,9 @@
-"""A Raft server as a pure state machine. This module combines its concerns and dispatches its inputs.
+"""A Raft server as a pure state machine.
 
-"Figure 2" is the paper's summary and numbers are its sections. "Thesis 6.4" is a section of Ongaro's thesis.
+This module combines its concerns and dispatches its inputs.
+
+"Figure 2" is the paper's summary and numbers are its sections. "Thesis 6.4" is a section of
+Ongaro's thesis.
 """
 
 from __future__ import annotations
@@ -38,7 +41,9 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
     """One server."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Servers start as followers (5.2), with the term, the vote, the snapshot and the log that they persisted."""
+        """Servers start as followers (5.2), with the term, the vote, the snapshot and the log that
+        they persisted.
+        """
         self._effects = []
         if stable.cells:
             self._restore(stable)
@@ -77,8 +82,8 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
             if isinstance(entry.command, Configuration):
                 self.configurations.append((index, entry.command))
         if self.reads == "lease":
-            # It may have heard from a leader just before it crashed. Voting now could break that leader's lease (thesis
-            # 6.4.1).
+            # It may have heard from a leader just before it crashed. Voting now could break that
+            # leader's lease (thesis 6.4.1).
             self._disregard_votes()
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
@@ -90,15 +95,17 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
         elif isinstance(message, AdminRequest):
             self._on_admin_request(sender, message)
         elif not (isinstance(message, RequestVote) and self._disregards(message)):
-            # Figure 2, all servers: a higher term makes the server a follower in that term (5.1). A pre-vote is exempt,
-            #     because nobody is in its term yet (thesis 9.6).
+            # Figure 2, all servers: a higher term makes the server a follower in that term (5.1). A
+            #     pre-vote is exempt, because nobody is in its term yet (thesis 9.6).
             if message.term > self.term and not _has_hypothetical_term(message):
                 self._become_follower(message.term)
             _HANDLERS[type(message)](self, sender, message)
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Handles the election timeout, the end of the quiet period, a transfer timeout or a heartbeat."""
+        """Handles the election timeout, the end of the quiet period, a transfer timeout or a
+        heartbeat.
+        """
         self._effects = []
         self.now = now_ns
         if name == "election":
@@ -125,7 +132,10 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
         self._continue_change()
 
     def _on_request(self, client: str, command: Command) -> None:
-        """Handles a client's request (8). Non-leaders redirect it, as does a leader during a transfer (thesis 3.10)."""
+        """Handles a client's request (8).
+
+        Non-leaders redirect it, as does a leader during a transfer (thesis 3.10).
+        """
         if self.role != LEADER or self.transfer:
             leader = "" if self.transfer else self.leader
             self._reply(client, ClientResponse(command.number, "redirect", leader=leader))
@@ -145,7 +155,9 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
 
 
 def _has_hypothetical_term(message: Any) -> bool:
-    return isinstance(message, PreVote) or (isinstance(message, PreVoteResponse) and message.granted)
+    return isinstance(message, PreVote) or (
+        isinstance(message, PreVoteResponse) and message.granted
+    )
 
 
 _HANDLERS: dict[type, Any] = {

@@ -14,18 +14,18 @@ from tracekit.protocols import Setting, Simulation
 
 SETTINGS = {
     "reads": Setting(
-        "Choose how the leader serves reads: after a round of heartbeats (index; thesis 6.4), under a lease (lease; "
-        "thesis 6.4.1), or through the log (log).",
+        "Choose how the leader serves reads: after a round of heartbeats (index; thesis 6.4), "
+        "under a lease (lease; thesis 6.4.1), or through the log (log).",
         ("index", "lease", "log"),
     ),
     "membership": Setting(
-        "Choose how the membership changes: by joint consensus (joint; paper 6), one server at a time (single; thesis "
-        "4.1), or not at all (none).",
+        "Choose how the membership changes: by joint consensus (joint; "
+        "paper 6), one server at a time (single; thesis 4.1), or not at all (none).",
         ("joint", "single", "none"),
     ),
     "effective": Setting(
-        "Choose when a server starts using a new configuration: as soon as it is in its log (append; paper 6), or once "
-        "it is committed (apply).",
+        "Choose when a server starts using a new configuration: as soon as it is in its log "
+        "(append; paper 6), or once it is committed (apply).",
         ("append", "apply"),
     ),
     "compaction": Setting(
@@ -46,7 +46,8 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 
 def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """Leases do not tolerate clock faults, because a lease is timed on one clock and honored on others.
+    """Leases do not tolerate clock faults, because a lease is timed on one clock and honored on
+    others.
 
     A pause does no harm, since a read is served as of the time at which the lease held.
     """
@@ -56,8 +57,10 @@ def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
 DESIGN = Design(
     name="raft",
     summary="A key-value store replicated with Raft",
-    reference="Ongaro & Ousterhout, In Search of an Understandable Consensus Algorithm (extended version), 2014; "
-    "Ongaro, Consensus: Bridging Theory and Practice, 2014",
+    reference=(
+        "Ongaro & Ousterhout, In Search of an Understandable Consensus Algorithm (extended "
+        "version), 2014; Ongaro, Consensus: Bridging Theory and Practice, 2014"
+    ),
     domain="raft",
     claims=("clock.*", "channel.delivery", "raft.*", "consistency.linearizable"),
     node=RaftNode,

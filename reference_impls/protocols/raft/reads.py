@@ -6,11 +6,13 @@ from reference_impls.protocols.raft.server import ELECTION_TIMEOUT, LEADER, Serv
 from reference_impls.workloads.kv_store import Command
 
 DRIFT = 1.01
-"""The clock assumption of leases: while one clock advances by t, no other one advances by more than 1.01 t."""
+"""The clock assumption of leases: while one clock advances by t, no other one advances by more than
+1.01 t."""
 LEASE = int(ELECTION_TIMEOUT[0] / DRIFT)
 """No other leader can be elected for this long after a confirmed round of heartbeats started.
 
-The servers that acknowledged it disregard vote requests for the minimum election timeout, on clocks that may run fast.
+The servers that acknowledged it disregard vote requests for the minimum election timeout, on clocks
+that may run fast.
 """
 
 
@@ -44,7 +46,8 @@ class Reads(Server):
                 self._confirm()
 
     def _confirm(self) -> None:
-        """Confirms the latest round that a majority has acknowledged, in joint consensus one of each configuration.
+        """Confirms the latest round that a majority has acknowledged, in joint consensus one of
+        each configuration.
 
         No newer leader existed when that round started (thesis 6.4).
         """
@@ -63,7 +66,9 @@ class Reads(Server):
         return answers[len(group) // 2]
 
     def _lost_majority(self) -> bool:
-        """Thesis 6.2: whether no majority has responded for an election timeout, so that the leader must step down."""
+        """Thesis 6.2: whether no majority has responded for an election timeout, so that the leader
+        must step down.
+        """
         return self.now - self.confirmed_at > ELECTION_TIMEOUT[1]
 
     # Reads
@@ -71,8 +76,8 @@ class Reads(Server):
     def _on_read(self, command: Command) -> None:
         """Queues a read, following thesis 6.4.
 
-        1. Wait for this term's no-op to commit. 2. Use the commit index as the read index. 3. Confirm leadership with a
-        round of
+        1. Wait for this term's no-op to commit. 2. Use the commit index as the read index. 3.
+           Confirm leadership with a round of
         heartbeats. 4. Wait until the read index is applied. 5. Respond.
         """
         index = max(self.commit, self.no_op)
@@ -81,7 +86,8 @@ class Reads(Server):
         else:
             self.pending.append((command, index, self._begin_round()))
             for other in self.others:
-                if self.next[other] > self.log.base:  # a follower that needs a snapshot gets it with the next heartbeat
+                # a follower that needs a snapshot gets it with the next heartbeat
+                if self.next[other] > self.log.base:
                     self._append_entries(other)
             self._confirm()
         self._answer_reads()
@@ -93,6 +99,11 @@ class Reads(Server):
     def _answer_reads(self) -> None:
         """Serves the reads whose round is confirmed and whose index is applied."""
         pending = self.pending
-        while pending and self.role == LEADER and pending[0][2] <= self.confirmed and pending[0][1] <= self.applied:
+        while (
+            pending
+            and self.role == LEADER
+            and pending[0][2] <= self.confirmed
+            and pending[0][1] <= self.applied
+        ):
             command, *_ = pending.popleft()
             self._answer(command, True, self.store.values.get(command.key))

@@ -24,7 +24,8 @@ class Replication(Server):
         self._begin_to_lead()
         self._effects += CancelTimer("election"), SetTimer("heartbeat", HEARTBEAT)
         first = self._entries_from(self.log.last_index + 1)
-        # Section 8: a no-op at the start of the term, so that the leader learns which entries are committed
+        # Section 8: a no-op at the start of the term, so that the leader learns which entries are
+        # committed
         self._append(Entry(self.term, None))
         self._record("raft.become_leader")
         # Send initial empty AppendEntries (heartbeat). The no-op follows the response.
@@ -45,7 +46,9 @@ class Replication(Server):
     def _entries_from(self, index: int) -> AppendEntries:
         """The AppendEntries that carries the log from an index on."""
         entries = self.log.since(index, MAX_ENTRIES)
-        return AppendEntries(self.term, index - 1, self.log.term_at(index - 1), entries, self.commit, self.round)
+        return AppendEntries(
+            self.term, index - 1, self.log.term_at(index - 1), entries, self.commit, self.round
+        )
 
     def _append_entries(self, other: str) -> None:
         """Sends a follower its next entries, or the snapshot if they have been compacted (7)."""
@@ -56,7 +59,8 @@ class Replication(Server):
             self._send_snapshot(other)
 
     def _replicate(self) -> None:
-        """Figure 2, leaders: if last log index >= nextIndex for a follower, send it the entries from nextIndex on.
+        """Figure 2, leaders: if last log index >= nextIndex for a follower, send it the entries
+        from nextIndex on.
 
         Each follower has at most one message in flight. The heartbeat replaces a lost one.
         """
@@ -75,23 +79,33 @@ class Replication(Server):
         previous = message.prev_log_index
         entries = message.entries
         log = self.log
-        if previous < log.base:  # 7: the snapshot's entries are committed, so they match the leader's
+        # 7: the snapshot's entries are committed, so they match the leader's
+        if previous < log.base:
             entries = entries[log.base - previous :]
             previous = log.base
         elif previous > log.last_index or log.term_at(previous) != message.prev_log_term:  # 2
             self._record()
-            self._send(sender, AppendEntriesResponse(self.term, False, hint=self._hint(previous), round=message.round))
+            self._send(
+                sender,
+                AppendEntriesResponse(
+                    self.term, False, hint=self._hint(previous), round=message.round
+                ),
+            )
             return
         self._store(previous, entries)  # 3 and 4
         match = previous + len(entries)
-        if message.leader_commit > self.commit:  # 5; a stale message may know less than this server has committed
+        # 5; a stale message may know less than this server has committed
+        if message.leader_commit > self.commit:
             self.commit = max(self.commit, min(message.leader_commit, match))
         self._record()
         self._send(sender, AppendEntriesResponse(self.term, True, match=match, round=message.round))
         self._apply()
 
     def _store(self, previous: int, entries: Sequence[Entry]) -> None:
-        """3. Delete an existing entry that conflicts, and all that follow it. 4. Append those not there."""
+        """3.
+
+        Delete an existing entry that conflicts, and all that follow it. 4. Append those not there.
+        """
         for index, entry in enumerate(entries, previous + 1):
             if index > self.log.last_index or self.log.term_at(index) != entry.term:
                 self._splice(index, entries[index - 1 - previous :])
@@ -108,7 +122,10 @@ class Replication(Server):
                 self.configurations.append((position, entry.command))
 
     def _hint(self, previous: int) -> int:
-        """The index from which the leader should retry. It may skip the whole conflicting term (5.3)."""
+        """The index from which the leader should retry.
+
+        It may skip the whole conflicting term (5.3).
+        """
         if previous > self.log.last_index:
             return self.log.last_index + 1
         term = self.log.term_at(previous)
@@ -117,7 +134,9 @@ class Replication(Server):
         return previous
 
     def _on_append_entries_response(self, sender: str, message: AppendEntriesResponse) -> None:
-        """Figure 2, leaders: on success update nextIndex and matchIndex, on inconsistency go back and try again."""
+        """Figure 2, leaders: on success update nextIndex and matchIndex, on inconsistency go back
+        and try again.
+        """
         self._record()
         if self.role != LEADER or message.term < self.term or sender not in self.next:
             return
@@ -126,15 +145,17 @@ class Replication(Server):
         if message.success:
             self._on_acknowledged(sender, message.match)
         elif 0 < message.hint < self.next[sender]:
-            # Without a hint, the follower refused the term of a message sent before this election. A hint that does not
-            # lead back is a duplicate, and resending for each would multiply the messages.
+            # Without a hint, the follower refused the term of a message sent before this election.
+            # A hint that does not lead back is a duplicate, and resending for each would multiply
+            # the messages.
             self.next[sender] = message.hint
             self._append_entries(sender)
         self._replicate()
 
     def _on_acknowledged(self, sender: str, match: int) -> None:
         """Notes that a follower's log matches the leader's up to an index."""
-        match = min(match, self.log.last_index)  # it cannot have more, unless committed entries were lost
+        # it cannot have more, unless committed entries were lost
+        match = min(match, self.log.last_index)
         if match > self.match[sender]:
             self.match[sender] = match
             self._advance_commit()
@@ -142,10 +163,11 @@ class Replication(Server):
         self._continue_change()
 
     def _advance_commit(self) -> None:
-        """Figure 2, leaders: N > commitIndex, a majority of matchIndex >= N, log[N].term == currentTerm.
+        """Figure 2, leaders: N > commitIndex, a majority of matchIndex >= N, log[N].term ==
+        currentTerm.
 
-        Terms never decrease along a log, so only the highest N of a majority needs checking. In joint consensus, an
-        entry needs
+        Terms never decrease along a log, so only the highest N of a majority needs checking. In
+        joint consensus, an entry needs
         majorities of both configurations (6). The leader's own log counts if it is a voter.
         """
         index = min(self._stored_by_majority(group) for group in self._deciding_groups())
@@ -169,11 +191,16 @@ class Replication(Server):
         return servers // 2 + 1
 
     def _may_commit(self, index: int) -> bool:
-        """Only entries of the leader's own term are committed by counting replicas (5.4.2, Figure 8)."""
+        """Only entries of the leader's own term are committed by counting replicas (5.4.2, Figure
+        8).
+        """
         return self.log.term_at(index) == self.term
 
     def _apply(self) -> None:
-        """Figure 2, all servers: while commitIndex > lastApplied, apply the next entry. The leader responds (5.3)."""
+        """Figure 2, all servers: while commitIndex > lastApplied, apply the next entry.
+
+        The leader responds (5.3).
+        """
         if self.applied == self.commit:
             return
         while self.applied < self.commit:

@@ -1,4 +1,6 @@
-"""A server's state (Figure 2), how it is persisted and recorded, and the interfaces between its concerns."""
+"""A server's state (Figure 2), how it is persisted and recorded, and the interfaces between its
+concerns.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,8 @@ from reference_impls.workloads.kv_store import Command, KvStore
 
 MILLISECOND = 1_000_000
 ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)
-"""The range from which each election timeout is drawn (5.2). These are the paper's numbers (9.3)."""
+"""The range from which each election timeout is drawn (5.2). These are the paper's numbers
+(9.3)."""
 HEARTBEAT = 50 * MILLISECOND
 """The heartbeat interval, well below the election timeout (5.2, 5.6)."""
 
@@ -29,8 +32,9 @@ LEARNER = "learner"
 class Server(ABC):
     """A server's state and its recording.
 
-    A handler first changes the state, then calls `_record` to persist and record the change, and only then sends what
-    depends on it. It therefore never promises what a crash could undo, and never records a partial state.
+    A handler first changes the state, then calls `_record` to persist and record the change, and
+    only then sends what depends on it. It therefore never promises what a crash could undo, and
+    never records a partial state.
 
     Parameters
     ----------
@@ -70,8 +74,8 @@ class Server(ABC):
         self.leader = ""
         self.quiet = False
         self.store = KvStore()
-        # The configurations in the log, each with its index. The first is the snapshot's or the initial one.
-        # `configuration` is the one in use.
+        # The configurations in the log, each with its index. The first is the snapshot's or the
+        # initial one. `configuration` is the one in use.
         self.configurations: list[tuple[int, Configuration]] = [(0, Configuration(tuple(members)))]
         self.used = 0
         self.configuration = self.configurations[0][1]
@@ -82,12 +86,13 @@ class Server(ABC):
         self.match: dict[str, int] = {}
         self.waiting: set[str] = set()
         self.asked: set[tuple[str, int]] = set()
-        # Membership changes and transfers: the requested voters and learners, and the requested leader
+        # Membership changes and transfers: the requested voters and learners, and the requested
+        # leader
         self.goal: tuple[tuple[str, ...], tuple[str, ...]] | None = None
         self.transfer = ""
         self.handed_over = False
-        # Heartbeat rounds: the latest one, when each started, the latest that each follower and a majority have
-        #     acknowledged, and the reads that wait for one
+        # Heartbeat rounds: the latest one, when each started, the latest that each follower and a
+        #     majority have acknowledged, and the reads that wait for one
         self.round = 0
         self.begun: dict[int, int] = {}
         self.acknowledged: dict[str, int] = {}
@@ -127,7 +132,10 @@ class Server(ABC):
         """Starts replicating after winning an election."""
 
     def _begin_to_lead(self) -> None:
-        """Figure 2: reinitializes the leader's volatile state after an election. Each concern adds its own."""
+        """Figure 2: reinitializes the leader's volatile state after an election.
+
+        Each concern adds its own.
+        """
         self.next = dict.fromkeys(self.others, self.log.last_index + 1)
         self.match = dict.fromkeys(self.others, 0)
         self.waiting = set()
@@ -200,9 +208,11 @@ class Server(ABC):
     # Recording
 
     def _record(self, name: str = "") -> None:
-        """Persists the changes to the persistent state, and records all changes since the last call.
+        """Persists the changes to the persistent state, and records all changes since the last
+        call.
 
-        Role, term and vote are recorded together, because any one of them alone would be a partial state.
+        Role, term and vote are recorded together, because any one of them alone would be a partial
+        state.
         """
         if self._changed_from or self.commit != self._recorded_commit:
             self._use_configuration()
@@ -237,7 +247,10 @@ class Server(ABC):
 
     def _configuration_fields(self) -> dict[str, Any]:
         self._recorded_configuration = self.configuration
-        return {"raft.voters": self.configuration.voters, "raft.voters_outgoing": self.configuration.outgoing}
+        return {
+            "raft.voters": self.configuration.voters,
+            "raft.voters_outgoing": self.configuration.outgoing,
+        }
 
     def _record_log(self, fields: dict[str, Any], cells: dict[str, Any]) -> None:
         """Persists a snapshot and the log after it atomically."""
@@ -256,10 +269,13 @@ class Server(ABC):
             fields["raft.last_term"] = self.log.last_term
             if self.configurations[-1][0] >= changed:
                 fields["raft.entry_configurations"] = [
-                    entry.command.recorded if isinstance(entry.command, Configuration) else "" for entry in entries
+                    entry.command.recorded if isinstance(entry.command, Configuration) else ""
+                    for entry in entries
                 ]
         if snapshot:
-            self._effects.append(Persist({**cells, "snapshot": snapshot}, 1, self.log.since(self.log.base + 1)))
+            self._effects.append(
+                Persist({**cells, "snapshot": snapshot}, 1, self.log.since(self.log.base + 1))
+            )
         else:
             self._effects.append(Persist(cells, changed - self.log.base, self.log.since(changed)))
         self._taken = None

@@ -12,21 +12,33 @@ class Snapshots(Server):
     """The part of a server that takes, sends and installs snapshots."""
 
     def _compact(self) -> None:
-        """7: each server independently snapshots its committed entries, and discards the log up to there."""
+        """7: each server independently snapshots its committed entries, and discards the log up to
+        there.
+        """
         if not self.compaction or self.applied - self.log.base < self.compaction:
             return
         index = self.applied
         configuration = next(known for known in reversed(self.configurations) if known[0] <= index)
         values, sessions = self.store.state()
-        self._keep(Snapshot(index, self.log.term_at(index), configuration, values, sessions, self.store.digest))
+        self._keep(
+            Snapshot(
+                index, self.log.term_at(index), configuration, values, sessions, self.store.digest
+            )
+        )
         self._record("raft.take_snapshot")
 
     def _keep(self, snapshot: Snapshot) -> None:
-        """Replaces the log and the configurations up to the snapshot's last entry with the snapshot."""
+        """Replaces the log and the configurations up to the snapshot's last entry with the
+        snapshot.
+        """
         self.snapshot = self._taken = snapshot
         if not self.log.compact(snapshot.last_index, snapshot.last_term):
             self._changed_from = snapshot.last_index + 1
-        later = [known for known in self.configurations if snapshot.last_index < known[0] <= self.log.last_index]
+        later = [
+            known
+            for known in self.configurations
+            if snapshot.last_index < known[0] <= self.log.last_index
+        ]
         self.configurations = [snapshot.configuration, *later]
 
     def _send_snapshot(self, other: str) -> None:
@@ -47,11 +59,16 @@ class Snapshots(Server):
         self._send(sender, InstallSnapshotResponse(self.term, snapshot.last_index, message.round))
 
     def _is_newer(self, snapshot: Snapshot) -> bool:
-        """Whether the snapshot goes beyond this server's commit index. A stale one contains nothing new."""
+        """Whether the snapshot goes beyond this server's commit index.
+
+        A stale one contains nothing new.
+        """
         return snapshot.last_index > self.commit
 
     def _install(self, snapshot: Snapshot) -> None:
-        """5 to 8: save the snapshot, retain or discard the log after it, and load its state and configuration."""
+        """5 to 8: save the snapshot, retain or discard the log after it, and load its state and
+        configuration.
+        """
         self._keep(snapshot)
         self._load(snapshot)
 

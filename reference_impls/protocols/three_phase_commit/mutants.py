@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from reference_impls.protocols.commit_site import ABORT, COMMIT
-from reference_impls.protocols.three_phase_commit.node import UNCERTAIN, ThreePhaseCommitNode, Transaction
+from reference_impls.protocols.three_phase_commit.node import (
+    UNCERTAIN,
+    ThreePhaseCommitNode,
+    Transaction,
+)
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.plan import Bug, by_name
@@ -29,7 +33,9 @@ class SkipPreCommit(ThreePhaseCommitNode):
 
 
 class UncertainCommit(ThreePhaseCommitNode):
-    """An elected coordinator that finds everybody uncertain commits, since all that it can reach voted yes."""
+    """An elected coordinator that finds everybody uncertain commits, since all that it can reach
+    voted yes.
+    """
 
     def _all_uncertain(self, t: Transaction) -> None:
         self._decide(t, COMMIT, "termination: all have voted yes")
@@ -46,7 +52,8 @@ class RecoverAlone(ThreePhaseCommitNode):
 
 
 PRE_COMMITS = Ambush("commit.pre_commit", chance=0.15, down_ns=400 * MILLISECOND, times=20)
-"""Sites crash right after becoming committable, so coordinators crash before they have told everybody."""
+"""Sites crash right after becoming committable, so coordinators crash before they have told
+everybody."""
 BEGINNINGS = Ambush("commit.begin", chance=0.2, down_ns=400 * MILLISECOND, times=20)
 """Coordinators crash right after they start asking for votes."""
 VOTES = Ambush("commit.vote_request", chance=0.1, down_ns=300 * MILLISECOND, times=20)
@@ -65,7 +72,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "skip-pre-commit",
-            "an elected coordinator sends pre-commits to the uncertain processes before it commits (TR4)",
+            "an elected coordinator sends pre-commits to the uncertain processes before it "
+            "commits (TR4)",
             "atomic-commit.pre-commit",
         ),
         SkipPreCommit,
@@ -85,7 +93,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "recover-alone",
-            "a process that failed while uncertain asks the others, so that all reach the same decision (AC1)",
+            "a process that failed while uncertain asks the others, so that all reach the same "
+            "decision (AC1)",
             "atomic-commit.agreement",
         ),
         RecoverAlone,

@@ -1,4 +1,7 @@
-"""A site of three-phase commit as a pure state machine. TR1 to TR4 are the termination rules of the book's 7.5."""
+"""A site of three-phase commit as a pure state machine.
+
+TR1 to TR4 are the termination rules of the book's 7.5.
+"""
 
 from __future__ import annotations
 
@@ -46,11 +49,14 @@ class Transaction:
 
     Attributes
     ----------
-    up: the participants that this site does not know to have failed, in the order in which they become coordinator.
+    up: the participants that this site does not know to have failed, in the order in which they
+        become coordinator.
     recovering: whether this site has crashed since it voted.
-    phase: what it waits for as the coordinator: votes, acks or states. It is empty if it is not coordinating.
+    phase: what it waits for as the coordinator: votes, acks or states. It is empty if it is not
+        coordinating.
     awaited: on the coordinator, the sites that have not responded yet.
-    states: on an elected coordinator, the reported states. After a total failure, the states in the others' logs.
+    states: on an elected coordinator, the reported states. After a total failure, the states in the
+        others' logs.
     unsent: the messages of the current round that have yet to be sent.
     """
 
@@ -135,7 +141,10 @@ class ThreePhaseCommitNode(Site):
     # Rounds: the coordinator sends a message to several sites and waits for their responses
 
     def _round(self, t: Transaction, phase: str, messages: Sequence[tuple[str, Message]]) -> None:
-        """Starts a round. It replaces unsent messages, so a site that was not asked yet gets the decision instead."""
+        """Starts a round.
+
+        It replaces unsent messages, so a site that was not asked yet gets the decision instead.
+        """
         t.phase = phase
         t.awaited = {site for site, _ in messages}
         t.unsent = list(messages)
@@ -155,7 +164,9 @@ class ThreePhaseCommitNode(Site):
         """The coordinator's timeout actions. A site that has not responded has failed."""
         t.up = [site for site in t.up if site not in t.awaited]
         if t.phase == "votes":
-            self._decide(t, ABORT, f"no vote from {', '.join(s for s in t.participants if s in t.awaited)}")
+            self._decide(
+                t, ABORT, f"no vote from {', '.join(s for s in t.participants if s in t.awaited)}"
+            )
         else:
             t.awaited = set()
             self._on_round_complete(t)
@@ -178,7 +189,9 @@ class ThreePhaseCommitNode(Site):
     # The first phase is the same as in two-phase commit
 
     def _on_request(self, client: str, message: Request) -> None:
-        """The coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
+        """The coordinator sends VOTE-REQ to all participants, and casts its own vote
+        immediately.
+        """
         if message.txn in self.transactions:
             return  # a duplicate request
         participants = self.sites(message.keys)
@@ -189,7 +202,14 @@ class ThreePhaseCommitNode(Site):
         if conflict:
             t.state = ABORTED
             self._write(Record(ABORT, t.txn))
-            self._note(t.txn, "commit.begin", participants=participants, vote=NO, decision=ABORT, reason=conflict)
+            self._note(
+                t.txn,
+                "commit.begin",
+                participants=participants,
+                vote=NO,
+                decision=ABORT,
+                reason=conflict,
+            )
             self._answer(client, t.txn, ABORT)
             return
         self.locks.take(keys, t.txn)
@@ -207,10 +227,13 @@ class ThreePhaseCommitNode(Site):
         """Votes yes, or votes no and aborts."""
         t = self.transactions.get(message.txn)
         if t is not None:
-            if t.state == ABORTED:  # another site told it or asked it before the coordinator's request arrived
+            # another site told it or asked it before the coordinator's request arrived
+            if t.state == ABORTED:
                 self._send(sender, Vote(t.txn, NO))
             return
-        t = self.transactions[message.txn] = Transaction(message.txn, sender, message.participants, message.keys)
+        t = self.transactions[message.txn] = Transaction(
+            message.txn, sender, message.participants, message.keys
+        )
         conflict = self.locks.conflict(t.keys)
         if conflict:
             self._adopt(t, ABORT, vote=NO, reason=conflict)
@@ -245,7 +268,10 @@ class ThreePhaseCommitNode(Site):
         self._note(t.txn, name, committable=True)
 
     def _on_pre_commit(self, sender: str, message: PreCommit) -> None:
-        """Becomes committable. A recovering process does not, because others may rely on its state."""
+        """Becomes committable.
+
+        A recovering process does not, because others may rely on its state.
+        """
         t = self.transactions.get(message.txn)
         if t is None or t.decided or t.recovering:
             return
@@ -260,7 +286,10 @@ class ThreePhaseCommitNode(Site):
     # The third phase
 
     def _decide(self, t: Transaction, decision: str, reason: str = "") -> None:
-        """The coordinator decides and tells all that do not know. Messages are never lost, so there are no acks."""
+        """The coordinator decides and tells all that do not know.
+
+        Messages are never lost, so there are no acks.
+        """
         self._write(Record(decision, t.txn))
         t.state = DECIDED[decision]
         self._note(t.txn, "commit.decide", decision=decision, reason=reason)
@@ -289,18 +318,24 @@ class ThreePhaseCommitNode(Site):
         return self.transactions.setdefault(txn, Transaction(txn, "", participants))
 
     def _abort_before_voting(self, txn: str, participants: tuple[str, ...] = ()) -> Transaction:
-        """A process that has not voted may abort, because nobody can be committable without its vote."""
+        """A process that has not voted may abort, because nobody can be committable without its
+        vote.
+        """
         t = self._get_or_create(txn, participants)
         self._adopt(t, ABORT, reason="asked about it before it has voted")
         return t
 
-    # Termination protocol: the operational processes elect a new coordinator, which decides from their states
+    # Termination protocol: the operational processes elect a new coordinator, which decides from
+    # their states
 
     def _await_coordinator(self, t: Transaction) -> None:
         self._start_timer("wait", t.txn, t.coordinator_timeout_ns)
 
     def _on_coordinator_silent(self, t: Transaction) -> None:
-        """A participant's timeout action. The coordinator has failed, and the next site in the order replaces it."""
+        """A participant's timeout action.
+
+        The coordinator has failed, and the next site in the order replaces it.
+        """
         t.up = [site for site in t.up if site != t.coordinator]
         t.coordinator = t.up[0]
         self._note(t.txn, "commit.terminate")
@@ -311,14 +346,19 @@ class ThreePhaseCommitNode(Site):
             self._await_coordinator(t)
 
     def _on_elected(self, sender: str, message: Elected) -> None:
-        t = self.transactions.get(message.txn) or self._abort_before_voting(message.txn, message.participants)
+        t = self.transactions.get(message.txn) or self._abort_before_voting(
+            message.txn, message.participants
+        )
         if t.decided:
             self._send(sender, Decision(t.txn, COMMIT if t.state == COMMITTED else ABORT))
         elif not t.recovering and not t.phase:
             self._take_over(t)
 
     def _take_over(self, t: Transaction) -> None:
-        """The new coordinator asks for states. All sites before it have failed, or it would not have been elected."""
+        """The new coordinator asks for states.
+
+        All sites before it have failed, or it would not have been elected.
+        """
         t.coordinator = self.name
         t.up = t.up[t.up.index(self.name) :]
         t.states = {self.name: t.state}
@@ -355,14 +395,21 @@ class ThreePhaseCommitNode(Site):
         elif COMMITTABLE not in states.values():  # TR3
             self._all_uncertain(t)
         else:  # TR4
-            self._some_committable(t, [site for site in self.others(states) if states[site] == UNCERTAIN])
+            self._some_committable(
+                t, [site for site in self.others(states) if states[site] == UNCERTAIN]
+            )
 
     def _all_uncertain(self, t: Transaction) -> None:
-        """TR3: abort. Nobody has committed, since that requires all operational processes to be committable."""
+        """TR3: abort.
+
+        Nobody has committed, since that requires all operational processes to be committable.
+        """
         self._decide(t, ABORT, "termination: all are uncertain")
 
     def _some_committable(self, t: Transaction, uncertain: Sequence[str]) -> None:
-        """TR4: send PRE-COMMIT to the uncertain sites before committing, because this coordinator may fail too."""
+        """TR4: send PRE-COMMIT to the uncertain sites before committing, because this coordinator
+        may fail too.
+        """
         self._pre_commit(t, uncertain)
 
     # Recovery
@@ -372,14 +419,18 @@ class ThreePhaseCommitNode(Site):
         for record in self.log:
             txn = record.txn
             if record.kind in ("start", YES):
-                self.transactions[txn] = Transaction(txn, record.coordinator, record.participants, record.keys)
+                self.transactions[txn] = Transaction(
+                    txn, record.coordinator, record.participants, record.keys
+                )
             elif record.kind == "pre-commit":
                 self.transactions[txn].state = COMMITTABLE
             else:
                 self._get_or_create(txn).state = DECIDED[record.kind]
 
     def _recover(self, t: Transaction) -> None:
-        """Asks the others, including the former coordinator, because they may have decided without this site."""
+        """Asks the others, including the former coordinator, because they may have decided without
+        this site.
+        """
         t.recovering = True
         self.locks.take(t.keys, t.txn)
         self._note(t.txn, "commit.terminate")
@@ -406,9 +457,11 @@ class ThreePhaseCommitNode(Site):
             self._after_total_failure(t)
 
     def _after_total_failure(self, t: Transaction) -> None:
-        """Decides once all participants have crashed and recovered, which includes the last one to fail.
+        """Decides once all participants have crashed and recovered, which includes the last one to
+        fail.
 
-        Their states can now change only to a decision, so all sites that decide here decide the same.
+        Their states can now change only to a decision, so all sites that decide here decide the
+        same.
         """
         if set(self.others(t.participants)) <= set(t.states):
             committable = COMMITTABLE in (t.state, *t.states.values())

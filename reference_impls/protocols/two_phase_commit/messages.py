@@ -1,4 +1,6 @@
-"""The messages of two-phase commit that three-phase commit does not have; the others are in `commit_site`."""
+"""The messages of two-phase commit that three-phase commit does not have; the others are in
+`commit_site`.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,10 @@ class DecisionRequest(About):
 
 @dataclass(frozen=True, slots=True)
 class DecisionResponse(About):
-    """The response of a site that knows the decision. An uncertain site cannot help and stays silent."""
+    """The response of a site that knows the decision.
+
+    An uncertain site cannot help and stays silent.
+    """
 
     EVENT = "commit.decision_response"
     decision: str

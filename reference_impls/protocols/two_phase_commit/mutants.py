@@ -18,7 +18,10 @@ class CommitOnTimeout(TwoPhaseCommitNode):
 
 
 class ChangeVote(TwoPhaseCommitNode):
-    """Votes afresh each time it is asked. The second time, it conflicts with the transaction's own locks."""
+    """Votes afresh each time it is asked.
+
+    The second time, it conflicts with the transaction's own locks.
+    """
 
     def _vote_again(self, t: Transaction) -> None:
         if t.decision:
@@ -74,7 +77,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "commit-on-timeout",
-            "commit is decided only if all have voted yes (AC3), and the coordinator aborts if a vote is missing (7.4)",
+            "commit is decided only if all have voted yes (AC3), and the coordinator aborts if a "
+            "vote is missing (7.4)",
             "atomic-commit.validity",
         ),
         CommitOnTimeout,
@@ -88,8 +92,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "forget-decision",
-            "the commit record is in the log before the first COMMIT is sent (7.4), so that no decision is "
-            "reversed (AC2)",
+            "the commit record is in the log before the first COMMIT is sent (7.4), "
+            "so that no decision is reversed (AC2)",
             "atomic-commit.irrevocable",
         ),
         ForgetDecision,
@@ -99,7 +103,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "forget-vote",
-            "the yes record is in the log before the vote is sent (7.4), so that the process eventually decides (AC5)",
+            "the yes record is in the log before the vote is sent (7.4), "
+            "so that the process eventually decides (AC5)",
             "atomic-commit.termination",
         ),
         ForgetVote,
@@ -109,7 +114,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "heuristic-abort",
-            "an uncertain process may not decide by itself (7.4), so that all reach the same decision (AC1)",
+            "an uncertain process may not decide by itself (7.4), so that all reach the same "
+            "decision (AC1)",
             "atomic-commit.agreement",
         ),
         HeuristicAbort,
@@ -118,7 +124,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "wait-for-coordinator",
-            "an uncertain process asks the others when it times out (7.4), so that all eventually decide (AC5)",
+            "an uncertain process asks the others when it times out (7.4), "
+            "so that all eventually decide (AC5)",
             "atomic-commit.termination",
         ),
         WaitForCoordinator,

@@ -1,4 +1,7 @@
-"""A site of two-phase commit as a pure state machine. Numbers are sections of Bernstein, Hadzilacos & Goodman."""
+"""A site of two-phase commit as a pure state machine.
+
+Numbers are sections of Bernstein, Hadzilacos & Goodman.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,11 @@ from reference_impls.protocols.commit_site import (
     Vote,
     VoteRequest,
 )
-from reference_impls.protocols.two_phase_commit.messages import Ack, DecisionRequest, DecisionResponse
+from reference_impls.protocols.two_phase_commit.messages import (
+    Ack,
+    DecisionRequest,
+    DecisionResponse,
+)
 from reference_impls.runtime.effects import Effect, Note
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.transactions import Request
@@ -28,12 +35,15 @@ VOTE_TIMEOUT = 60 * MILLISECOND
 ASKS = 3
 """How many times it asks for them before it aborts."""
 DECISION_TIMEOUT = 100 * MILLISECOND
-"""How long a participant waits for the decision before it asks the others, and before it asks them again."""
+"""How long a participant waits for the decision before it asks the others, and before it asks them
+again."""
 
 
 @dataclass
 class Transaction:
-    """What a site knows about a transaction. The site is uncertain from its yes vote until it decides (7.4).
+    """What a site knows about a transaction.
+
+    The site is uncertain from its yes vote until it decides (7.4).
 
     Attributes
     ----------
@@ -41,7 +51,8 @@ class Transaction:
     vote: this site's vote, or empty if it has not been asked.
     decision: the decision, or empty if it is not known yet.
     wanted: on the coordinator, all keys of the transaction.
-    votes, asked: on the coordinator, the votes that have arrived and how many times it has asked for them.
+    votes, asked: on the coordinator, the votes that have arrived and how many times it has asked
+        for them.
     acknowledged: on the coordinator, the sites that have acknowledged the decision.
     """
 
@@ -87,7 +98,9 @@ class TwoPhaseCommitNode(Site):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The timeout actions (7.4) of a coordinator that awaits votes, or a participant that awaits the decision."""
+        """The timeout actions (7.4) of a coordinator that awaits votes, or a participant that
+        awaits the decision.
+        """
         self._effects = []
         what, _, txn = name.partition(" ")
         t = self.transactions[txn]
@@ -102,19 +115,30 @@ class TwoPhaseCommitNode(Site):
     # The coordinator
 
     def _on_request(self, client: str, message: Request) -> None:
-        """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
+        """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote
+        immediately.
+        """
         if message.txn in self.transactions:
             return  # a duplicate request
         participants = self.sites(message.keys)
         keys = self.share(message.keys, self.name)
-        t = Transaction(message.txn, self.name, participants, keys, client=client, wanted=message.keys)
+        t = Transaction(
+            message.txn, self.name, participants, keys, client=client, wanted=message.keys
+        )
         self.transactions[t.txn] = t
         conflict = self.locks.conflict(keys)
         if conflict:
             t.vote = NO
             t.decision = ABORT
             self._write(Record(ABORT, t.txn))
-            self._note(t.txn, "commit.begin", participants=participants, vote=NO, decision=ABORT, reason=conflict)
+            self._note(
+                t.txn,
+                "commit.begin",
+                participants=participants,
+                vote=NO,
+                decision=ABORT,
+                reason=conflict,
+            )
             self._answer(client, t.txn, ABORT)
             return
         t.vote = t.votes[self.name] = YES
@@ -140,7 +164,10 @@ class TwoPhaseCommitNode(Site):
         self._count_votes(t)
 
     def _count_votes(self, t: Transaction) -> None:
-        """Step 3: COMMIT if all have voted yes, including the coordinator. ABORT as soon as one has voted no."""
+        """Step 3: COMMIT if all have voted yes, including the coordinator.
+
+        ABORT as soon as one has voted no.
+        """
         if NO in t.votes.values():
             self._decide(t, ABORT)
         elif len(t.votes) == len(t.participants):
@@ -159,7 +186,10 @@ class TwoPhaseCommitNode(Site):
             self._decide(t, ABORT, f"no vote from {', '.join(silent)}")
 
     def _decide(self, t: Transaction, decision: str, reason: str = "") -> None:
-        """Decides. The commit record is the commit point, and is logged before the first COMMIT is sent (7.4)."""
+        """Decides.
+
+        The commit record is the commit point, and is logged before the first COMMIT is sent (7.4).
+        """
         t.decision = decision
         self._log_decision(t)
         self._note(t.txn, "commit.decide", decision=decision, reason=reason)
@@ -194,7 +224,10 @@ class TwoPhaseCommitNode(Site):
     # The participant
 
     def _on_vote_request(self, sender: str, message: VoteRequest) -> None:
-        """Step 2: yes, or no and abort. The yes record is in the log before the vote is sent (7.4)."""
+        """Step 2: yes, or no and abort.
+
+        The yes record is in the log before the vote is sent (7.4).
+        """
         t = self.transactions.get(message.txn)
         if t is None:
             t = Transaction(message.txn, sender, message.participants, message.keys)
@@ -217,7 +250,10 @@ class TwoPhaseCommitNode(Site):
         self._start_timer("decision", t.txn, DECISION_TIMEOUT)
 
     def _vote_again(self, t: Transaction) -> None:
-        """Keeps its earlier vote. If it aborted without voting because another site asked, it votes no."""
+        """Keeps its earlier vote.
+
+        If it aborted without voting because another site asked, it votes no.
+        """
         if not t.vote:
             t.vote = NO
             self._note(t.txn, vote=NO, reason="it has aborted")
@@ -226,7 +262,10 @@ class TwoPhaseCommitNode(Site):
         self._write(Record(YES, t.txn, t.coordinator, t.participants, t.keys))
 
     def _on_decision(self, sender: str, message: Decision) -> None:
-        """Step 4: adopts the decision and acknowledges it. The site may never have been asked for its vote."""
+        """Step 4: adopts the decision and acknowledges it.
+
+        The site may never have been asked for its vote.
+        """
         t = self.transactions.get(message.txn) or self._get_or_create(message.txn, sender)
         if not t.decision:
             self._adopt(t, message.decision)
@@ -246,7 +285,10 @@ class TwoPhaseCommitNode(Site):
     # Cooperative termination (7.4)
 
     def _terminate(self, t: Transaction, name: str) -> None:
-        """An uncertain process may not decide alone. It asks everybody, and blocks until one of them knows."""
+        """An uncertain process may not decide alone.
+
+        It asks everybody, and blocks until one of them knows.
+        """
         t.asked += 1
         if name:
             self._note(t.txn, name)
@@ -255,7 +297,10 @@ class TwoPhaseCommitNode(Site):
         self._start_timer("decision", t.txn, DECISION_TIMEOUT)
 
     def _on_decision_request(self, sender: str, message: DecisionRequest) -> None:
-        """Responds with the decision, after aborting if it has not voted. An uncertain site stays silent."""
+        """Responds with the decision, after aborting if it has not voted.
+
+        An uncertain site stays silent.
+        """
         t = self.transactions.get(message.txn)
         if t is None:
             t = self._get_or_create(message.txn, "")
@@ -271,7 +316,9 @@ class TwoPhaseCommitNode(Site):
     # Recovery (7.4)
 
     def _read_log(self) -> set[str]:
-        """Rebuilds each transaction's state from the log, and returns the transactions that have an end record."""
+        """Rebuilds each transaction's state from the log, and returns the transactions that have an
+        end record.
+        """
         ended = set()
         for record in self.log:
             txn = record.txn
@@ -288,7 +335,10 @@ class TwoPhaseCommitNode(Site):
         return ended
 
     def _recover(self, t: Transaction) -> None:
-        """An undecided coordinator aborts, and a decided one resends its decision. An uncertain participant asks."""
+        """An undecided coordinator aborts, and a decided one resends its decision.
+
+        An uncertain participant asks.
+        """
         if t.coordinator == self.name:
             if t.decision:
                 self._announce(t)

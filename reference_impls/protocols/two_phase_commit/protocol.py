@@ -11,8 +11,13 @@ from reference_impls.workloads.transactions import TransactionWorkload
 
 DESIGN = Design(
     name="two-phase-commit",
-    summary="Two-phase commit of distributed transactions, with recovery and cooperative termination",
-    reference="Bernstein, Hadzilacos & Goodman, Concurrency Control and Recovery in Database Systems, 1987, 7.4",
+    summary=(
+        "Two-phase commit of distributed transactions, with recovery and cooperative termination"
+    ),
+    reference=(
+        "Bernstein, Hadzilacos & Goodman, Concurrency Control and Recovery in Database Systems, "
+        "1987, 7.4"
+    ),
     domain="commit",
     claims=("clock.*", "channel.delivery", *CLAIMS),
     node=TwoPhaseCommitNode,

@@ -1,4 +1,6 @@
-"""Runs the transactions of clients: reads from the shards, buffers writes, and commits them in two phases."""
+"""Runs the transactions of clients: reads from the shards, buffers writes, and commits them in two
+phases.
+"""
 
 from __future__ import annotations
 
@@ -26,14 +28,18 @@ from reference_impls.workloads.store_messages import Response
 
 RETRY = 60 * MILLISECOND
 TRIES = 5
-"""A transaction aborts after a call was sent this many times without a response. Outcomes are resent forever."""
+"""A transaction aborts after a call was sent this many times without a response. Outcomes are
+resent forever."""
 
 Procedure = Generator[dict[str, Call], list[Any], Any]
 """Yields calls by destination node, and is resumed with their results once all have arrived."""
 
 
 class Decision(NamedTuple):
-    """How a transaction ends. It is an abort until a commit replaces it, so a crash leaves nothing undecided."""
+    """How a transaction ends.
+
+    It is an abort until a commit replaces it, so a crash leaves nothing undecided.
+    """
 
     client: str
     response: Response
@@ -57,7 +63,10 @@ class Round:
 
 
 class Coordinator:
-    """Coordinates the transactions that clients sent to one node. Each timer is named after its transaction."""
+    """Coordinates the transactions that clients sent to one node.
+
+    Each timer is named after its transaction.
+    """
 
     def __init__(self, members: Sequence[str], disk: Disk, effects: list[Effect]) -> None:
         self.members = members
@@ -78,14 +87,20 @@ class Coordinator:
         if txn not in self.decisions:
             steps = json.loads(command.value or "[]")
             shards = self._shards(key for _, keys, _ in steps for key in _span(keys).keys)
-            self.disk.put("decisions", txn, Decision(command.client, Response(command.number, None, "fail"), shards))
+            self.disk.put(
+                "decisions",
+                txn,
+                Decision(command.client, Response(command.number, None, "fail"), shards),
+            )
             self.disk.put("unfinished", txn, True)
             self._run(txn, self._transaction(txn, steps))
         elif txn not in self.rounds or self.rounds[txn].decided:
             self.effects.append(Reply(command.client, self.decisions[txn].response))
 
     def on_answer(self, sender: str, answer: Answer | Refusal) -> None:
-        """Resumes the transaction once all calls of the round have returned, and aborts it if one is refused."""
+        """Resumes the transaction once all calls of the round have returned, and aborts it if one
+        is refused.
+        """
         txn = answer.call.txn
         current = self.rounds.get(txn)
         if current is None or current.calls.get(sender) != answer.call:
@@ -120,7 +135,9 @@ class Coordinator:
             step[2] = rows.get(key) if f == "r" else [[k, rows[k]] for k in span.keys if k in rows]
         if writes:
             yield {
-                shard: Prepare(txn, start, tuple(row for row in writes.items() if self._shard(row[0]) == shard))
+                shard: Prepare(
+                    txn, start, tuple(row for row in writes.items() if self._shard(row[0]) == shard)
+                )
                 for shard in self._shards(writes)
             }
         (commit,) = yield {self.oracle: Certify(txn, start, tuple(reads), tuple(writes.items()))}
@@ -134,7 +151,10 @@ class Coordinator:
         return start
 
     def _finish(self, txn: str) -> Procedure:
-        """Announces the outcome. The client need not wait for the shards, whose locks block stale reads."""
+        """Announces the outcome.
+
+        The client need not wait for the shards, whose locks block stale reads.
+        """
         decision = self.decisions[txn]
         self.effects.append(Reply(decision.client, decision.response))
         yield dict.fromkeys(decision.shards, Finish(txn, decision.commit))
@@ -143,7 +163,9 @@ class Coordinator:
     def _run(self, txn: str, procedure: Procedure, results: list[Any] | None = None) -> None:
         """Starts or resumes a procedure, up to its next round."""
         try:
-            self.rounds[txn] = Round(procedure, next(procedure) if results is None else procedure.send(results))
+            self.rounds[txn] = Round(
+                procedure, next(procedure) if results is None else procedure.send(results)
+            )
         except StopIteration:
             del self.rounds[txn]
             self.effects.append(CancelTimer(txn))
@@ -152,7 +174,10 @@ class Coordinator:
 
     def _call(self, txn: str) -> None:
         self.rounds[txn].tries += 1
-        self.effects += [*(Send(node, call) for node, call in self.rounds[txn].calls.items()), SetTimer(txn, RETRY)]
+        self.effects += [
+            *(Send(node, call) for node, call in self.rounds[txn].calls.items()),
+            SetTimer(txn, RETRY),
+        ]
 
     def _shard(self, key: int) -> str:
         return self.members[key % len(self.members)]

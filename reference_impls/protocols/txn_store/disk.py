@@ -9,7 +9,10 @@ from reference_impls.runtime.process import Stable
 
 
 class Disk:
-    """Tables of immutable rows, kept as a redo log. A change is stable before any later effect of its step."""
+    """Tables of immutable rows, kept as a redo log.
+
+    A change is stable before any later effect of its step.
+    """
 
     def __init__(self, stable: Stable, effects: list[Effect]) -> None:
         self.effects = effects

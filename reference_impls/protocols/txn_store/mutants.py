@@ -31,7 +31,12 @@ class ReadUncommitted(LockingShard):
     """Treats a prepared write as committed, although another shard may refuse its transaction."""
 
     def _read(self, call: Read) -> Outcome:
-        prepared = [row for other in self._conflicts(call) for row in other.writes if row[0] in call.span.keys]
+        prepared = [
+            row
+            for other in self._conflicts(call)
+            for row in other.writes
+            if row[0] in call.span.keys
+        ]
         self._lock(call, reads=(call.span,))
         return Answer(call, (*self._rows(call.span), *prepared))
 
@@ -44,10 +49,14 @@ class FracturedRead(SnapshotShard):
 
 
 class StaleSnapshot(Coordinator):
-    """Saves a call to the oracle by starting at the previous transaction's commit timestamp, if it has one."""
+    """Saves a call to the oracle by starting at the previous transaction's commit timestamp, if it
+    has one.
+    """
 
     def _begin(self, txn: str) -> Procedure:
-        before = next((decision for other, decision in reversed(self.decisions.items()) if other != txn), None)
+        before = next(
+            (decision for other, decision in reversed(self.decisions.items()) if other != txn), None
+        )
         return before.commit if before and before.commit else (yield from super()._begin(txn))
 
 
@@ -55,10 +64,16 @@ class Phantom(LockingShard):
     """A scan locks the rows that it finds, but not the gaps between them."""
 
     def _protected(self, span: Span) -> tuple[Span, ...]:
-        return (span,) if span.low == span.high else tuple(Span(key, key) for key, _ in self._rows(span))
+        return (
+            (span,)
+            if span.low == span.high
+            else tuple(Span(key, key) for key, _ in self._rows(span))
+        )
 
 
-def _bug(name: str, variant: type, control: str, level: str, breaks: str, faults: tuple[str, ...] = ()) -> Bug:
+def _bug(
+    name: str, variant: type, control: str, level: str, breaks: str, faults: tuple[str, ...] = ()
+) -> Bug:
     mutant = Mutant(name, breaks, f"isolation.{level}")
     return Bug(mutant, partial(StoreNode, variant=variant), faults, settings={"control": control})
 

@@ -8,7 +8,15 @@ from typing import Any
 
 from reference_impls.protocols.txn_store.coordinator import Coordinator
 from reference_impls.protocols.txn_store.disk import Disk
-from reference_impls.protocols.txn_store.messages import Answer, Begin, Certify, Finish, Prepare, Read, Refusal
+from reference_impls.protocols.txn_store.messages import (
+    Answer,
+    Begin,
+    Certify,
+    Finish,
+    Prepare,
+    Read,
+    Refusal,
+)
 from reference_impls.protocols.txn_store.oracle import Certifier, Oracle
 from reference_impls.protocols.txn_store.shard import LockingShard, Shard, SnapshotShard
 from reference_impls.runtime.effects import Effect, Note, Send
@@ -24,20 +32,32 @@ CONTROLS: Mapping[str, tuple[type[Shard], type[Oracle]]] = {
 
 
 class StoreNode:
-    """One incarnation. `control` is a key of `CONTROLS`, and `variant` is a subclass that replaces one part."""
+    """One incarnation.
+
+    `control` is a key of `CONTROLS`, and `variant` is a subclass that replaces one part.
+    """
 
     def __init__(
-        self, name: str, members: Sequence[str], random: Random, control: str, variant: type | None = None
+        self,
+        name: str,
+        members: Sequence[str],
+        random: Random,
+        control: str,
+        variant: type | None = None,
     ) -> None:
         self.members = members
         self.parts: list[Any] = [
-            variant if variant and variant.__base__ is part else part for part in (Coordinator, *CONTROLS[control])
+            variant if variant and variant.__base__ is part else part
+            for part in (Coordinator, *CONTROLS[control])
         ]
         self.effects: list[Effect] = []
         self.waiting: dict[Read | Prepare | Finish, str] = {}
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Replays the log. Calls that were waiting are forgotten; their coordinators repeat them."""
+        """Replays the log.
+
+        Calls that were waiting are forgotten; their coordinators repeat them.
+        """
         disk = Disk(stable, self.effects)
         coordinator, shard, oracle = self.parts
         self.coordinator: Coordinator = coordinator(self.members, disk, self.effects)

@@ -26,7 +26,10 @@ class Oracle:
 
 
 class Certified(NamedTuple):
-    """A transaction that may commit. missed: whether it missed a write that was certified before it."""
+    """A transaction that may commit.
+
+    missed: whether it missed a write that was certified before it.
+    """
 
     call: Certify
     commit: int
@@ -36,9 +39,10 @@ class Certified(NamedTuple):
 class Certifier(Oracle):
     """Refuses any commit that would complete a dangerous structure.
 
-    Under snapshot isolation, every cycle contains three transactions: the first misses a write of the second (the
-    pivot),
-    and the pivot misses a write of the third, which commits before both (Fekete et al. 2005, Theorem 2.1).
+    Under snapshot isolation, every cycle contains three transactions: the first misses a write of
+    the second (the pivot),
+    and the pivot misses a write of the third, which commits before both (Fekete et al. 2005,
+    Theorem 2.1).
     """
 
     def serve(self, call: Begin | Certify) -> Answer | Refusal:
@@ -47,7 +51,9 @@ class Certifier(Oracle):
             return super().serve(call)
         certified: dict[str, Certified] = self.disk.table("certified")
         if call.txn not in certified:
-            concurrent = list(takewhile(lambda other: other.commit > call.start, reversed(certified.values())))
+            concurrent = list(
+                takewhile(lambda other: other.commit > call.start, reversed(certified.values()))
+            )
             missed = [other for other in concurrent if overlap(call.reads, other.call.writes)]
             missed_by = [other for other in concurrent if overlap(other.call.reads, call.writes)]
             if self._is_pivot(missed, missed_by) or any(other.missed for other in missed):

@@ -16,10 +16,15 @@ SERIALIZABLE = ("isolation.repeatable-read", "isolation.*serializable")
 
 DESIGN = Design(
     name="txn-store",
-    summary="A sharded store with transactions: two-phase locking, snapshot isolation, or serializable snapshots",
-    reference="Eswaran et al., The Notions of Consistency and Predicate Locks in a Database System, 1976; Berenson et "
-    "al., A Critique of ANSI SQL Isolation Levels, 1995; Cahill et al., Serializable Isolation for Snapshot Databases, "
-    "2008",
+    summary=(
+        "A sharded store with transactions: two-phase locking, snapshot isolation, "
+        "or serializable snapshots"
+    ),
+    reference=(
+        "Eswaran et al., The Notions of Consistency and Predicate Locks in a Database System, "
+        "1976; Berenson et al., A Critique of ANSI SQL Isolation Levels, 1995; Cahill et al., "
+        "Serializable Isolation for Snapshot Databases, 2008"
+    ),
     domain="txn-store",
     claims=("clock.*", "channel.delivery", *SNAPSHOT, *SERIALIZABLE),
     not_claimed=lambda settings: SERIALIZABLE if settings["control"] == "si" else (),
@@ -32,8 +37,8 @@ DESIGN = Design(
     arguments=lambda simulation, index: {"control": simulation.settings["control"]},
     settings={
         "control": Setting(
-            "Choose the concurrency control: two-phase locking, snapshot isolation, or serializable snapshot "
-            "isolation.",
+            "Choose the concurrency control: two-phase locking, snapshot isolation, "
+            "or serializable snapshot isolation.",
             tuple(CONTROLS),
         )
     },

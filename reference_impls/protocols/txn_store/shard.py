@@ -1,4 +1,6 @@
-"""A node's share of the keys: their versions, and the locks of transactions that have not finished."""
+"""A node's share of the keys: their versions, and the locks of transactions that have not
+finished.
+"""
 
 from __future__ import annotations
 
@@ -8,14 +10,25 @@ from math import inf
 from typing import NamedTuple
 
 from reference_impls.protocols.txn_store.disk import Disk
-from reference_impls.protocols.txn_store.messages import Answer, Finish, Prepare, Read, Refusal, Rows, Span, overlap
+from reference_impls.protocols.txn_store.messages import (
+    Answer,
+    Finish,
+    Prepare,
+    Read,
+    Refusal,
+    Rows,
+    Span,
+    overlap,
+)
 
 Outcome = Answer | Refusal | None
 """None means that the call must wait until another transaction finishes."""
 
 
 class Locks(NamedTuple):
-    """What a transaction holds: shared locks on spans, and exclusive ones on the rows that it has prepared."""
+    """What a transaction holds: shared locks on spans, and exclusive ones on the rows that it has
+    prepared.
+    """
 
     start: int
     reads: tuple[Span, ...] = ()
@@ -39,7 +52,8 @@ class Shard(ABC):
         """Executes a call, if it can."""
         if isinstance(call, Finish):
             return self._finish(call)
-        if call.txn in self.disk.table("finished"):  # a late duplicate would take locks that nobody releases
+        # a late duplicate would take locks that nobody releases
+        if call.txn in self.disk.table("finished"):
             return Refusal(call)
         return self._read(call) if isinstance(call, Read) else self._prepare(call)
 
@@ -58,7 +72,12 @@ class Shard(ABC):
         return Answer(call)
 
     def _rows(self, span: Span, at: float = inf) -> Rows:
-        newest = {key: value for key in span.keys for commit, value in self.versions.get(key, ()) if commit <= at}
+        newest = {
+            key: value
+            for key in span.keys
+            for commit, value in self.versions.get(key, ())
+            if commit <= at
+        }
         return tuple(newest.items())
 
     def _conflicts(self, call: Read | Prepare) -> list[Locks]:
@@ -67,11 +86,17 @@ class Shard(ABC):
         if isinstance(call, Read):
             return [other for other in others if overlap([call.span], other.writes)]
         keys = [Span(key, key) for key, _ in call.writes]
-        return [other for other in others if overlap(keys, other.writes) or overlap(other.reads, call.writes)]
+        return [
+            other
+            for other in others
+            if overlap(keys, other.writes) or overlap(other.reads, call.writes)
+        ]
 
     def _lock(self, call: Read | Prepare, reads: tuple[Span, ...] = (), writes: Rows = ()) -> None:
         held = self.locks.get(call.txn, Locks(call.start))
-        self.disk.put("locks", call.txn, Locks(call.start, held.reads + reads, held.writes or writes))
+        self.disk.put(
+            "locks", call.txn, Locks(call.start, held.reads + reads, held.writes or writes)
+        )
 
 
 class LockingShard(Shard):
@@ -102,7 +127,8 @@ class SnapshotShard(Shard):
     """Snapshot isolation: reads see what was committed at the start, and take no locks."""
 
     def _read(self, call: Read) -> Outcome:
-        # A prepared write may have committed before the snapshot, with its Finish message still in flight.
+        # A prepared write may have committed before the snapshot, with its Finish message still in
+        # flight.
         return None if self._conflicts(call) else Answer(call, self._rows(call.span, call.start))
 
     def _prepare(self, call: Prepare) -> Outcome:
@@ -113,4 +139,8 @@ class SnapshotShard(Shard):
 
     def _overwritten(self, call: Prepare) -> bool:
         """Whether a key was committed after the snapshot. The first committer wins."""
-        return any(commit > call.start for key, _ in call.writes for commit, _ in self.versions.get(key, ())[-1:])
+        return any(
+            commit > call.start
+            for key, _ in call.writes
+            for commit, _ in self.versions.get(key, ())[-1:]
+        )

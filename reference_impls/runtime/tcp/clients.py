@@ -68,7 +68,12 @@ class Client:
         self._incarnations += 1
         link = await self._connect(self.name)
         host = self._host = Host(
-            self._make(), self._recorder, self._memory, link.send, self._clock, again=self._incarnations > 1
+            self._make(),
+            self._recorder,
+            self._memory,
+            link.send,
+            self._clock,
+            again=self._incarnations > 1,
         )
         try:
             await link.serve(host)
@@ -77,7 +82,10 @@ class Client:
             await link.close()
 
     def crash(self, keep: bool) -> None:
-        """Crashes it. Without `keep`, its stable state is lost too. The caller closes its connection."""
+        """Crashes it.
+
+        Without `keep`, its stable state is lost too. The caller closes its connection.
+        """
         self.up = False
         if self._host is not None:
             self._host.stop()

@@ -1,4 +1,7 @@
-"""A run of real processes. It is the `World` that faults act on and the `Stage` that the workload uses."""
+"""A run of real processes.
+
+It is the `World` that faults act on and the `Stage` that the workload uses.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,9 @@ POLL_S = 0.05
 
 
 class ProcessCluster:
-    """One run of real processes. It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`.
+    """One run of real processes.
+
+    It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`.
 
     Parameters
     ----------
@@ -45,8 +50,13 @@ class ProcessCluster:
         self.network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network.fifo = plan.fifo
         self.workload = plan.make_workload()
-        self.nemesis = Nemesis(self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000))
-        self.processes = {name: NodeProcess(name, folder, plan.design.domain, self._jobs(name)) for name in plan.nodes}
+        self.nemesis = Nemesis(
+            self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000)
+        )
+        self.processes = {
+            name: NodeProcess(name, folder, plan.design.domain, self._jobs(name))
+            for name in plan.nodes
+        }
         self.clients: dict[str, Client] = {}
         self._epoch_ns = time.time_ns() - time.monotonic_ns()
         self._time_ns = clock(self._epoch_ns)
@@ -75,7 +85,8 @@ class ProcessCluster:
 
         Raises
         ------
-        TracekitError: TK406 if the schedule names a process that does not exist; TK409 if a node fails.
+        TracekitError: TK406 if the schedule names a process that does not exist; TK409 if a node
+            fails.
         """
         self._over: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         asyncio.get_running_loop().set_exception_handler(self._timer_failed)
@@ -106,7 +117,10 @@ class ProcessCluster:
     # The phases of a run
 
     async def _begin(self) -> None:
-        """Waits until all nodes have connected. Then starts the faults and the clients, and finally the nodes."""
+        """Waits until all nodes have connected.
+
+        Then starts the faults and the clients, and finally the nodes.
+        """
         await self._all_connected.wait()
         self._began = time.monotonic_ns()
         self.plan.begin_faults(self.nemesis)
@@ -203,9 +217,11 @@ class ProcessCluster:
         )
 
     async def _after_quiet_period(self, for_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after `for_ns` during which every process was connected and kept up with its messages.
+        """Calls `action` after `for_ns` during which every process was connected and kept up with
+        its messages.
 
-        On an overloaded machine, a plain delay could pass without the protocol getting the time that it needs.
+        On an overloaded machine, a plain delay could pass without the protocol getting the time
+        that it needs.
         """
         passed = 0.0
         while passed * 1e9 < for_ns:
@@ -262,7 +278,9 @@ class ProcessCluster:
     def end(self, after_ns: int) -> None:
         """Ends the run `after_ns` from now."""
         self._spawn(
-            self._after_quiet_period(after_ns, lambda: None if self._over.done() else self._over.set_result(None))
+            self._after_quiet_period(
+                after_ns, lambda: None if self._over.done() else self._over.set_result(None)
+            )
         )
 
     def rest(self) -> None:
@@ -301,7 +319,9 @@ class ProcessCluster:
         self._proxy.send(name, Slow(service_ns))
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Never called, because `reference.py` rejects schedules with clock faults before the run."""
+        """Never called, because `reference.py` rejects schedules with clock faults before the
+        run.
+        """
         raise TypeError("processes of one machine have one clock")
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:

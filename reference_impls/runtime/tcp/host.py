@@ -1,7 +1,7 @@
 """Performs one process's effects, using this machine's clock, network and disk.
 
-Steps and rows are the same as in the simulator (see `effects`). Persisted state is synced to disk before anything that
-depends on it leaves the process.
+Steps and rows are the same as in the simulator (see `effects`). Persisted state is synced to disk
+before anything that depends on it leaves the process.
 """
 
 from __future__ import annotations
@@ -25,7 +25,18 @@ from reference_impls.runtime.effects import (
     SetTimer,
 )
 from reference_impls.runtime.process import Process, Stable
-from reference_impls.runtime.tcp.wire import Envelope, Frame, Notification, Ping, Pong, Slow, Start, Watch, dumps, loads
+from reference_impls.runtime.tcp.wire import (
+    Envelope,
+    Frame,
+    Notification,
+    Ping,
+    Pong,
+    Slow,
+    Start,
+    Watch,
+    dumps,
+    loads,
+)
 from tracekit.trace.recorder import Recorder
 
 ROWS = (Note, Send, Reply, Operation)
@@ -45,7 +56,9 @@ class StableStorage(Protocol):
 
 
 class Host:
-    """One incarnation of a process, with its recorder, storage and connection. It runs in an event loop.
+    """One incarnation of a process, with its recorder, storage and connection.
+
+    It runs in an event loop.
 
     Parameters
     ----------
@@ -134,7 +147,11 @@ class Host:
     # The causes of a step
 
     def _start(self) -> None:
-        self._perform("restart" if self.again else "internal", self.process.on_start(self.storage.stable), None)
+        self._perform(
+            "restart" if self.again else "internal",
+            self.process.on_start(self.storage.stable),
+            None,
+        )
 
     def _receive(self, envelope: Envelope) -> None:
         message = loads(envelope.message)
@@ -143,7 +160,9 @@ class Host:
 
     def _set_timer(self, name: str, delay_ns: int) -> None:
         self._cancel_timer(name)
-        timer = self._loop.call_later(delay_ns / 1e9, lambda: self._enqueue(lambda: self._expire(name, timer)))
+        timer = self._loop.call_later(
+            delay_ns / 1e9, lambda: self._enqueue(lambda: self._expire(name, timer))
+        )
         self._timers[name] = timer
 
     def _cancel_timer(self, name: str) -> None:
@@ -158,11 +177,13 @@ class Host:
 
     # The effects of a step
 
-    def _perform(self, kind: str, effects: Sequence[Effect], received: tuple[str, Message] | None) -> None:
+    def _perform(
+        self, kind: str, effects: Sequence[Effect], received: tuple[str, Message] | None
+    ) -> None:
         """Performs a step. `effects` explains how it becomes rows.
 
-        A cause without a note of its own is recorded first, so that every `Persist` is followed by the row that reports
-        it.
+        A cause without a note of its own is recorded first, so that every `Persist` is followed by
+        the row that reports it.
         """
         first = next((effect for effect in effects if isinstance(effect, ROWS)), None)
         merged = first if isinstance(first, Note) and (received is None or not first.name) else None
@@ -191,7 +212,9 @@ class Host:
                 name = effect.message.event
                 fields = effect.message.fields()
                 context = self.recorder.send(name, to=effect.to, fields=fields)
-                self.send(Envelope(self.recorder.process, effect.to, context, dumps(effect.message)))
+                self.send(
+                    Envelope(self.recorder.process, effect.to, context, dumps(effect.message))
+                )
             case Operation():
                 self.storage.force()
                 self._record_operation(effect)

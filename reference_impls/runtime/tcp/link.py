@@ -39,7 +39,10 @@ class Link:
             self._writer.write(pack(frame))
 
     async def serve(self, host: Host) -> bool:
-        """Passes incoming frames to the host. Returns True on `Stop`, and False if the connection closes first."""
+        """Passes incoming frames to the host.
+
+        Returns True on `Stop`, and False if the connection closes first.
+        """
         while (frame := await receive(self._reader)) is not None:
             if isinstance(frame, Stop):
                 return True

@@ -1,7 +1,10 @@
-"""The program that a node runs: ``python -m reference_impls.runtime.tcp.node``. It reads its job from stdin.
+"""The program that a node runs: ``python -m reference_impls.runtime.tcp.node``.
 
-Stdin also ties the node to its parent: when it closes, the parent is gone and the node exits at once. A stopped process
-(SIGSTOP) cannot notice that. On Linux the kernel kills it, and elsewhere its orphaned process group is resumed.
+It reads its job from stdin.
+
+Stdin also ties the node to its parent: when it closes, the parent is gone and the node exits at
+once. A stopped process (SIGSTOP) cannot notice that. On Linux the kernel kills it, and elsewhere
+its orphaned process group is resumed.
 """
 
 from __future__ import annotations
@@ -70,13 +73,18 @@ class Job:
 
 def design_of(protocol: str) -> Design:
     """Imports one protocol's design. The catalog would load all protocols and the simulator."""
-    module = importlib.import_module(f"reference_impls.protocols.{protocol.replace('-', '_')}.protocol")
+    module = importlib.import_module(
+        f"reference_impls.protocols.{protocol.replace('-', '_')}.protocol"
+    )
     design: Design = module.DESIGN
     return design
 
 
 def clock(epoch_ns: int) -> Callable[[], int]:
-    """A clock that all processes on a machine share. It starts at the time of day and never steps."""
+    """A clock that all processes on a machine share.
+
+    It starts at the time of day and never steps.
+    """
     return lambda: epoch_ns + time.monotonic_ns()
 
 
@@ -91,7 +99,10 @@ def journal_of(folder: Path, name: str) -> Path:
 
 
 async def run(job: Job) -> bool:
-    """Runs one incarnation of a node. Returns True if the run ended, and False if the parent disappeared."""
+    """Runs one incarnation of a node.
+
+    Returns True if the run ended, and False if the parent disappeared.
+    """
     asyncio.get_running_loop().set_exception_handler(_fail)
     watchdog = asyncio.create_task(_exit_with_parent())
     design = design_of(job.protocol)
@@ -116,14 +127,18 @@ async def run(job: Job) -> bool:
 async def _exit_with_parent() -> None:
     """Exits when stdin closes."""
     reader = asyncio.StreamReader()
-    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
+    await asyncio.get_running_loop().connect_read_pipe(
+        lambda: asyncio.StreamReaderProtocol(reader), sys.stdin
+    )
     while await reader.read(1):
         pass
     os._exit(EXIT_FAILED)
 
 
 def _fail(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Exits after an error in a timer's step, because a process must not continue from half a step."""
+    """Exits after an error in a timer's step, because a process must not continue from half a
+    step.
+    """
     error = context.get("exception")
     if isinstance(error, BaseException):
         traceback.print_exception(error)

@@ -1,7 +1,7 @@
 """Starts, kills, stops and resumes nodes as operating-system processes, and leaves none behind.
 
-A node never outlives its run. The parent kills it at the end, after an error and after an interruption. If the parent
-itself is killed, the node notices (see `node`).
+A node never outlives its run. The parent kills it at the end, after an error and after an
+interruption. If the parent itself is killed, the node notices (see `node`).
 """
 
 from __future__ import annotations
@@ -59,7 +59,10 @@ class NodeProcess:
         self.up = True
 
     def crash(self, keep: bool) -> None:
-        """Sends SIGKILL. Without `keep`, its stable state is lost too. `supervise` records the crash."""
+        """Sends SIGKILL.
+
+        Without `keep`, its stable state is lost too. `supervise` records the crash.
+        """
         self.up = False
         self._wiped |= not keep
         if self._process is not None:
@@ -67,7 +70,10 @@ class NodeProcess:
             self._process.kill()
 
     async def supervise(self) -> None:
-        """Records the crash of a killed process, and starts a new one if it is due. Calls are serialized."""
+        """Records the crash of a killed process, and starts a new one if it is due.
+
+        Calls are serialized.
+        """
         async with self._lock:
             if self._process is not None and self._killed:
                 while self._process.poll() is None:
@@ -105,7 +111,9 @@ class NodeProcess:
             raise self._failure(f"the process of {self.name} exited unexpectedly")
 
     async def wait_stopped(self) -> None:
-        """Waits until it has closed its log and exited after a `Stop`. Returns at once if it is down.
+        """Waits until it has closed its log and exited after a `Stop`.
+
+        Returns at once if it is down.
 
         Raises
         ------
@@ -156,7 +164,9 @@ class NodeProcess:
         self._reap()
         self._killed = False
         time_ns = clock(self._job(self._incarnations).epoch_ns)
-        with Recorder(log_of(self.folder, self.name), self.name, time_ns=time_ns, restarts=False) as log:
+        with Recorder(
+            log_of(self.folder, self.name), self.name, time_ns=time_ns, restarts=False
+        ) as log:
             roll_back(journal_of(self.folder, self.name), log.events)
             log.crash(f"{self.domain}.crash")
         if self._wiped:
@@ -165,7 +175,9 @@ class NodeProcess:
 
     def _failure(self, summary: str) -> TracekitError:
         assert self._process is not None, "it was there a moment ago"
-        stderr = (self.folder / f"{self.name}.stderr").read_text("utf-8", "replace").strip().splitlines()
+        stderr = (
+            (self.folder / f"{self.name}.stderr").read_text("utf-8", "replace").strip().splitlines()
+        )
         code = self._process.returncode
         return TracekitError(
             "TK409",

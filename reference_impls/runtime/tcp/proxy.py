@@ -1,4 +1,7 @@
-"""The proxy that all messages pass through. The network model decides whether, when and how often each arrives."""
+"""The proxy that all messages pass through.
+
+The network model decides whether, when and how often each arrives.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +91,9 @@ class Proxy(DelayingProxy):
             self.connections.pop(name).close()
 
     async def drain(self) -> None:
-        """Waits until every process has handled everything sent to it so far, or has disconnected."""
+        """Waits until every process has handled everything sent to it so far, or has
+        disconnected.
+        """
         waiting = []
         for connection in self.connections.values():
             number = next(self._numbers)
@@ -98,7 +103,10 @@ class Proxy(DelayingProxy):
         await asyncio.gather(*waiting)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Serves one connection from its hello to its end. Peers that do not belong to the run get no response."""
+        """Serves one connection from its hello to its end.
+
+        Peers that do not belong to the run get no response.
+        """
         connection = None
         try:
             name = await self._authenticate(reader)

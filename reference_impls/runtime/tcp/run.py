@@ -31,17 +31,23 @@ MAX_NODES = 40
 
 
 def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
-    """Runs a plan. Returns the joined trace, with its clocks and coverage, and the nemesis with its faults.
+    """Runs a plan.
 
-    Do not call it from an event loop. SIGINT, SIGTERM and SIGHUP end the run first, and then have their usual effect.
+    Returns the joined trace, with its clocks and coverage, and the nemesis with its faults.
+
+    Do not call it from an event loop. SIGINT, SIGTERM and SIGHUP end the run first, and then have
+    their usual effect.
 
     Raises
     ------
-    TracekitError: TK401 for too many nodes; TK402 without POSIX signals; TK406 if the schedule names a process that
-        does not exist; TK409 if a node fails; TK410 if the run exceeds `deadline`.
+    TracekitError: TK401 for too many nodes; TK402 without POSIX signals; TK406 if the schedule
+        names a process that does not exist; TK409 if a node fails; TK410 if the run exceeds
+        `deadline`.
     """
     if os.name != "posix":
-        raise TracekitError("TK402", "real processes need POSIX signals", at="--transport", want="sim")
+        raise TracekitError(
+            "TK402", "real processes need POSIX signals", at="--transport", want="sim"
+        )
     if len(plan.nodes) > MAX_NODES:
         raise TracekitError(
             "TK401",
@@ -81,15 +87,19 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
                 "TK410",
                 f"the run did not finish within {seconds:.0f} s",
                 found=cluster.describe_progress(),
-                help="the machine may be too busy for this many nodes, or the protocol may be stuck; try "
-                "--transport sim",
+                help=(
+                    "the machine may be too busy for this many nodes, or the protocol may be "
+                    "stuck; try --transport sim"
+                ),
             ) from None
     return cluster
 
 
 @contextmanager
 def _signals(caught: list[int]) -> Iterator[None]:
-    """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio already does for SIGINT."""
+    """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio already does for
+    SIGINT.
+    """
     task = asyncio.current_task()
     loop = asyncio.get_running_loop()
     assert task is not None, "this is one"
@@ -99,8 +109,12 @@ def _signals(caught: list[int]) -> Iterator[None]:
         task.cancel()
 
     main = threading.current_thread() is threading.main_thread()
-    before = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP) if main}
-    handled = [number for number, handler in before.items() if handler not in (signal.SIG_IGN, None)]
+    before = {
+        number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP) if main
+    }
+    handled = [
+        number for number, handler in before.items() if handler not in (signal.SIG_IGN, None)
+    ]
     for number in handled:
         loop.add_signal_handler(number, end, number)
     try:
@@ -112,12 +126,19 @@ def _signals(caught: list[int]) -> Iterator[None]:
 
 
 def _join_logs(cluster: ProcessCluster) -> Trace:
-    """Joins all logs. File names and line numbers are dropped, because the logs are about to be deleted."""
+    """Joins all logs.
+
+    File names and line numbers are dropped, because the logs are about to be deleted.
+    """
     traces = [read_trace(path) for path in cluster.logs]
     names = [*cluster.nodes, *cluster.clients]
     trace = join(traces)
-    coverage = {name: {"start": True, "end": log.complete} for name, log in zip(names, traces, strict=False)}
-    columns = {name: column for name, column in trace.columns.items() if name not in ("source", "line")}
+    coverage = {
+        name: {"start": True, "end": log.complete} for name, log in zip(names, traces, strict=False)
+    }
+    columns = {
+        name: column for name, column in trace.columns.items() if name not in ("source", "line")
+    }
     if "op" in columns:  # The value column must exist even if no operation has a value.
         columns.setdefault("value", from_values([None] * len(trace)))
     clocks = dict.fromkeys((*names, NEMESIS), CLOCK)

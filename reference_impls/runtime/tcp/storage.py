@@ -1,9 +1,10 @@
 """Stable storage as an append-only journal that is synced to disk.
 
-A killed process may have persisted something that it had not yet recorded in its trace. Nobody can have seen that,
-because it had not been sent either. To keep storage and trace consistent, such records are rolled back (`roll_back`),
-as if the kill had come slightly earlier. Each record therefore stores how many events the trace had before it, and it
-only counts if another event followed.
+A killed process may have persisted something that it had not yet recorded in its trace. Nobody can
+have seen that, because it had not been sent either. To keep storage and trace consistent, such
+records are rolled back (`roll_back`), as if the kill had come slightly earlier. Each record
+therefore stores how many events the trace had before it, and it only counts if another event
+followed.
 """
 
 from __future__ import annotations
@@ -53,7 +54,10 @@ class Storage:
         self._forced = False
 
     def force(self) -> None:
-        """Syncs the journal to disk. That takes a few ms, and is skipped if nothing has been written."""
+        """Syncs the journal to disk.
+
+        That takes a few ms, and is skipped if nothing has been written.
+        """
         if not self._forced:
             os.fsync(self._file)
             self._forced = True
@@ -65,7 +69,9 @@ class Storage:
 
 
 def records(path: Path) -> Iterator[tuple[int, int, bytes]]:
-    """Yields each intact record's offset in the file, the number of events before it, and its body."""
+    """Yields each intact record's offset in the file, the number of events before it, and its
+    body.
+    """
     data = path.read_bytes() if path.exists() else b""
     at = 0
     while len(data) - at >= HEADER.size:
@@ -78,7 +84,9 @@ def records(path: Path) -> Iterator[tuple[int, int, bytes]]:
 
 
 def roll_back(path: Path, events: int) -> None:
-    """Truncates what a killed process had not finished: a torn record, and records that no event followed."""
+    """Truncates what a killed process had not finished: a torn record, and records that no event
+    followed.
+    """
     end = 0
     for at, before, body in records(path):
         if before >= events:

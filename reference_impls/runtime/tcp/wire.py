@@ -1,9 +1,12 @@
-"""The wire format. A frame is one immutable value, sent as its length and a pickle that may contain only data.
+"""The wire format.
 
-Unlike JSON, pickle preserves tuples, named tuples and dataclasses. An untrusted pickle could run arbitrary code, so
-this reader builds only plain containers and certain classes from modules that are already loaded. These are the
-protocols' classes, which are pure and have no side effects when built (a checkpoint may hold a whole state machine),
-and this package's named tuples, frozen dataclasses and enums.
+A frame is one immutable value, sent as its length and a pickle that may contain only data.
+
+Unlike JSON, pickle preserves tuples, named tuples and dataclasses. An untrusted pickle could run
+arbitrary code, so this reader builds only plain containers and certain classes from modules that
+are already loaded. These are the protocols' classes, which are pure and have no side effects when
+built (a checkpoint may hold a whole state machine), and this package's named tuples, frozen
+dataclasses and enums.
 """
 
 from __future__ import annotations
@@ -27,9 +30,12 @@ MAX_HELLO_BYTES = 1 << 12
 
 
 class Hello(NamedTuple):
-    """The first frame of a connection. It names the process, and `secret` proves that it belongs to the run.
+    """The first frame of a connection.
 
-    It is JSON instead of a pickle, because it is untrusted and a few bytes of pickle can exhaust memory.
+    It names the process, and `secret` proves that it belongs to the run.
+
+    It is JSON instead of a pickle, because it is untrusted and a few bytes of pickle can exhaust
+    memory.
     """
 
     name: str
@@ -59,7 +65,9 @@ class Watch(NamedTuple):
 
 
 class Notification(NamedTuple):
-    """Tells the parent of a watched ``event`` with this name, a ``completed`` operation, or that it is ``done``."""
+    """Tells the parent of a watched ``event`` with this name, a ``completed`` operation, or that it
+    is ``done``.
+    """
 
     what: str
     name: str = ""
@@ -78,7 +86,9 @@ class Ping(NamedTuple):
 
 
 class Pong(NamedTuple):
-    """Confirms that all frames before the `Ping` with this number were handled, and their output was sent."""
+    """Confirms that all frames before the `Ping` with this number were handled, and their output
+    was sent.
+    """
 
     number: int
 
@@ -106,14 +116,18 @@ class _Reader(pickle.Unpickler):
 
 
 def _is_pure(kind: Any) -> bool:
-    return str(kind.__module__).startswith((f"{PACKAGE}.protocols.", f"{PACKAGE}.workloads.kv_store"))
+    return str(kind.__module__).startswith(
+        (f"{PACKAGE}.protocols.", f"{PACKAGE}.workloads.kv_store")
+    )
 
 
 def _is_data(kind: Any) -> bool:
     own = str(kind.__module__).startswith(f"{PACKAGE}.")
     parameters = getattr(kind, "__dataclass_params__", None)
     named_tuple = issubclass(kind, tuple) and hasattr(kind, "_fields")
-    return own and (named_tuple or (parameters is not None and parameters.frozen) or issubclass(kind, Enum))
+    return own and (
+        named_tuple or (parameters is not None and parameters.frozen) or issubclass(kind, Enum)
+    )
 
 
 def dumps(value: Any) -> bytes:
@@ -130,7 +144,8 @@ def loads(data: bytes) -> Any:
     """
     try:
         return _Reader(io.BytesIO(data)).load()
-    except Exception as error:  # invalid bytes can raise anything, since each constructor adds its own errors
+    except Exception as error:
+        # invalid bytes can raise anything, since each constructor adds its own errors
         raise InvalidFrame(f"{type(error).__name__}: {error}") from None
 
 

@@ -1,7 +1,7 @@
 """Writes the logs of one stale read in the ways that people's programs do. Times are in ms.
 
-worker-1 writes 7 and then 8 to cart:1, and reads 7 from replica-2 between 300 and 302. A story says what the replica
-did with the second write.
+worker-1 writes 7 and then 8 to cart:1, and reads 7 from replica-2 between 300 and 302. A story says
+what the replica did with the second write.
 """
 
 import json
@@ -32,7 +32,13 @@ def send(at, value, to, message):
 
 
 def at_replica(at, verb, value, message, replica="replica-2"):
-    return at, replica, replica, verb, {"key": KEY, "value": value, "msg": message, "req": f"r{value}"}
+    return (
+        at,
+        replica,
+        replica,
+        verb,
+        {"key": KEY, "value": value, "msg": message, "req": f"r{value}"},
+    )
 
 
 COMMON = [
@@ -67,28 +73,53 @@ def _stamp(time):
 
 def _sentence(verb, fields):
     what = f"{fields['key']} = {fields['value']}"
-    return f"Sending {what} to {fields['to']}" if verb == "replicate" else f"{verb.capitalize()} {what}"
+    return (
+        f"Sending {what} to {fields['to']}"
+        if verb == "replicate"
+        else f"{verb.capitalize()} {what}"
+    )
 
 
 def _structured(time, who, verb, fields):
-    return {"time": f"{time.isoformat()}Z", "client" if who.startswith("worker") else "host": who, "op": verb, **fields}
+    return {
+        "time": f"{time.isoformat()}Z",
+        "client" if who.startswith("worker") else "host": who,
+        "op": verb,
+        **fields,
+    }
 
 
 STYLES = {
-    "logging": lambda time, who, verb, fields: f"{_stamp(time).replace('.', ',')} INFO [{who}] {verb} {_pairs(fields)}",
-    "dashes": lambda time, who, verb, fields: f"{_stamp(time)} - {who} - INFO - {verb} {_pairs(fields)}",
+    "logging": lambda time, who, verb, fields: (
+        f"{_stamp(time).replace('.', ',')} INFO [{who}] {verb} {_pairs(fields)}"
+    ),
+    "dashes": lambda time, who, verb, fields: (
+        f"{_stamp(time)} - {who} - INFO - {verb} {_pairs(fields)}"
+    ),
     "logfmt": lambda *line: _pairs(_structured(*line)),
     "json": lambda *line: json.dumps(_structured(*line)),
-    "time of day": lambda time, who, verb, fields: f"{_stamp(time)[11:]} [{who}] {verb} {_pairs(fields)}",
-    "prose": lambda time, who, verb, fields: f"{_stamp(time)} INFO {who}: {_sentence(verb, fields)}",
+    "time of day": lambda time, who, verb, fields: (
+        f"{_stamp(time)[11:]} [{who}] {verb} {_pairs(fields)}"
+    ),
+    "prose": lambda time, who, verb, fields: (
+        f"{_stamp(time)} INFO {who}: {_sentence(verb, fields)}"
+    ),
 }
 
 
-def write(folder, story, style="logging", *, client_style=None, merged=False, without=("req",), ahead_ms=0):
-    """Returns the files. without: fields to leave out, as `name` or `file.name`. ahead_ms: replica-2's clock."""
+def write(
+    folder, story, style="logging", *, client_style=None, merged=False, without=("req",), ahead_ms=0
+):
+    """Returns the files. without: fields to leave out, as `name` or `file.name`. ahead_ms:
+    replica-2's clock.
+    """
     files = {}
     for at, file, who, verb, fields in sorted([*COMMON, *story], key=lambda line: line[0]):
-        fields = {name: value for name, value in fields.items() if not {name, f"{file}.{name}"} & set(without)}
+        fields = {
+            name: value
+            for name, value in fields.items()
+            if not {name, f"{file}.{name}"} & set(without)
+        }
         time = START + timedelta(milliseconds=at + (ahead_ms if who == "replica-2" else 0))
         line = STYLES[client_style or style if file == "api" else style](time, who, verb, fields)
         files.setdefault(folder / ("all.log" if merged else f"{file}.log"), []).append(line)

@@ -1,4 +1,6 @@
-"""A seeded store of three servers. n1 is cut off and n2 is elected, but n1 goes on serving reads."""
+"""A seeded store of three servers. n1 is cut off and n2 is elected, but n1 goes on serving
+reads.
+"""
 
 import random
 from collections import defaultdict
@@ -67,7 +69,9 @@ class SplitStore:
                 self.write(key, 100 + turn, *connected)
             else:
                 server = chance.choice(["n1", connected[0]])
-                self.call("c2", f"GET key={key} value={self.data[server][key]} node={server}", self.ms + 1)
+                self.call(
+                    "c2", f"GET key={key} value={self.data[server][key]} node={server}", self.ms + 1
+                )
             self.ms += 10
         self.log("n1", "healed")
 
@@ -82,10 +86,14 @@ class SplitStore:
         self.call("c1", f"PUT key={key} value={value} node={leader}", start)
 
     def call(self, client, text, start):
-        self.lines[client].append(f"{self.tick()} INFO [{client}] {text} status=200 took={self.ms - start}ms\n")
+        self.lines[client].append(
+            f"{self.tick()} INFO [{client}] {text} status=200 took={self.ms - start}ms\n"
+        )
 
     def log(self, server, what, **fields):
-        line = self.words["line"].format(time=self.tick(), who=server, text=self.words[what].format(**fields))
+        line = self.words["line"].format(
+            time=self.tick(), who=server, text=self.words[what].format(**fields)
+        )
         self.lines[server].append(f"{line}\n")
         self.held[server].append(dict(self.data[server]))
 

@@ -1,4 +1,6 @@
-"""Causes from the events of the trace and from spans, compared with what the whole recording shows."""
+"""Causes from the events of the trace and from spans, compared with what the whole recording
+shows.
+"""
 
 import json
 import re
@@ -28,14 +30,19 @@ def cause(between, server="replica.server=r2"):
 
 
 def test_a_message_with_the_key_and_the_value():
-    found = cause("p send message=4 peer=r2 key=x value=1 time_ns=2000000\nr2 receive message=4 time_ns=26000000")
+    found = cause(
+        "p send message=4 peer=r2 key=x value=1 time_ns=2000000\n"
+        "r2 receive message=4 time_ns=26000000"
+    )
     assert found.summary == (
         "r2 served the read 14 ms before the write of 1 reached it. The message from p took 24 ms."
     )
 
 
 def test_request_ids():
-    found = cause("r2 lookup request=b time_ns=11000000\nr2 store request=a time_ns=15000000", server="")
+    found = cause(
+        "r2 lookup request=b time_ns=11000000\nr2 store request=a time_ns=15000000", server=""
+    )
     assert found.summary == "r2 served the read 4 ms before it first recorded the write of 1."
 
 
@@ -48,7 +55,9 @@ def test_only_the_faults_in_between_and_of_this_server_are_named():
         nemesis fault fault.heal time_ns=20000000
         r2 crash time_ns=30000000
     """)
-    assert found.summary == "r2 served the read. Between the write and the read, the network was partitioned (r2 | p)."
+    assert found.summary == (
+        "r2 served the read. Between the write and the read, the network was partitioned (r2 | p)."
+    )
 
 
 def test_the_stale_reads_of_a_partition():
@@ -62,7 +71,10 @@ def test_the_stale_reads_of_a_partition():
 
 def test_a_deposed_leader():
     summary = tracekit.analyze("raft-read-index-without-quorum").violations[0].cause.summary
-    assert re.search(r"n\d still acted as the leader in term \d, although n\d had been elected in term \d", summary)
+    assert re.search(
+        r"n\d still acted as the leader in term \d, although n\d had been elected in term \d",
+        summary,
+    )
 
 
 def test_a_history_alone_has_no_cause():
@@ -73,13 +85,20 @@ def test_a_history_alone_has_no_cause():
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("protocol", "mutant"),
-    [("primary-backup", None), ("primary-backup", "volatile-backup"), ("causal-kv", None), ("raft", "stale-reads")],
+    [
+        ("primary-backup", None),
+        ("primary-backup", "volatile-backup"),
+        ("causal-kv", None),
+        ("raft", "stale-reads"),
+    ],
 )
 def test_causes_agree_with_the_whole_run(protocol, mutant):
     """A server cannot return a value before the write reaches it."""
     compared = 0
     for seed in range(4):
-        run = protocols()[protocol].simulate(Simulation(3, seed, "async", mutant=mutant, operations=120), None)
+        run = protocols()[protocol].simulate(
+            Simulation(3, seed, "async", mutant=mutant, operations=120), None
+        )
         result = tracekit.analyze(run, check="consistency.linearizable")
         execution = result.execution
         trace = result.execution.trace
@@ -90,7 +109,9 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
             read = trace.find(violation.culprit)
             response = execution.program_order.of_process(trace.process[read])[trace.seq[read] - 1]
             assert trace.fields(response)["peer"] == found.server
-            assert {event.event for event in violation.events} <= {event.event for event in found.events}
+            assert {event.event for event in violation.events} <= {
+                event.event for event in found.events
+            }
             if found.code == "late-write":
                 write = miss_of(violation, execution).write
                 arrival = trace.find(found.events[-1].event)
@@ -98,8 +119,15 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
                 assert time[arrival] >= time[execution.messages.send_of[response]]
                 for row in operations.completion[operations.completion >= 0].tolist():
                     fields = trace.fields(row)
-                    if (fields["f"], fields["key"], str(fields.get("value"))) == ("read", write.key, write.text):
-                        assert fields.get("replica.server") != found.server or time[row] >= time[arrival]
+                    if (fields["f"], fields["key"], str(fields.get("value"))) == (
+                        "read",
+                        write.key,
+                        write.text,
+                    ):
+                        assert (
+                            fields.get("replica.server") != found.server
+                            or time[row] >= time[arrival]
+                        )
             compared += 1
     assert compared
 
@@ -116,7 +144,13 @@ def test_spans(tmp_path):
     ]  # fmt: skip
     (tmp_path / "spans.json").write_text(json.dumps(otlp(spans)))
     (tmp_path / "shop.toml").write_text(
-        'only = { op = "*" }\n[spans]\n[operation]\nf = "op"\nkey = "key"\nargument = "value"\nanswer = "result"\n'
+        'only = { op = "*" }\n[spans]\n[operation]\nf = "op"\nkey = "key"\nargument = "value"\n'
+        'answer = "result"\n'
     )
-    (violation,) = tracekit.analyze(tmp_path / "spans.json", format=str(tmp_path / "shop.toml")).violations
-    assert violation.cause.summary == "replica-2 served the read 16 ms before the write of 1 reached it."
+    (violation,) = tracekit.analyze(
+        tmp_path / "spans.json", format=str(tmp_path / "shop.toml")
+    ).violations
+    assert (
+        violation.cause.summary
+        == "replica-2 served the read 16 ms before the write of 1 reached it."
+    )

@@ -16,7 +16,10 @@ from tracekit.inputs.mentions import names_write
 from tracekit.inputs.server_line import Stage, split_header, stage_of
 
 LATE = STORIES["late-write"]
-LATE_SUMMARY = "replica-2 served the read 14 ms before it applied the write of 8. The message from primary took 115 ms."
+LATE_SUMMARY = (
+    "replica-2 served the read 14 ms before it applied the write of 8. "
+    "The message from primary took 115 ms."
+)
 NO_VALUES = ("primary.value", "replica-1.value", "replica-2.value")
 
 
@@ -30,9 +33,21 @@ def cause(files, **settings):
     ("code", "summary"),
     [
         ("late-write", LATE_SUMMARY),
-        ("applied-late", "replica-2 had received the write of 8, but applied it only 14 ms after it served the read."),
-        ("not-applied", "replica-2 had received the write of 8, but no record shows that it applied it."),
-        ("missing-write", "has no record of the write of 8. It was sent there by primary in message 4."),
+        (
+            "applied-late",
+            (
+                "replica-2 had received the write of 8, but applied it only 14 ms after it served "
+                "the read."
+            ),
+        ),
+        (
+            "not-applied",
+            "replica-2 had received the write of 8, but no record shows that it applied it.",
+        ),
+        (
+            "missing-write",
+            "has no record of the write of 8. It was sent there by primary in message 4.",
+        ),
         ("had-write", "replica-2 served the read 94 ms after it applied the write of 8."),
         ("overwritten", "In between, it applied the write of 7, which the read returned."),
     ],
@@ -66,7 +81,9 @@ def test_messages_lead_to_lines_that_do_not_name_the_write(tmp_path, without):
 @pytest.mark.parametrize("without", [("node", "msg", *NO_VALUES), ("node", "req")])
 def test_the_server_is_found_if_the_client_does_not_name_it(tmp_path, without):
     found = cause(write(tmp_path, [*LATE, SERVED], without=without))
-    assert found.summary.startswith("replica-2 served the read 15 ms before it applied the write of 8.")
+    assert found.summary.startswith(
+        "replica-2 served the read 15 ms before it applied the write of 8."
+    )
 
 
 @pytest.mark.slow
@@ -75,9 +92,14 @@ def test_without_a_server_there_is_no_cause(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("story", "ahead_ms"), [("had-write", 5000), ("late-write", -5000), ("late-write", -14)])
+@pytest.mark.parametrize(
+    ("story", "ahead_ms"), [("had-write", 5000), ("late-write", -5000), ("late-write", -14)]
+)
 def test_a_wrong_clock_orders_nothing(tmp_path, story, ahead_ms):
-    assert cause(write(tmp_path, STORIES[story], ahead_ms=ahead_ms)).summary == "replica-2 served the read."
+    assert (
+        cause(write(tmp_path, STORIES[story], ahead_ms=ahead_ms)).summary
+        == "replica-2 served the read."
+    )
 
 
 @pytest.mark.slow
@@ -88,7 +110,9 @@ def test_a_declared_skew_hides_a_smaller_gap(tmp_path):
 @pytest.mark.slow
 def test_the_servers_own_log_orders_whatever_its_clock_shows(tmp_path):
     files = write(tmp_path, [*STORIES["had-write"], SERVED], ahead_ms=5000, without=())
-    assert cause(files).summary == "replica-2 served the read 95 ms after it applied the write of 8."
+    assert (
+        cause(files).summary == "replica-2 served the read 95 ms after it applied the write of 8."
+    )
 
 
 @pytest.mark.slow
@@ -99,7 +123,9 @@ def test_a_server_that_logs_no_writes_is_not_said_to_lack_one(tmp_path):
 @pytest.mark.slow
 def test_a_line_about_a_failure_is_not_taken_for_the_write(tmp_path):
     found = cause(write(tmp_path, [FIRST, at_replica(206, "dropped", 8, 4)]))
-    assert found.summary == "replica-2 served the read 94 ms after it first recorded the write of 8."
+    assert (
+        found.summary == "replica-2 served the read 94 ms after it first recorded the write of 8."
+    )
     assert any("dropped" in event.logged for event in found.events)
 
 
@@ -159,7 +185,9 @@ def test_compressed_and_archived_logs(tmp_path):
     with tarfile.open(tmp_path / "logs.tar", "w") as archive:
         for file in files:
             archive.add(file, file.name)
-            file.with_suffix(".log.gz").write_bytes(gzip.compress(file.read_bytes().replace(b"\n", b"\r\n")))
+            file.with_suffix(".log.gz").write_bytes(
+                gzip.compress(file.read_bytes().replace(b"\n", b"\r\n"))
+            )
     assert cause(sorted(tmp_path.glob("*.gz"))).summary == LATE_SUMMARY
     assert cause(tmp_path / "logs.tar", format="infer").summary == LATE_SUMMARY
 
@@ -167,7 +195,12 @@ def test_compressed_and_archived_logs(tmp_path):
 def test_a_file_that_a_trace_names_is_never_opened(tmp_path):
     (tmp_path / "secret.txt").write_text("hidden\n" * 9)
     place = {"source": str(tmp_path / "secret.txt"), "line": 1, "process": "c", "key": "x"}
-    calls = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", None), ("ok", "read", 2)]
+    calls = [
+        ("invoke", "write", 1),
+        ("ok", "write", 1),
+        ("invoke", "read", None),
+        ("ok", "read", 2),
+    ]
     lines = [json.dumps(place | {"kind": kind, "f": f, "value": value}) for kind, f, value in calls]
     (tmp_path / "run.jsonl").write_text("\n".join(lines))
     result = tracekit.analyze(tmp_path / "run.jsonl", model="kv:initial=null", complete=True)
@@ -227,7 +260,9 @@ def healthy(folder, *at_replica_2):
     api = folder / "api.log"
     replica = folder / "replica-2.log"
     api.write_text(api.read_text().replace("value=7 node=replica-2", "value=8 node=replica-2"))
-    replica.write_text(replica.read_text() + "".join(f"2026-03-01 10:00:00,{line}\n" for line in at_replica_2))
+    replica.write_text(
+        replica.read_text() + "".join(f"2026-03-01 10:00:00,{line}\n" for line in at_replica_2)
+    )
     return files
 
 
@@ -242,7 +277,9 @@ def test_a_call_in_a_servers_log_is_not_skipped(tmp_path):
 
 @pytest.mark.slow
 def test_a_call_at_the_end_of_a_long_servers_log_is_not_skipped(tmp_path):
-    files = healthy(tmp_path, *["450 INFO [replica-2] applied key=cart:2 value=1 msg=9"] * 280_000, STALE_CALL)
+    files = healthy(
+        tmp_path, *["450 INFO [replica-2] applied key=cart:2 value=1 msg=9"] * 280_000, STALE_CALL
+    )
     with pytest.raises(TracekitError, match=r"replica-2\.log"):
         tracekit.analyze(files)
 
@@ -250,7 +287,10 @@ def test_a_call_at_the_end_of_a_long_servers_log_is_not_skipped(tmp_path):
 def test_a_write_in_a_servers_log_invents_no_violation(tmp_path):
     files = healthy(tmp_path, "502 INFO [worker-3] PUT key=cart:1 value=9 status=200 took=2ms")
     with files[0].open("a") as api:
-        api.write("2026-03-01 10:00:00,602 INFO [worker-1] GET key=cart:1 value=9 node=replica-2 status=200 took=2ms\n")
+        api.write(
+            "2026-03-01 10:00:00,602 INFO [worker-1] GET key=cart:1 value=9 node=replica-2 "
+            "status=200 took=2ms\n"
+        )
     assert not tracekit.analyze(files).violations
 
 
@@ -259,10 +299,15 @@ def test_servers_with_a_draft_of_their_own_are_still_checked(tmp_path):
     (api, *_) = write(tmp_path, LATE, client_style="json")
     lines = {
         "primary": [f"send message {number} to replica-1" for number in (1, 2)],
-        "replica-1": [*(f"received message {number} from primary" for number in (1, 2)), "applied it"],
+        "replica-1": [
+            *(f"received message {number} from primary" for number in (1, 2)),
+            "applied it",
+        ],
     }
     for name, own in lines.items():
-        stamped = (f"2026-03-01 10:00:00,10{k} INFO [{name}] {line}\n" for k, line in enumerate(own))
+        stamped = (
+            f"2026-03-01 10:00:00,10{k} INFO [{name}] {line}\n" for k, line in enumerate(own)
+        )
         (tmp_path / f"{name}.log").write_text("".join(stamped))
     result = tracekit.analyze([api, *(tmp_path / f"{name}.log" for name in lines)])
     assert result["channel.delivery"].examined["received"] == 2

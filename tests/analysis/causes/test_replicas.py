@@ -53,7 +53,12 @@ def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wordi
 @pytest.mark.slow
 @pytest.mark.parametrize("style", STYLES)
 def test_any_style_of_log(tmp_path, style):
-    files = write(tmp_path, STORIES["applied-late"], style, client_style=style if style == "time of day" else "json")
+    files = write(
+        tmp_path,
+        STORIES["applied-late"],
+        style,
+        client_style=style if style == "time of day" else "json",
+    )
     result = tracekit.analyze(files)
     drawn = with_server_events(result.execution, result.checks)
     assert [known_values(drawn, "replica-2", line)["cart:1"] for line in (1, 2, 3)] == [7, 7, 8]
@@ -62,14 +67,18 @@ def test_any_style_of_log(tmp_path, style):
 
 @pytest.fixture(scope="module")
 def searched(tmp_path_factory):
-    """A run in which user:1 is 100 and then 102, and a function that draws it with another log of n3."""
+    """A run in which user:1 is 100 and then 102, and a function that draws it with another log of
+    n3.
+    """
     store = SplitStore(tmp_path_factory.mktemp("logs"))
     trace = tracekit.analyze(store.files, lines=CALLS).execution.trace
     execution = Execution(replace(trace, fingerprints=()))  # Otherwise a rewritten log is not read.
 
     def draw(*messages, who="n3", hour=10):
         first = [f"[{who}] applied key=user:1 value=100", f"[{who}] applied key=user:2 value=101"]
-        store.files[-1].write_text("".join(f"2026-03-01 {hour}:00:00.500 INFO {one}\n" for one in [*first, *messages]))
+        store.files[-1].write_text(
+            "".join(f"2026-03-01 {hour}:00:00.500 INFO {one}\n" for one in [*first, *messages])
+        )
         return with_server_events(execution, ())
 
     return draw
@@ -130,7 +139,9 @@ def test_values_are_unknown_beyond_a_limit(searched, monkeypatch, limit, most):
 
 def test_servers_that_share_a_file_with_the_clients(tmp_path):
     store = SplitStore(tmp_path)
-    (tmp_path / "all.log").write_text("".join(sorted(line for lines in store.lines.values() for line in lines)))
+    (tmp_path / "all.log").write_text(
+        "".join(sorted(line for lines in store.lines.values() for line in lines))
+    )
     drawn = with_server_events(tracekit.analyze(tmp_path / "all.log", lines=CALLS).execution, ())
     assert {server: known_values(drawn, server) for server in SERVERS} == store.data
 

@@ -1,4 +1,6 @@
-"""Causes and the picture of leaders depend on codes and numbers, so rewording a sentence does not change them."""
+"""Causes and the picture of leaders depend on codes and numbers, so rewording a sentence does not
+change them.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +43,9 @@ def summary_of(text: str) -> str:
 
 
 @pytest.mark.parametrize("word", ["down", "offline"])
-def test_the_crash_before_a_restart_is_not_named_again(word: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_crash_before_a_restart_is_not_named_again(
+    word: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(disturbances.STATES, "crash", word)
     assert summary_of(RESTARTED).endswith("In between, it restarted.")
 
@@ -75,6 +79,8 @@ def test_every_ending_and_reason_has_a_code() -> None:
 
 
 def test_the_picture_of_leaders_knows_the_codes_and_reads_no_sentence() -> None:
-    script = (Path(tracekit.__file__).parent / "report/html/static/families/leaders.js").read_text("utf-8")
+    script = (Path(tracekit.__file__).parent / "report/html/static/families/leaders.js").read_text(
+        "utf-8"
+    )
     assert all(f'"{code}"' in script for code in (*ENDING_CODES, "unreachable-peers"))
     assert not re.search(r"\.ended\b|\.reason(\??\.| [!=]==)", script)

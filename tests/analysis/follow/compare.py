@@ -1,4 +1,6 @@
-"""Compares following with the whole analysis. The logs arrive in pieces of random sizes, and some lag far behind.
+"""Compares following with the whole analysis.
+
+The logs arrive in pieces of random sizes, and some lag far behind.
 
 As a script: ``python -m tests.analysis.follow.compare [--seed N] [--horizon N] [--split] FILE...``.
 """
@@ -67,9 +69,14 @@ class Screen:
 
 
 def follow(scripts, horizon=5000, room=1 << 32, **settings):
-    """Follows scripts by name without any pause, and stops when they are used up. Returns the result and the screen."""
+    """Follows scripts by name without any pause, and stops when they are used up.
+
+    Returns the result and the screen.
+    """
     screen = Screen()
-    judge = checker.Checker(checker.Progress(list(map(Log, scripts))), Config(given=settings), room, horizon)
+    judge = checker.Checker(
+        checker.Progress(list(map(Log, scripts))), Config(given=settings), room, horizon
+    )
     formats = formats_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
     inputs = [Input(Path(name), script, formats[name]) for name, script in scripts.items()]
     one = follower.Follower(inputs, judge, screen, None)
@@ -85,7 +92,9 @@ def write_logs(trace, folder, split):
     codes = np.unique(trace.process).tolist() if split else [None]
     paths = [folder / f"{'run' if code is None else f'p{code}'}.jsonl" for code in codes]
     for code, path in zip(codes, paths, strict=True):
-        write(trace if code is None else replace(trace.select(trace.process == code), kept=None), path)
+        write(
+            trace if code is None else replace(trace.select(trace.process == code), kept=None), path
+        )
     return paths
 
 
@@ -96,16 +105,22 @@ def at_random_paces(paths, draw, rounds):
         data = path.read_bytes()
         pace = draw.choice([0.3, 1, 1, 3])
         cuts = sorted(round(len(data) * draw.random() ** pace) for _ in range(rounds - 1))
-        scripts[str(path)] = Script(data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True))
+        scripts[str(path)] = Script(
+            data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True)
+        )
     return scripts
 
 
 def compare(file, seed, horizon, split, rounds=5, without=()):
-    """Returns how many verdicts are ``equal`` or ``unknown``, and a sentence for each that is wrong."""
+    """Returns how many verdicts are ``equal`` or ``unknown``, and a sentence for each that is
+    wrong.
+    """
     with tempfile.TemporaryDirectory() as folder:
         paths = write_logs(without_columns(read_trace(file), without), Path(folder), split)
         whole = tracekit.analyze(paths)
-        result, screen = follow(at_random_paces(paths, random.Random(f"{seed}{Path(file).name}"), rounds), horizon)
+        result, screen = follow(
+            at_random_paces(paths, random.Random(f"{seed}{Path(file).name}"), rounds), horizon
+        )
     expected = {check.check: check.verdict for check in whole.checks}
     outcomes = Counter(early=screen.early, printed=len(screen.violations))
     wrong = []
@@ -120,9 +135,15 @@ def compare(file, seed, horizon, split, rounds=5, without=()):
             outcomes[f"? {name}: {result[name].reasons[0][:150]}"] += 1
     for number, violation in enumerate(screen.violations):
         if expected.get(violation.check) is not Verdict.VIOLATED:
-            wrong.append(f"{violation.check}: printed in round {screen.rounds[number]}: {violation.summary}")
+            wrong.append(
+                f"{violation.check}: printed in round {screen.rounds[number]}: {violation.summary}"
+            )
     printed = {violation.check for violation in screen.violations}
-    silent = [c.check for c in result.required if c.violations and c.implied_by is None and c.check not in printed]
+    silent = [
+        c.check
+        for c in result.required
+        if c.violations and c.implied_by is None and c.check not in printed
+    ]
     return outcomes, wrong + [f"{name}: not printed" for name in silent]
 
 
@@ -137,9 +158,14 @@ def main():
     args = parser.parse_args()
     total = Counter()
     for file in args.files:
-        outcomes, wrong = compare(file, args.seed, args.horizon, args.split, args.rounds, args.without)
+        outcomes, wrong = compare(
+            file, args.seed, args.horizon, args.split, args.rounds, args.without
+        )
         total.update({key: number for key, number in outcomes.items() if key[0] != "?"})
-        for line in [*(f"WRONG {line}" for line in wrong), *[key for key in outcomes if key[0] == "?"][:2]]:
+        for line in [
+            *(f"WRONG {line}" for line in wrong),
+            *[key for key in outcomes if key[0] == "?"][:2],
+        ]:
             sys.stdout.write(f"{Path(file).stem}: {line}\n")
     sys.stdout.write(f"{dict(total)}\n")
 

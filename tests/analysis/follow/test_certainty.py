@@ -30,9 +30,13 @@ def test_the_last_line_of_a_log_that_goes_on_is_enough():
 
 @pytest.mark.slow
 def test_a_pending_write_explains_a_read_until_it_fails():
-    start = rounds(1, 2) + line("c1", "invoke", 200, f="write", value=2) + call("c2", "read", 2, 210)
+    start = (
+        rounds(1, 2) + line("c1", "invoke", 200, f="write", value=2) + call("c2", "read", 2, 210)
+    )
     for kind, printed_in in (("ok", []), ("fail", [1])):
-        _, screen = follow({"a": Script([start, line("c1", kind, 300, f="write", value=2), b"", END])})
+        _, screen = follow(
+            {"a": Script([start, line("c1", kind, 300, f="write", value=2), b"", END])}
+        )
         assert screen.rounds == printed_in
 
 
@@ -40,7 +44,13 @@ def test_a_pending_write_explains_a_read_until_it_fails():
 @pytest.mark.parametrize(("value", "verdict"), [(1, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_a_log_that_lags_may_have_the_write(value, verdict):
     ahead = call("c1", "write", 1, 100) + call("c1", "write", 2, 200) + call("c1", "read", 1, 400)
-    behind = [call("c2", "read", 1, 150), b"", call("c2", "write", value, 300), call("c2", "write", 9, 500), b""]
+    behind = [
+        call("c2", "read", 1, 150),
+        b"",
+        call("c2", "write", value, 300),
+        call("c2", "write", 9, 500),
+        b"",
+    ]
     result, screen = follow({"a": Script([ahead + END]), "b": Script([*behind, END])})
     assert (result.verdict, screen.rounds) == (verdict, [] if verdict else [3])
     assert screen.statuses[1].holding_back == {"b": 4}
@@ -49,7 +59,9 @@ def test_a_log_that_lags_may_have_the_write(value, verdict):
 def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
     reader = call("c1", "read", 2, 95, 100)
     writer = [call("c2", "write", 1, 90, 100), b"", call("c2", "write", 2, 100)]
-    result, screen = follow({"a": Script([call("c1", "write", 0, 10) + reader + END]), "b": Script([*writer, END])})
+    result, screen = follow(
+        {"a": Script([call("c1", "write", 0, 10) + reader + END]), "b": Script([*writer, END])}
+    )
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
@@ -57,7 +69,9 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
 @pytest.mark.parametrize("horizon", [2, 5000])
 def test_a_write_may_come_later_by_the_skew(horizon):
     pieces = [
-        piece for k in range(1, 16) for piece in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))
+        piece
+        for k in range(1, 16)
+        for piece in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))
     ]
     result, screen = follow({"a": Script([*pieces, END])}, horizon, skew=10e-9)
     assert result.verdict is Verdict.HOLDS and not screen.violations
@@ -65,22 +79,38 @@ def test_a_write_may_come_later_by_the_skew(horizon):
 
 def test_the_silent_log_of_a_server_holds_back_no_operations():
     server = b"".join(line("s", time=k) for k in range(60))
-    scripts = {"clients": Script([rounds(1, 3, stale=[2]), b""], False), "server": Script([server], False)}
+    scripts = {
+        "clients": Script([rounds(1, 3, stale=[2]), b""], False),
+        "server": Script([server], False),
+    }
     assert follow(scripts)[1].rounds == [0]
 
 
 def test_what_no_other_log_could_explain_does_not_wait():
     clock = line("n1", time=50, lamport=5) + line("n1", time=60, lamport=4)
-    scripts = {"n1": Script([clock, b""], False), "n2": Script([line("n2", time=1, lamport=1)], False)}
+    scripts = {
+        "n1": Script([clock, b""], False),
+        "n2": Script([line("n2", time=1, lamport=1)], False),
+    }
     result, screen = follow(scripts)
     assert (culprits(screen), screen.rounds, result.verdict) == (["n1:1"], [0], Verdict.VIOLATED)
 
 
 def test_a_receive_waits_for_its_send():
-    start = header(coverage={name: {"start": True, "end": True} for name in "ab"}, claims=["channel.*", "clock.*"])
-    sender = [line("a", "send", 10 * k, name="m", message=k, peer="b", lamport=2 * k) for k in range(1, 5)]
-    receiver = [line("b", "receive", k, name="m", message=k, peer="a", lamport=2 * k + 1) for k in range(1, 5)]
-    result, screen = follow({"a": Script([start, *sender, END]), "b": Script([start + b"".join(receiver) + END])})
+    start = header(
+        coverage={name: {"start": True, "end": True} for name in "ab"},
+        claims=["channel.*", "clock.*"],
+    )
+    sender = [
+        line("a", "send", 10 * k, name="m", message=k, peer="b", lamport=2 * k) for k in range(1, 5)
+    ]
+    receiver = [
+        line("b", "receive", k, name="m", message=k, peer="a", lamport=2 * k + 1)
+        for k in range(1, 5)
+    ]
+    result, screen = follow(
+        {"a": Script([start, *sender, END]), "b": Script([start + b"".join(receiver) + END])}
+    )
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
@@ -102,10 +132,14 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     rows = [f"c{k % 2},write,{k % 3},{10 * k},{10 * k + 5}\n" for k in range(60)]
     start = "client,f,value,start,end\n" + "".join(rows)
     pieces = [start + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
-    result, screen = follow({"a.csv": Script(piece.encode() for piece in pieces)}, from_=("m.toml",))
+    result, screen = follow(
+        {"a.csv": Script(piece.encode() for piece in pieces)}, from_=("m.toml",)
+    )
     assert result.verdict is Verdict.HOLDS and not screen.violations
     pieces[-1] = "c0,write,8,690,800\n"
-    result, screen = follow({"a.csv": Script(piece.encode() for piece in [*pieces, ""])}, from_=("m.toml",))
+    result, screen = follow(
+        {"a.csv": Script(piece.encode() for piece in [*pieces, ""])}, from_=("m.toml",)
+    )
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [2])
 
 
@@ -114,9 +148,15 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
 def test_windows_print_each_violation_once(is_split):
     stale = [3, 20, 21, 38, 59]
     names = ("c1", "c2") if is_split else (None,)
-    result, screen = follow({str(of): Script([*in_rounds(60, 6, stale, of), END]) for of in names}, horizon=6)
+    result, screen = follow(
+        {str(of): Script([*in_rounds(60, 6, stale, of), END]) for of in names}, horizon=6
+    )
     assert culprits(screen) == [f"c2:{2 * k - 1}" for k in stale] and screen.early >= 4
-    assert result[LINEARIZABLE].violations_total == 5 and result.cuts[0].parts > 3 and result.cuts[0].largest < 120
+    assert (
+        result[LINEARIZABLE].violations_total == 5
+        and result.cuts[0].parts > 3
+        and result.cuts[0].largest < 120
+    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -124,47 +164,69 @@ def test_windows_print_each_violation_once(is_split):
 def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, verdict):
     def use(key, f, value, time):  # Only the invocation names the key.
         given = None if f == "read" else value
-        return line("c1", "invoke", time, f=f, key=key, value=given) + line("c1", "ok", time + 1, f=f, value=value)
+        return line("c1", "invoke", time, f=f, key=key, value=given) + line(
+            "c1", "ok", time + 1, f=f, value=value
+        )
 
-    keys = [use(key, "write", 1, 10 * key) + use(key, "write", 2, 10 * key + 5) for key in range(100)]
+    keys = [
+        use(key, "write", 1, 10 * key) + use(key, "write", 2, 10 * key + 5) for key in range(100)
+    ]
     pieces = [b"".join(keys[k : k + 15]) for k in range(0, 100, 15)]
     last = use("named", "write", 1, 2000) + use(3, "read", read, 2010)
     result, screen = follow({"a": Script([*pieces, last, b"", END])}, horizon=5)
     assert result.verdict is verdict and result.cuts[0].largest < 80
-    assert [violation.anomaly for violation in screen.violations] == ([] if verdict else ["unwritten-value"])
+    assert [violation.anomaly for violation in screen.violations] == (
+        [] if verdict else ["unwritten-value"]
+    )
     assert all(
-        "has since been overwritten" in violation.summary for violation in (*screen.violations, *result.violations)
+        "has since been overwritten" in violation.summary
+        for violation in (*screen.violations, *result.violations)
     )
 
 
 def test_weaker_models_follow_from_the_windows():
     result, _ = follow({"a": Script([*in_rounds(40, 8), END])}, horizon=6, expect="linearizable")
-    assert result.verdict is Verdict.HOLDS and result["consistency.causal"].implied_by == LINEARIZABLE
+    assert (
+        result.verdict is Verdict.HOLDS and result["consistency.causal"].implied_by == LINEARIZABLE
+    )
     assert [cut.checks for cut in result.cuts] == [(LINEARIZABLE,)]
 
 
 @pytest.mark.slow
 def test_a_check_beyond_the_cap_is_unknown_at_once():
-    queue = [call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50) for k in range(100)]
+    queue = [
+        call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50)
+        for k in range(100)
+    ]
     pieces = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
     result, screen = follow({"a": Script([*pieces, END])}, horizon=5, room=100_000, model="queue")
     assert has_code(result[LINEARIZABLE].reasons, Why.MEMORY) and result.verdict is Verdict.UNKNOWN
-    assert len(screen.notes) == 1 and screen.notes[0].startswith(f"{LINEARIZABLE} will be UNKNOWN from here on")
-    assert follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
+    assert len(screen.notes) == 1 and screen.notes[0].startswith(
+        f"{LINEARIZABLE} will be UNKNOWN from here on"
+    )
+    assert (
+        follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
+    )
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("value", "time", "verdict"), [(299, 40_000, Verdict.HOLDS), (8, 860, Verdict.UNKNOWN)])
+@pytest.mark.parametrize(
+    ("value", "time", "verdict"), [(299, 40_000, Verdict.HOLDS), (8, 860, Verdict.UNKNOWN)]
+)
 def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     silent = Script([call("c3", "write", 0, 10), *[b""] * 6, call("c3", "read", value, time) + END])
-    result, screen = follow({"busy": Script([*in_rounds(300, 60), END]), "silent": silent}, horizon=5, room=400_000)
+    result, screen = follow(
+        {"busy": Script([*in_rounds(300, 60), END]), "silent": silent}, horizon=5, room=400_000
+    )
     assert "too many events are waiting for silent" in screen.notes[0]
     assert result.verdict is verdict and not screen.violations
     assert result.cuts[0].largest < 0.7 * result.trace.events
 
 
 def test_a_check_that_begins_late_does_not_pass_on_what_it_never_saw():
-    ticks = [line("n1", time=k) for k in range(90)] + [line("n1", time=k, lamport=k) for k in range(90, 99)]
+    ticks = [line("n1", time=k) for k in range(90)] + [
+        line("n1", time=k, lamport=k) for k in range(90, 99)
+    ]
     calls = rounds(1, 9)
     pieces = [b"".join(ticks[:80]), b"".join(ticks[80:]) + calls, END]
     result, _ = follow({"a": Script(pieces)}, horizon=5)
@@ -182,7 +244,9 @@ def test_half_a_line_of_a_log_that_is_being_written_is_not_an_event():
     Path("m.toml").write_text(TEXT)
     text = as_text(rounds(1, 13))
     assert text.endswith(b"ok read 12\n")
-    result, screen = follow({"a.log": Script([text[:40], text[40:-2], b""], closes=False)}, from_=("m.toml",))
+    result, screen = follow(
+        {"a.log": Script([text[:40], text[40:-2], b""], closes=False)}, from_=("m.toml",)
+    )
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 

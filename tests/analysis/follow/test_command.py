@@ -56,14 +56,18 @@ class Following:
 
     @property
     def culprits(self):
-        return [one["violation"]["events"][-1]["event"] for one in self.objects if "violation" in one]
+        return [
+            one["violation"]["events"][-1]["event"] for one in self.objects if "violation" in one
+        ]
 
 
 @contextmanager
 def following(*arguments):
     command = [sys.executable, "-m", "tracekit", "analyze", "--follow", *map(str, arguments)]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with subprocess.Popen(command, text=True, env={**os.environ, "PYTHONPATH": str(ROOT)}, **pipes) as process:
+    with subprocess.Popen(
+        command, text=True, env={**os.environ, "PYTHONPATH": str(ROOT)}, **pipes
+    ) as process:
         watchdog = threading.Timer(PATIENCE_S, process.kill)  # so that a failure shows the output
         watchdog.start()
         try:
@@ -103,26 +107,44 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
         run.until("6 events are waiting for")
         assert "c2.log" in run.text.splitlines()[-1] and "silent for" in run.text.splitlines()[-1]
         assert run.end(signal.SIGINT) == 0
-    assert any(note.startswith("c2.log had been silent") for note in run.objects[-1]["notes"]) and not states()
+    assert (
+        any(note.startswith("c2.log had been silent") for note in run.objects[-1]["notes"])
+        and not states()
+    )
 
 
 @pytest.mark.slow
 def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
     controller, terminal = os.openpty()
-    command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(LOG), "--format", "json"]
+    command = [
+        sys.executable,
+        "-m",
+        "tracekit",
+        "analyze",
+        "--follow",
+        str(LOG),
+        "--format",
+        "json",
+    ]
     env = {**os.environ, "PYTHONPATH": str(ROOT)}
     shown = b""
     with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, stderr=terminal) as process:
         os.close(terminal)
         try:
-            while shown.count(b"\rfollowing: 0 events, no violations; waiting for n1.jsonl\x1b[K") < 3:
+            while (
+                shown.count(b"\rfollowing: 0 events, no violations; waiting for n1.jsonl\x1b[K") < 3
+            ):
                 shown += os.read(controller, 1000)
         finally:
             process.send_signal(signal.SIGINT)
         result = json.loads(process.stdout.read())
     os.close(controller)
     jsonschema.validate(result, SCHEMA)
-    assert (process.returncode, result["notes"], shown.count(b"\n")) == (3, ["n1.jsonl did not exist"], 1)
+    assert (process.returncode, result["notes"], shown.count(b"\n")) == (
+        3,
+        ["n1.jsonl did not exist"],
+        1,
+    )
 
 
 @pytest.mark.slow
@@ -219,7 +241,9 @@ def test_a_new_run_does_not_resume_from_the_default_state(capsys):
 
 def test_the_baseline_accepts_what_it_lists(capsys):
     append(LOG, rounds(1, 9, stale=[3]) + END)
-    assert tracekit("analyze", "--follow", LOG, "--baseline", "known.json", "--update-baseline") == 0
+    assert (
+        tracekit("analyze", "--follow", LOG, "--baseline", "known.json", "--update-baseline") == 0
+    )
     capsys.readouterr()
     assert tracekit("analyze", "--follow", LOG, "--baseline", "known.json") == 0
     assert "c2 read" not in capsys.readouterr().out
@@ -230,7 +254,10 @@ def test_the_baseline_accepts_what_it_lists(capsys):
 
 def test_text_from_a_log_stays_text(capsys):
     name = "\x1b[2J##[error]c"
-    append(LOG, call(name, "write", 1, 10) + call(name, "write", 2, 20) + call(name, "read", 1, 30) + END)
+    append(
+        LOG,
+        call(name, "write", 1, 10) + call(name, "write", 2, 20) + call(name, "read", 1, 30) + END,
+    )
     assert tracekit("analyze", "--follow", LOG) == 1
     out = capsys.readouterr().out
     assert "read 1" in out and "\x1b" not in out and "##[" not in out
@@ -255,7 +282,10 @@ def test_a_log_without_events_ends_too(capsys):
         (["--follow", "."], "a folder cannot be followed"),
         (["--follow", LOG, "n1.jsonl.1"], "looks like a rotated file of n1.jsonl"),
         (["--follow", "*.log"], "no file matches"),
-        (["--follow", ROOT / "sample_traces/raft-figure8.parquet"], "Parquet cannot be read while it grows"),
+        (
+            ["--follow", ROOT / "sample_traces/raft-figure8.parquet"],
+            "Parquet cannot be read while it grows",
+        ),
         ([LOG, "--state", "state"], "add --follow"),
     ],
 )

@@ -23,7 +23,10 @@ TARGET = Path("data/0.log")
 
 
 def follow_files(names, *steps, horizon=5000):
-    """Follows logs, and takes the next step whenever they are read to their end. Returns the result and the screen."""
+    """Follows logs, and takes the next step whenever they are read to their end.
+
+    Returns the result and the screen.
+    """
     screen = Screen()
     judge = checker.Checker(checker.Progress(list(map(Log, names))), Config(), 1 << 32, horizon)
     inputs = [Input(Path(name), Tail(Path(name)), ()) for name in names]
@@ -31,7 +34,11 @@ def follow_files(names, *steps, horizon=5000):
     waiting = iter(steps)
     screen.after_round = lambda: screen.statuses[-1].is_behind or next(waiting, loop.stop)()
     try:
-        with patch.multiple(follower, POLL_S=0, REST=0), patch.multiple(checker, REST=0), patch("gc.collect"):
+        with (
+            patch.multiple(follower, POLL_S=0, REST=0),
+            patch.multiple(checker, REST=0),
+            patch("gc.collect"),
+        ):
             loop.follow()
             return loop.finish(), screen
     finally:
@@ -81,7 +88,8 @@ SCHEMES = {
     "link to other names": (TARGET, link_to("data/{}.log"), 1),
     "link to other folders": (TARGET, link_to("run{}/0.log"), 0),
 }
-"""The log's first target if it is a link, how it is rotated, and how many unseen rotations must cause no loss."""
+"""The log's first target if it is a link, how it is rotated, and how many unseen rotations must
+cause no loss."""
 
 
 def start(scheme):
@@ -174,7 +182,11 @@ def test_a_response_after_a_loss_may_belong_to_another_call(before, after):
 def test_a_lock_may_have_changed_hands_during_a_loss(before, after):
     def write_lines(events):
         return b"".join(
-            line("n1", name=f"lock.{what}", **{"lock.name": "l", "lock.holder": holder, "lock.token": token})
+            line(
+                "n1",
+                name=f"lock.{what}",
+                **{"lock.name": "l", "lock.holder": holder, "lock.token": token},
+            )
             for what, holder, token in events
         )
 

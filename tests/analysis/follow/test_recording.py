@@ -18,10 +18,15 @@ pytestmark = pytest.mark.slow
 
 def test_stale_reads_of_a_real_server_show_while_the_faults_run(tmp_path):
     require("etcd")
-    options = "--start 3 --reads local --faults partition --duration 10m --timeout 10s --keys 1 --clients 6 --follow"
+    options = (
+        "--start 3 --reads local --faults partition --duration 10m --timeout 10s --keys 1 "
+        "--clients 6 --follow"
+    )
     command = [sys.executable, "-m", "tracekit", "record", "etcd", *options.split()]
     env = {**os.environ, "TMPDIR": str(tmp_path), "PYTHONPATH": str(ROOT)}
-    with subprocess.Popen(command, env=env, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as recorder:
+    with subprocess.Popen(
+        command, env=env, cwd=tmp_path, stdout=subprocess.PIPE, text=True
+    ) as recorder:
         try:
             first = recorder.stdout.readline()
             is_recording = not (tmp_path / "history.parquet").exists()

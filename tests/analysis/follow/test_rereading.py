@@ -1,4 +1,6 @@
-"""Following logs that cannot be read in pieces: those of well-known servers, wrapped ones, and grouped statements."""
+"""Following logs that cannot be read in pieces: those of well-known servers, wrapped ones, and
+grouped statements.
+"""
 
 import random
 import re
@@ -53,7 +55,9 @@ def going_on(scripts):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name))
+@pytest.mark.parametrize(
+    "name", sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)
+)
 def test_a_healthy_failover_prints_nothing(name):
     paths = saved(real(name))
     result, screen = follow(at_random_paces(paths, random.Random(name), 8))
@@ -68,19 +72,30 @@ def test_a_violation_is_printed_before_the_logs_end(name):
     whole = tracekit.analyze(paths)
     result, screen = follow(going_on(at_random_paces(paths, random.Random(name), 5)))
     assert screen.early and result.exit_code == 1
-    assert {violation.anomaly for violation in screen.violations} <= {one.anomaly for one in whole.violations}
+    assert {violation.anomaly for violation in screen.violations} <= {
+        one.anomaly for one in whole.violations
+    }
 
 
 @pytest.mark.slow
 def test_a_wrapped_history_beside_a_quiet_server():
-    wrapped = b"".join(b"app-1  | " + line for line in rounds(1, 60, stale=[5]).splitlines(keepends=True))
-    scripts = {"app.log": Script([wrapped[:-500], wrapped[-500:]]), "n1.log": Script([real("consul")[0].encode()])}
-    result, screen = follow(going_on(scripts), check=("consistency.linearizable", "raft.election-safety"))
+    wrapped = b"".join(
+        b"app-1  | " + line for line in rounds(1, 60, stale=[5]).splitlines(keepends=True)
+    )
+    scripts = {
+        "app.log": Script([wrapped[:-500], wrapped[-500:]]),
+        "n1.log": Script([real("consul")[0].encode()]),
+    }
+    result, screen = follow(
+        going_on(scripts), check=("consistency.linearizable", "raft.election-safety")
+    )
     assert screen.early == 1 and screen.violations[0].events[-1].event == "c2:9"
     assert result["consistency.linearizable"].verdict is Verdict.VIOLATED
 
 
-@pytest.mark.parametrize(("space", "end"), [("\xa0 ", "\n"), (" ", "\r")], ids=["no-break spaces", "carriage returns"])
+@pytest.mark.parametrize(
+    ("space", "end"), [("\xa0 ", "\n"), (" ", "\r")], ids=["no-break spaces", "carriage returns"]
+)
 def test_a_pasted_history(space, end):
     calls = ["0 :invoke :write 3", "0 :ok :write 3", "1 :invoke :read nil", "1 :ok :read 4"]
     text = "".join(f"INFO jepsen.util - {call}".replace(" ", space) + end for call in calls)
@@ -97,7 +112,9 @@ def test_a_run_that_outgrows_its_memory_cannot_pass(term, verdict):
     scripts["c.jsonl"] = Script(rounds(start, start + 500) for start in range(1, 3000, 500))
     result, screen = follow(scripts, horizon=50, room=1 << 22)
     assert result["raft.election-safety"].verdict is verdict
-    assert any("n0.log can only be read as a whole, which no longer fits" in note for note in screen.notes)
+    assert any(
+        "n0.log can only be read as a whole, which no longer fits" in note for note in screen.notes
+    )
 
 
 @pytest.mark.slow

@@ -1,4 +1,6 @@
-"""A finished log that is followed from its start gets the whole analysis's verdict or UNKNOWN, never another."""
+"""A finished log that is followed from its start gets the whole analysis's verdict or UNKNOWN,
+never another.
+"""
 
 from collections import Counter
 
@@ -25,10 +27,14 @@ def path_of(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)])
+@pytest.mark.parametrize(
+    ("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)]
+)
 def test_samples_at_random_paces(horizon, is_split, share):
     total = Counter()
-    for name in SAMPLES if horizon > 10 else [n for n in SAMPLES if len(read_trace(path_of(n))) > 100]:
+    for name in (
+        SAMPLES if horizon > 10 else [n for n in SAMPLES if len(read_trace(path_of(n))) > 100]
+    ):
         outcomes, wrong = compare(path_of(name), horizon, horizon, is_split, rounds=3)
         assert not wrong, name
         total += outcomes
@@ -38,16 +44,24 @@ def test_samples_at_random_paces(horizon, is_split, share):
 def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
     logs = {str(path): path.read_bytes() for path in paths}
-    scripts = {name: Script([b"", data] if b"fault.byzantine" in data else [data]) for name, data in logs.items()}
+    scripts = {
+        name: Script([b"", data] if b"fault.byzantine" in data else [data])
+        for name, data in logs.items()
+    }
     result, screen = follow(scripts)
     assert screen.statuses[0].holding_back and 0 not in screen.rounds
-    assert {violation.check for violation in screen.violations} == {violation.check for violation in result.violations}
+    assert {violation.check for violation in screen.violations} == {
+        violation.check for violation in result.violations
+    }
 
 
 @pytest.mark.slow
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
-    pieces = [data[start : start + len(data) // 4 + 1] for start in range(0, len(data), len(data) // 4 + 1)]
+    pieces = [
+        data[start : start + len(data) // 4 + 1]
+        for start in range(0, len(data), len(data) // 4 + 1)
+    ]
     state = StateFile(tmp_path / "state", describe_task(["run"], Config(), 15))
     work = follower.Follower._work
 
@@ -60,7 +74,11 @@ def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch
     def outcome():
         result, screen = follow({"run": Script(pieces)}, horizon=15)
         assert result.cuts[0].parts > 2
-        return [check.to_json() | {"seconds": 0} for check in result.checks], result.rests_on, screen.violations
+        return (
+            [check.to_json() | {"seconds": 0} for check in result.checks],
+            result.rests_on,
+            screen.violations,
+        )
 
     plain = outcome()
     monkeypatch.setattr(follower.Follower, "_work", work_and_reload)

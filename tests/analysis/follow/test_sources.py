@@ -12,7 +12,10 @@ from tracekit.analysis.follow.sources import Feed, Tail
 
 
 class Reader:
-    """Reads a log to its end. With `restarts`, each reading is done by a new tail with the last one's state."""
+    """Reads a log to its end.
+
+    With `restarts`, each reading is done by a new tail with the last one's state.
+    """
 
     def __init__(self, path, restarts, size=3):
         self.size = size
@@ -88,7 +91,9 @@ def test_several_rotations_between_two_readings(read, compress):
     assert (read(), read.lost) == (b"two\nthree\nfour\nfive\n", [])
 
 
-@pytest.mark.parametrize("later", [b"3\n", b"three is longer than all before\n", b"\0" * 8 + b"three\n"])
+@pytest.mark.parametrize(
+    "later", [b"3\n", b"three is longer than all before\n", b"\0" * 8 + b"three\n"]
+)
 @pytest.mark.parametrize("has_copy", [False, True])
 def test_a_truncated_file_may_have_lost_lines(read, has_copy, later):
     append(read.path, b"one\n")

@@ -1,6 +1,7 @@
 """Compares the analysis in parts with the whole one.
 
-As a script: ``python -m tests.analysis.parts.compare [--parts N] [--seed N] [--horizon N] [--check GLOB] FILE...``.
+As a script: ``python -m tests.analysis.parts.compare [--parts N] [--seed N] [--horizon N] [--check
+GLOB] FILE...``.
 """
 
 import argparse
@@ -27,16 +28,26 @@ MISSING = CheckResult(applicable=False)
 
 def whole(trace, **settings):
     given = Settings(**settings)
-    return analyze(Execution(trace, given.options), check=given.check, expect=given.expect, everything=given.all)
+    return analyze(
+        Execution(trace, given.options),
+        check=given.check,
+        expect=given.expect,
+        everything=given.all,
+    )
 
 
 def in_parts(trace, rows, horizon=5000, memory=1 << 34, **settings):
-    """Analyses a trace in parts and pieces of about this many rows. No check that has a cut may run whole."""
+    """Analyses a trace in parts and pieces of about this many rows.
+
+    No check that has a cut may run whole.
+    """
     log = log_in_memory(trace, rows)
     with scratch_folder(None) as scratch:
         place = Workplace(Local(memory), scratch)
         given = Settings(**settings)
-        return analyze_in_parts(LargeRun.of(log.sample, [log]), given, given.options, Sizes(rows, horizon, rows), place)
+        return analyze_in_parts(
+            LargeRun.of(log.sample, [log]), given, given.options, Sizes(rows, horizon, rows), place
+        )
 
 
 def random_rows(trace, seed, parts=(2, 6)):
@@ -55,10 +66,15 @@ class Pair:
 
     @property
     def outcome(self):
-        """``equal``, ``unknown`` or ``wrong``. A pass or a violation that the whole analysis does not give is wrong."""
+        """``equal``, ``unknown`` or ``wrong``.
+
+        A pass or a violation that the whole analysis does not give is wrong.
+        """
         if self.whole.verdict is self.merged.verdict:
             return "equal" if self.whole.required == self.merged.required else "wrong"
-        if self.merged.verdict is Verdict.UNKNOWN or (self.merged is MISSING and not self.whole.required):
+        if self.merged.verdict is Verdict.UNKNOWN or (
+            self.merged is MISSING and not self.whole.required
+        ):
             return "unknown"
         return "wrong"
 
@@ -83,9 +99,14 @@ def compare(trace, rows, horizon=5000, **settings):
             [c.cut for c in results[1].cuts if name in c.checks],
         )
         for name in sorted(first | second)
-        if name in first or second[name].required  # The parts may have had time for an optional check.
+        # The parts may have had time for an optional check.
+        if name in first or second[name].required
     ]
-    return [pair for pair in pairs if {pair.whole.verdict, pair.merged.verdict} != {Verdict.NOT_APPLICABLE}]
+    return [
+        pair
+        for pair in pairs
+        if {pair.whole.verdict, pair.merged.verdict} != {Verdict.NOT_APPLICABLE}
+    ]
 
 
 def outcomes(pairs):
@@ -107,11 +128,15 @@ def main():
     total = Counter()
     for file in args.files:
         for trace in read_traces(file):
-            rows = random_rows(trace, f"{args.seed}{file}", (args.parts, args.parts) if args.parts else (2, 6))
+            rows = random_rows(
+                trace, f"{args.seed}{file}", (args.parts, args.parts) if args.parts else (2, 6)
+            )
             for pair in compare(trace, rows, args.horizon, check=tuple(args.check)):
                 if fnmatchcase(pair.check, args.show):
                     total[pair.outcome] += 1
-                    sys.stdout.write(f"{file}, {rows} rows: {pair}\n" if pair.outcome != "equal" else "")
+                    sys.stdout.write(
+                        f"{file}, {rows} rows: {pair}\n" if pair.outcome != "equal" else ""
+                    )
     sys.stdout.write(f"{dict(total)}\n")
 
 

@@ -13,7 +13,10 @@ from tracekit.cli.main import main
 
 
 def force_parts(monkeypatch, rows, text_bytes=None):
-    """No file fits in memory. Tables are read this many rows at a time, and parts have about as many."""
+    """No file fits in memory.
+
+    Tables are read this many rows at a time, and parts have about as many.
+    """
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
     monkeypatch.setattr(large_input.LargeInput, "_piece_rows", lambda self, row_bytes: rows)
@@ -31,4 +34,8 @@ def analyze(capsys, *arguments):
 
 
 def verdicts(run):
-    return {c["check"]: c["verdict"] for c in run["checks"] if c["required"] and c["verdict"] != "not-applicable"}
+    return {
+        c["check"]: c["verdict"]
+        for c in run["checks"]
+        if c["required"] and c["verdict"] != "not-applicable"
+    }

@@ -9,7 +9,10 @@ from tracekit.trace.parquet import from_table
 
 
 def history(seed, operations=120, **fixed):
-    """A linearizable history, unless `wrong` responses are planted. What is not fixed is drawn from the seed."""
+    """A linearizable history, unless `wrong` responses are planted.
+
+    What is not fixed is drawn from the seed.
+    """
     draw = random.Random(seed)
     how = {
         "clients": draw.choice([2, 3, 5]), "keys": draw.choice([1, 3, 8]), "values": draw.choice([None, None, 4]),
@@ -29,7 +32,9 @@ def history(seed, operations=120, **fixed):
     def emit(client, kind, call, value):
         key = call["key"] if how["keys"] > 1 and (kind == "invoke" or not how["terse"]) else None
         time = 10 * len(rows) + (draw.randint(0, 10 * how["skew"]) if how["skew"] else 0)
-        time = max([time, *(row["time_ns"] + 1 for row in rows[-8:] if row["process"] == names[client])])
+        time = max(
+            [time, *(row["time_ns"] + 1 for row in rows[-8:] if row["process"] == names[client])]
+        )
         rows.append({
             "process": names[client], "kind": kind, "f": call["f"], "key": key, "time_ns": time,
             "value": None if value is None else json.dumps(value, separators=(",", ":")),
@@ -55,7 +60,11 @@ def history(seed, operations=120, **fixed):
             key = draw.randrange(how["keys"])
             new = draw.randint(1, how["values"]) if how["values"] else begun
             f = "cas" if draw.random() < how["cas"] else draw.choice(["read", "write"])
-            value = {"read": None, "write": new, "cas": [draw.choice([store[key], *written[-3:]]), new]}[f]
+            value = {
+                "read": None,
+                "write": new,
+                "cas": [draw.choice([store[key], *written[-3:]]), new],
+            }[f]
             calls[client] = {"f": f, "key": key, "value": value, "op": begun}
             written += [new] if f != "read" else []
             emit(client, "invoke", calls[client], value)
@@ -72,19 +81,29 @@ def history(seed, operations=120, **fixed):
     answers = [row for row in rows if row["kind"] == "ok"]
     for row in draw.sample(answers, how["wrong"]):
         if how.get("stale"):  # the value of a key's first write, long after it
-            first = next(other for other in answers if other["f"] == "write" and other["key"] == row["key"])
-            row["value"] = first["value"] if row["f"] == "read" and row["time_ns"] > first["time_ns"] else row["value"]
+            first = next(
+                other for other in answers if other["f"] == "write" and other["key"] == row["key"]
+            )
+            row["value"] = (
+                first["value"]
+                if row["f"] == "read" and row["time_ns"] > first["time_ns"]
+                else row["value"]
+            )
         elif row["f"] == "read":
             row["value"] = draw.choice([None, *map(str, written)])
         else:
             row["kind"] = "fail"
-    run = {"model": f"kv{how['fail']}"} | ({"bounds": {"skew_ns": 10 * how["skew"]}} if how["skew"] else {})
+    run = {"model": f"kv{how['fail']}"} | (
+        {"bounds": {"skew_ns": 10 * how["skew"]}} if how["skew"] else {}
+    )
     return trace_of(rows, run)
 
 
 def trace_of(rows, run=None):
     table = pa.Table.from_pylist(rows)
-    table = table.drop_columns([name for name in table.column_names if table[name].null_count == len(table)])
+    table = table.drop_columns(
+        [name for name in table.column_names if table[name].null_count == len(table)]
+    )
     return from_table(table.replace_schema_metadata({"tracekit.run": json.dumps(run or {})}))
 
 

@@ -20,7 +20,9 @@ LINEARIZABLE = "consistency.linearizable"
 
 
 def use_only(monkeypatch, kind):
-    monkeypatch.setattr(schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) in (kind, Cut)])
+    monkeypatch.setattr(
+        schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) in (kind, Cut)]
+    )
 
 
 def operations(*texts):
@@ -35,7 +37,13 @@ def operations(*texts):
 
 
 def busy(key, first, count):
-    return operations(*(f"c9 {f} {key} {value}" for value in range(first, first + count) for f in ("write", "read")))
+    return operations(
+        *(
+            f"c9 {f} {key} {value}"
+            for value in range(first, first + count)
+            for f in ("write", "read")
+        )
+    )
 
 
 @pytest.mark.parametrize("kind", [ByColumn, InTime])
@@ -46,7 +54,9 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     for seed in search.trials(60):
         trace = history(seed, 70, initial=None, **({"keys": 6} if kind is ByColumn else {}))
         horizon = random.Random(seed).choice([0, 10, 40])
-        pairs = compare(trace, random_rows(trace, seed, (2, 8)), horizon, check=(LINEARIZABLE,), budget=1)
+        pairs = compare(
+            trace, random_rows(trace, seed, (2, 8)), horizon, check=(LINEARIZABLE,), budget=1
+        )
         assert pairs[0].cuts == ["by key" if kind is ByColumn else "by time"]
         total += outcomes(pairs)
         verdicts[pairs[0].merged.verdict] += 1
@@ -59,19 +69,39 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
 @pytest.mark.parametrize("seed", range(6))
 def test_by_key_the_violations_and_counts_are_the_same(seed):
     trace = history(
-        seed, 600, keys=20, wrong=20, stale=True, terse=False, initial=None, unknown=0, silent=0, values=None
+        seed,
+        600,
+        keys=20,
+        wrong=20,
+        stale=True,
+        terse=False,
+        initial=None,
+        unknown=0,
+        silent=0,
+        values=None,
     )
     one, other = (
         result[LINEARIZABLE]
-        for result in (whole(trace, check=(LINEARIZABLE,)), in_parts(trace, 500, check=(LINEARIZABLE,)))
+        for result in (
+            whole(trace, check=(LINEARIZABLE,)),
+            in_parts(trace, 500, check=(LINEARIZABLE,)),
+        )
     )
-    assert other.violations and (other.examined, other.violations_total) == (one.examined, one.violations_total)
-    assert {(v.summary, v.events) for v in other.violations} == {(v.summary, v.events) for v in one.violations}
+    assert other.violations and (other.examined, other.violations_total) == (
+        one.examined,
+        one.violations_total,
+    )
+    assert {(v.summary, v.events) for v in other.violations} == {
+        (v.summary, v.events) for v in one.violations
+    }
 
 
 def test_keys_that_begin_with_different_values_do_not_hold():
     """Each key alone would be taken to begin with what was first read."""
-    texts = [operations(f"c1 read {key} {value}", f"c1 write {key} 1") for key, value in zip("xyz", "789", strict=True)]
+    texts = [
+        operations(f"c1 read {key} {value}", f"c1 write {key} 1")
+        for key, value in zip("xyz", "789", strict=True)
+    ]
     trace = calls("".join(texts))
     merged = in_parts(trace, 4)
     assert whole(trace).verdict is merged.verdict is Verdict.UNKNOWN and merged.cuts[0].parts == 3
@@ -91,18 +121,31 @@ def test_a_response_that_names_another_key_does_not_hold(rows):
 
 
 def test_a_skipped_row_is_not_taken_for_the_half_of_a_call_in_each_part():
-    """One skipped row cannot account for two calls that lack their responses, although each part has only one."""
+    """One skipped row cannot account for two calls that lack their responses, although each part
+    has only one.
+    """
     halves = "".join(f"c1 invoke read {key};" + operations(f"c1 write {key} 1") for key in "xy")
-    trace = calls(operations("c1 write x 1") + halves + operations("c2 write x 2", "c2 read x 1", "c2 write y 1"))
-    trace = replace(trace, set_aside=SetAsides.of([SetAside("log:3", "the pattern does not match")]))
+    trace = calls(
+        operations("c1 write x 1")
+        + halves
+        + operations("c2 write x 2", "c2 read x 1", "c2 write y 1")
+    )
+    trace = replace(
+        trace, set_aside=SetAsides.of([SetAside("log:3", "the pattern does not match")])
+    )
     assert whole(trace).verdict is in_parts(trace, 8).verdict is Verdict.UNKNOWN
 
 
 def test_the_model_is_inferred_once():
     """Alone, the part with the appends to y would be a list, or have no model."""
-    trace = calls(operations('c1 append y "a"', 'c1 append y "b"', 'c2 write x "a"', 'c2 read x "b"'))
+    trace = calls(
+        operations('c1 append y "a"', 'c1 append y "b"', 'c2 write x "a"', 'c2 read x "b"')
+    )
     merged = in_parts(trace, 4)
-    assert merged.verdict is whole(trace).verdict is Verdict.VIOLATED and "model: kv (inferred)" in merged.rests_on
+    assert (
+        merged.verdict is whole(trace).verdict is Verdict.VIOLATED
+        and "model: kv (inferred)" in merged.rests_on
+    )
 
 
 def test_a_model_with_one_object_is_not_cut_by_key():
@@ -139,14 +182,20 @@ class TestWindows:
         use_only(monkeypatch, InTime)
 
     def verdicts(self, trace, horizon=2):
-        return {in_parts(trace, rows, horizon, check=(LINEARIZABLE,)).verdict for rows in (5, 8, 13)}
+        return {
+            in_parts(trace, rows, horizon, check=(LINEARIZABLE,)).verdict for rows in (5, 8, 13)
+        }
 
     def test_a_read_of_a_forgotten_value_is_violated(self):
-        assert self.verdicts(calls(busy("x", 1, 20) + operations("c1 read x 3"))) == {Verdict.VIOLATED}
+        assert self.verdicts(calls(busy("x", 1, 20) + operations("c1 read x 3"))) == {
+            Verdict.VIOLATED
+        }
 
     def test_an_unanswered_write_may_take_effect_much_later(self):
         start = "c1 invoke write x 99; c1 info write x 99;"
-        assert self.verdicts(calls(start + busy("x", 1, 20) + operations("c2 read x 99"))) == {Verdict.HOLDS}
+        assert self.verdicts(calls(start + busy("x", 1, 20) + operations("c2 read x 99"))) == {
+            Verdict.HOLDS
+        }
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("earlier", ["", operations("c3 write x 99", "c3 write x 98")])
@@ -154,32 +203,51 @@ class TestWindows:
         start = earlier + "c1 invoke write x 99; c1 info write x 99;"
         read = operations("c2 read x 99")
         trace = calls(start + read + busy("x", 1, 20) + read)
-        assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
+        assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(
+            trace
+        )
 
     @pytest.mark.slow
     def test_a_write_that_fails_long_after_it_was_read_does_not_hold(self):
-        trace = calls("c1 invoke write x 99;" + operations("c2 read x 99") + busy("x", 1, 20) + "c1 fail write x 99")
-        assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
+        trace = calls(
+            "c1 invoke write x 99;"
+            + operations("c2 read x 99")
+            + busy("x", 1, 20)
+            + "c1 fail write x 99"
+        )
+        assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(
+            trace
+        )
 
     @pytest.mark.slow
     def test_a_slow_read_of_an_old_value_is_no_violation(self):
         trace = calls(busy("x", 1, 2) + "c1 invoke read x;" + busy("x", 3, 20) + "c1 ok read x 2")
-        assert whole(trace).verdict is Verdict.HOLDS and Verdict.VIOLATED not in self.verdicts(trace)
+        assert whole(trace).verdict is Verdict.HOLDS and Verdict.VIOLATED not in self.verdicts(
+            trace
+        )
 
     def test_with_skew_a_read_may_be_listed_before_its_write(self):
         text = busy("x", 1, 5) + operations("c1 read x 77", "c2 write x 77") + busy("x", 10, 5)
         trace = calls(text, {"bounds": {"skew_ns": 3}})
-        assert {in_parts(trace, rows, 0, check=(LINEARIZABLE,)).verdict for rows in (11, 22)} == {Verdict.HOLDS}
+        assert {in_parts(trace, rows, 0, check=(LINEARIZABLE,)).verdict for rows in (11, 22)} == {
+            Verdict.HOLDS
+        }
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("how", [{"values": None, "cas": 0}, {"values": 4, "cas": 0.3}])
     def test_little_is_kept_of_a_long_history(self, how, monkeypatch):
-        trace = history(1, 3000, keys=2, clients=3, wrong=0, initial=None, unknown=0, silent=0, skew=0, **how)
+        trace = history(
+            1, 3000, keys=2, clients=3, wrong=0, initial=None, unknown=0, silent=0, skew=0, **how
+        )
         kept = []
         feed = Windows.feed
-        monkeypatch.setattr(Windows, "feed", lambda self, *more: (feed(self, *more), kept.append(len(self.kept)))[0])
+        monkeypatch.setattr(
+            Windows, "feed", lambda self, *more: (feed(self, *more), kept.append(len(self.kept)))[0]
+        )
         result = in_parts(trace, 500, 20, check=(LINEARIZABLE,))[LINEARIZABLE]
-        assert result and result.examined["operations"] == 3000 and len(kept) > 10 and max(kept) < 150
+        assert (
+            result and result.examined["operations"] == 3000 and len(kept) > 10 and max(kept) < 150
+        )
 
     def test_past_the_cap_the_check_is_unknown(self):
         """No write ever replaces the value, so nothing can be forgotten."""

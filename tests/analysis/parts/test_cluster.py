@@ -43,7 +43,9 @@ def s3(history):
         files.create_dir("bucket")
         table = pq.read_table(history)
         for number, start in enumerate(range(0, len(table), 15_000)):
-            pq.write_table(table.slice(start, 15_000), f"bucket/run/part-{number}.parquet", filesystem=files)
+            pq.write_table(
+                table.slice(start, 15_000), f"bucket/run/part-{number}.parquet", filesystem=files
+            )
         yield files
 
 
@@ -53,7 +55,11 @@ def cluster(s3):
     options = {"dashboard": False, "dashboard_address": "127.0.0.1:0", "allowed_failures": 10}
     with (
         LocalCluster(
-            n_workers=2, threads_per_worker=1, host="127.0.0.1", memory_limit="2GB", scheduler_kwargs=options
+            n_workers=2,
+            threads_per_worker=1,
+            host="127.0.0.1",
+            memory_limit="2GB",
+            scheduler_kwargs=options,
         ) as local,
         Client(local, set_as_default=False) as client,
     ):
@@ -65,7 +71,9 @@ def on(cluster):
 
 
 def scratch_files(s3):
-    entries = s3.get_file_info(pyarrow.fs.FileSelector("bucket/tmp", recursive=True, allow_not_found=True))
+    entries = s3.get_file_info(
+        pyarrow.fs.FileSelector("bucket/tmp", recursive=True, allow_not_found=True)
+    )
     return [entry.path for entry in entries]
 
 
@@ -78,10 +86,16 @@ def local(history, capsys):
 
 def test_a_local_cluster_gives_the_local_result(history, local, capsys):
     code, runs, errors = analyze(capsys, history, "--engine", "dask:2")
-    assert (code, errors) == (1, "") and list(map(findings, runs)) == [local] and runs[0]["cuts"][0]["parts"] >= 4
+    assert (
+        (code, errors) == (1, "")
+        and list(map(findings, runs)) == [local]
+        and runs[0]["cuts"][0]["parts"] >= 4
+    )
 
 
-def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, local, monkeypatch, capsys):
+def test_a_worker_that_is_killed_in_each_round_costs_only_time(
+    cluster, s3, local, monkeypatch, capsys
+):
     starmap = engine.Cluster.starmap
     killed = []
     folder = Path.cwd()
@@ -91,7 +105,8 @@ def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, loca
         killed.append(marker)
 
         def dies_once(*arguments):
-            result = function(*arguments)  # It dies after writing its files, which the next attempt must not mind.
+            # It dies after writing its files, which the next attempt must not mind.
+            result = function(*arguments)
             try:
                 marker.touch(exist_ok=False)
             except FileExistsError:
@@ -102,7 +117,9 @@ def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, loca
 
     monkeypatch.setattr(engine.Cluster, "starmap", with_a_death)
     force_parts(monkeypatch, 15_000)
-    code, (run,), errors = analyze(capsys, "s3://bucket/run/", *on(cluster), "--scratch", "s3://bucket/tmp")
+    code, (run,), errors = analyze(
+        capsys, "s3://bucket/run/", *on(cluster), "--scratch", "s3://bucket/tmp"
+    )
     assert (code, findings(run)) == (1, local), errors
     assert len(killed) >= 4 and all(marker.exists() for marker in killed) and not scratch_files(s3)
 
@@ -149,7 +166,9 @@ def test_many_runs_are_spread(cluster, monkeypatch, capsys):
     code, results, _ = analyze(capsys, *runs, "--separate")
     monkeypatch.setattr("tracekit.analysis.analyst.check_whole", None)
     spread_code, spread, errors = analyze(capsys, *runs, "--separate", *on(cluster))
-    assert (spread_code, list(map(findings, spread))) == (code, list(map(findings, results))), errors
+    assert (spread_code, list(map(findings, spread))) == (code, list(map(findings, results))), (
+        errors
+    )
     assert [run["trace"]["path"] for run in spread] == list(map(str, runs))
 
 
@@ -164,7 +183,11 @@ def test_a_worker_with_another_version_is_an_error(cluster, history, capsys):
         code, runs, errors = analyze(capsys, history, *on(cluster))
     finally:
         cluster.run(set_version, TOOL)
-    assert (code, runs) == (2, []) and "a different version of tracekit" in errors and "0.0.1" in errors
+    assert (
+        (code, runs) == (2, [])
+        and "a different version of tracekit" in errors
+        and "0.0.1" in errors
+    )
 
 
 def test_an_unreachable_scheduler_is_an_error(history, monkeypatch, capsys):
@@ -182,7 +205,12 @@ def test_without_dask_the_error_names_the_extra(history, monkeypatch, capsys):
 @pytest.mark.parametrize("address", ["s3://bucket/run", "s3://bucket/run/"])
 def test_a_run_in_object_storage_that_fits_is_read_whole(address, s3, local, capsys):
     code, (run,), _ = analyze(capsys, address)
-    assert (code, findings(run), run["cuts"], run["trace"]["path"]) == (1, local, [], "s3://bucket/run")
+    assert (code, findings(run), run["cuts"], run["trace"]["path"]) == (
+        1,
+        local,
+        [],
+        "s3://bucket/run",
+    )
 
 
 def test_logs_in_object_storage_are_found_by_a_glob(s3, monkeypatch, capsys):
@@ -195,7 +223,11 @@ def test_logs_in_object_storage_are_found_by_a_glob(s3, monkeypatch, capsys):
 
 def test_a_missing_object_is_an_error(s3, capsys):
     code, _, errors = analyze(capsys, "s3://bucket/nothing.parquet")
-    assert code == 2 and "the file does not exist" in errors and "s3://bucket/nothing.parquet" in errors
+    assert (
+        code == 2
+        and "the file does not exist" in errors
+        and "s3://bucket/nothing.parquet" in errors
+    )
 
 
 @pytest.mark.parametrize("in_parts", [False, True])
@@ -212,9 +244,13 @@ def test_a_failed_download_is_an_error(failing, in_parts, s3, monkeypatch, capsy
 
         def read_at(self, size, position):
             downloads.append(size)
-            return self.file.read_at(size, position)[: size // 2 if len(downloads) >= failing else size]
+            return self.file.read_at(size, position)[
+                : size // 2 if len(downloads) >= failing else size
+            ]
 
-    monkeypatch.setattr(storage._Download, "__init__", lambda self, file, at: init(self, Breaking(file), at))
+    monkeypatch.setattr(
+        storage._Download, "__init__", lambda self, file, at: init(self, Breaking(file), at)
+    )
     if in_parts:
         force_parts(monkeypatch, 15_000)
     code, _, errors = analyze(capsys, "s3://bucket/run")

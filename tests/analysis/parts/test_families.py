@@ -1,4 +1,7 @@
-"""The cuts by a column. The written cases are runs in which a rule reads something outside its part."""
+"""The cuts by a column.
+
+The written cases are runs in which a rule reads something outside its part.
+"""
 
 from pathlib import Path
 from random import Random
@@ -27,7 +30,11 @@ def compared(trace, seed):
     topics = {name.partition(".")[0] for name in (*trace.columns, *trace.names)}
     topics |= {"lamport"} if topics & {"vclock", "hlc"} else set()
     checks = tuple(f"{family}.*" for family, topic in FAMILIES.items() if topic in topics)
-    return compare(trace, random_rows(trace, seed), Random(seed).choice([0, 50, 5000]), check=checks) if checks else []
+    return (
+        compare(trace, random_rows(trace, seed), Random(seed).choice([0, 50, 5000]), check=checks)
+        if checks
+        else []
+    )
 
 
 def simulated(name, mutant=None, seed=0):
@@ -41,8 +48,16 @@ def simulated(name, mutant=None, seed=0):
 @pytest.mark.slow
 @pytest.mark.timeout(300)
 def test_every_mutant_and_sample():
-    mutants = ((name, mutant.name) for name, one in protocols().items() if name != "raft" for mutant in one.mutants)
-    traces = [*(simulated(*mutant) for mutant in mutants), *map(read_trace, sorted(SAMPLES.glob("*.parquet")))]
+    mutants = (
+        (name, mutant.name)
+        for name, one in protocols().items()
+        if name != "raft"
+        for mutant in one.mutants
+    )
+    traces = [
+        *(simulated(*mutant) for mutant in mutants),
+        *map(read_trace, sorted(SAMPLES.glob("*.parquet"))),
+    ]
     pairs = [pair for seed, trace in enumerate(traces) for pair in compared(trace, seed)]
     outcomes(pairs)
     cut = really_cut(pairs)
@@ -59,7 +74,10 @@ def test_recordings_that_lack_events(name):
     pairs = []
     for mutant in protocols()[name].mutants[:3]:
         trace = simulated(name, mutant.name)
-        for damaged in (without(trace, next(selections(trace, draw, 1)), False), shorter(trace, draw, True)):
+        for damaged in (
+            without(trace, next(selections(trace, draw, 1)), False),
+            shorter(trace, draw, True),
+        ):
             pairs += compared(damaged, draw.random())
     assert outcomes(pairs)["equal"] > 0.7 * len(pairs)
 
@@ -83,7 +101,10 @@ def test_random_runs_with_mistakes(make):
 
 
 def timed(lines):
-    return [line if line.startswith("run") else f"{line} true_time_ns={k}" for k, line in enumerate(lines)]
+    return [
+        line if line.startswith("run") else f"{line} true_time_ns={k}"
+        for k, line in enumerate(lines)
+    ]
 
 
 def both_ends(sender, receiver, name, id, fields):
@@ -115,21 +136,32 @@ def test_a_promise_that_is_known_only_through_another_instance():
 
 
 def test_a_proposer_that_hears_promises_only_in_other_instances():
-    lines = [*PAXOS, *ballot(2), *(line for line in ballot(1) if "receive paxos.promise" not in line)]
+    lines = [
+        *PAXOS,
+        *ballot(2),
+        *(line for line in ballot(1) if "receive paxos.promise" not in line),
+    ]
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "violated, unknown"
     unpromised = [*PAXOS, *ballot(2), *(line for line in ballot(1) if "paxos.promise" not in line)]
     assert verdicts(written(timed(unpromised)), "paxos.quorum", 1) == "violated, violated"
 
 
 def test_a_promise_for_all_instances_binds_each():
-    accepted = [f"a paxos.accepted paxos.instance={k} paxos.ballot={6 - k} paxos.value=v" for k in (1, 2)]
+    accepted = [
+        f"a paxos.accepted paxos.instance={k} paxos.ballot={6 - k} paxos.value=v" for k in (1, 2)
+    ]
     lines = [*PAXOS, "a paxos.promise paxos.ballot=5", *accepted]
     assert verdicts(written(lines), "paxos.promise-monotonic", 1) == "violated, violated"
 
 
 @pytest.mark.slow
 def test_a_send_that_is_lost_in_another_part_may_explain_a_violation():
-    lines = [*PAXOS, *(line for k in (1, 2, 3) for line in ballot(k)), *ballot(4)[:2], *ballot(4)[4:]]
+    lines = [
+        *PAXOS,
+        *(line for k in (1, 2, 3) for line in ballot(k)),
+        *ballot(4)[:2],
+        *ballot(4)[4:],
+    ]
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "violated, violated"
     del lines[8]
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "unknown, unknown"
@@ -140,12 +172,14 @@ def test_a_send_that_is_lost_in_another_part_may_explain_a_violation():
 
 def test_who_is_byzantine_is_known_in_every_part():
     executes = [
-        f"{p} pbft.execute pbft.view=0 pbft.sequence={k} pbft.digest={p == 'c'}{k}" for k in (1, 2) for p in "abc"
+        f"{p} pbft.execute pbft.view=0 pbft.sequence={k} pbft.digest={p == 'c'}{k}"
+        for k in (1, 2)
+        for p in "abc"
     ]
     assert verdicts(written(executes), "pbft.agreement", 1) == "violated, violated"
-    assert verdicts(written([*executes, "nemesis fault fault.byzantine fault.process=c"]), "pbft.agreement", 1) == (
-        "holds, holds"
-    )
+    assert verdicts(
+        written([*executes, "nemesis fault fault.byzantine fault.process=c"]), "pbft.agreement", 1
+    ) == ("holds, holds")
 
 
 def test_the_number_of_replicas_is_that_of_the_run():
@@ -187,7 +221,10 @@ def test_the_recorders_order_does_not_stand_in_for_a_vote_that_never_arrived():
 def test_a_crash_that_only_another_transaction_shows_to_be_later():
     lines = [*transaction(1, "abort"), *transaction(2), "p crash"]
     assert verdicts(written(lines), "atomic-commit.commit-when-possible", 1) == "violated, unknown"
-    assert verdicts(written(timed(lines)), "atomic-commit.commit-when-possible", 1) == "violated, violated"
+    assert (
+        verdicts(written(timed(lines)), "atomic-commit.commit-when-possible", 1)
+        == "violated, violated"
+    )
 
 
 # Locks
@@ -206,7 +243,11 @@ def test_an_expiry_that_is_known_only_through_other_messages():
 
 def test_a_server_of_other_locks_may_have_released_one_unrecorded():
     grants = [f"a lock.grant lock.name=l lock.holder={holder}" for holder in "cd"]
-    lines = [*grants, "a lock.grant lock.name=k lock.holder=c", "a lock.release lock.name=k lock.holder=c"]
+    lines = [
+        *grants,
+        "a lock.grant lock.name=k lock.holder=c",
+        "a lock.release lock.name=k lock.holder=c",
+    ]
     assert verdicts(written(timed(lines)), "lock.mutual-exclusion", 1) == "violated, violated"
     lines.append("b lock.grant lock.name=m lock.holder=c")
     assert verdicts(written(timed(lines)), "lock.mutual-exclusion", 1) == "unknown, unknown"
@@ -224,11 +265,15 @@ def test_locks_whose_holders_repeat_their_state_run_whole():
 def test_a_restart_resumes_before_the_next_command_of_any_request():
     applies = [f"a smr.apply smr.index={k} smr.command=c{k} smr.request=r{k}" for k in range(1, 6)]
     assert (
-        verdicts(written([*applies, "a restart", *applies]), "smr.exactly-once", 2, cut="by request") == "holds, holds"
+        verdicts(
+            written([*applies, "a restart", *applies]), "smr.exactly-once", 2, cut="by request"
+        )
+        == "holds, holds"
     )
     again = "a smr.apply smr.index=6 smr.command=c1 smr.request=r3"
     assert (
-        verdicts(written([*applies, "a restart", *applies[1:], again]), "smr.exactly-once", 2) == "violated, violated"
+        verdicts(written([*applies, "a restart", *applies[1:], again]), "smr.exactly-once", 2)
+        == "violated, violated"
     )
     moved = [*applies, "a restart", applies[0], applies[1].replace("r2", "r1b"), again]
     assert verdicts(written(moved), "smr.exactly-once", 20) == "holds, holds"
@@ -236,10 +281,13 @@ def test_a_restart_resumes_before_the_next_command_of_any_request():
 
 def test_a_delivery_without_its_offset_may_be_about_any_partition():
     lines = ["c partition.assign partition.name=t"]
-    lines += [f"c partition.deliver partition.name=t partition.offset={offset}" for offset in (2, 1)]
+    lines += [
+        f"c partition.deliver partition.name=t partition.offset={offset}" for offset in (2, 1)
+    ]
     assert verdicts(written(lines), "partition.order", 1) == "violated, violated"
     assert (
-        verdicts(written([*lines, "c partition.deliver partition.name=u"]), "partition.order", 1) == "unknown, unknown"
+        verdicts(written([*lines, "c partition.deliver partition.name=u"]), "partition.order", 1)
+        == "unknown, unknown"
     )
 
 

@@ -1,4 +1,6 @@
-"""Large files through the command line: what is read in pieces, what is reported, and what is left behind."""
+"""Large files through the command line: what is read in pieces, what is reported, and what is left
+behind.
+"""
 
 import gzip
 import importlib
@@ -37,7 +39,9 @@ TRACEKIT = [sys.executable, "-m", "tracekit", "analyze"]
 @pytest.fixture(scope="module")
 def recordings(tmp_path_factory):
     folder = tmp_path_factory.mktemp("recordings")
-    return lambda name, scale=0.03: folder / name if (folder / name).exists() else record(name, folder, scale)
+    return lambda name, scale=0.03: (
+        folder / name if (folder / name).exists() else record(name, folder, scale)
+    )
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +52,11 @@ def large(tmp_path_factory):
 
 def findings(run):
     required = [check for check in run["checks"] if check["required"]]
-    return run["verdict"], run["trace"]["events"], [(c["check"], c["examined"], c["violations"]) for c in required]
+    return (
+        run["verdict"],
+        run["trace"]["events"],
+        [(c["check"], c["examined"], c["violations"]) for c in required],
+    )
 
 
 def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
@@ -59,7 +67,9 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     assert not whole["cuts"] and merged["cuts"][0]["parts"] > 1
     for name in ("path", "digest", "title", "set_aside"):
         assert merged["trace"][name] == whole["trace"][name]
-    assert merged["trace"]["inputs"] == [account | {"notes": []} for account in whole["trace"]["inputs"]]
+    assert merged["trace"]["inputs"] == [
+        account | {"notes": []} for account in whole["trace"]["inputs"]
+    ]
     jsonschema.validate(merged, SCHEMA)
     return merged
 
@@ -69,13 +79,17 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
     mapping = path.with_name(f"{path.name}.toml")
-    merged = assert_same_in_parts(monkeypatch, capsys, path, *(["--from", mapping] if mapping.exists() else []))
+    merged = assert_same_in_parts(
+        monkeypatch, capsys, path, *(["--from", mapping] if mapping.exists() else [])
+    )
     assert merged["verdict"] == "violated" and merged["cuts"][0]["cut"] == "by key"
 
 
 @pytest.mark.slow
 def test_a_compressed_log(recordings, monkeypatch, capsys):
-    Path("run.edn.gz").write_bytes(gzip.compress(recordings("register-1000-broken.edn").read_bytes(), 1))
+    Path("run.edn.gz").write_bytes(
+        gzip.compress(recordings("register-1000-broken.edn").read_bytes(), 1)
+    )
     assert_same_in_parts(monkeypatch, capsys, "run.edn.gz")
 
 
@@ -95,7 +109,9 @@ def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, ca
     force_parts(monkeypatch, 7000)
     monkeypatch.setattr("tracekit.inputs.rotation.read_binary", None)
     merged_code, (merged,), errors = analyze(capsys, "app.log*", *options)
-    assert (merged_code, findings(merged)) == (code, findings(whole)) and code == 1 and merged["cuts"], errors
+    assert (
+        (merged_code, findings(merged)) == (code, findings(whole)) and code == 1 and merged["cuts"]
+    ), errors
     assert "app.log.1:" in json.dumps(merged["checks"])
 
 
@@ -129,7 +145,9 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
     table = pq.read_table(recordings("register-1000.parquet"))
     kinds = table["kind"].to_pylist()
     kinds[50_001] = "okay?"
-    pq.write_table(table.set_column(table.column_names.index("kind"), "kind", pa.array(kinds)), "run.parquet")
+    pq.write_table(
+        table.set_column(table.column_names.index("kind"), "kind", pa.array(kinds)), "run.parquet"
+    )
     force_parts(monkeypatch, 7000)
     code, (run,), _ = analyze(capsys, "run.parquet")
     assert code == 3 and run["trace"]["set_aside"]["first"][0]["place"] == "row 50001"
@@ -142,21 +160,31 @@ def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
     code = done.returncode
     run = json.loads(done.stdout)
     check = next(check for check in run["checks"] if check["check"] == "consistency.causal")
-    assert code == 3 and check["reason_codes"] == ["memory"] and "but the limit is 400 MB" in check["reasons"][0]
+    assert (
+        code == 3
+        and check["reason_codes"] == ["memory"]
+        and "but the limit is 400 MB" in check["reasons"][0]
+    )
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")
 
 
 def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordings, monkeypatch):
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
     monkeypatch.setattr("tracekit.analysis.parts.large_input.BASE", 395_000_000)
-    result = tracekit.analyze(recordings("register-1000.parquet"), expect="causal", max_memory="400MB")
+    result = tracekit.analyze(
+        recordings("register-1000.parquet"), expect="causal", max_memory="400MB"
+    )
     assert result and result["consistency.causal"].implied_by == "consistency.linearizable"
     assert not result["consistency.linearizable"].required
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    "failing", ["tracekit.analysis.analyst.read_runs", "tracekit.checks.consistency.linearizability.check._judge"]
+    "failing",
+    [
+        "tracekit.analysis.analyst.read_runs",
+        "tracekit.checks.consistency.linearizability.check._judge",
+    ],
 )
 def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, monkeypatch):
     module, _, name = failing.rpartition(".")
@@ -175,7 +203,9 @@ def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, mo
 @pytest.mark.slow
 def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
     path = recordings("raft-small.parquet", 1)
-    monkeypatch.setattr(schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20)
+    monkeypatch.setattr(
+        schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20
+    )
     monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, cut: 1 << 20)
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
@@ -189,7 +219,9 @@ def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, c
     path = recordings("register-1000-broken.parquet")
     result = tracekit.analyze(path)
     part = result.execution.trace
-    assert len(part) < 8000 and all(part.find(event.event) is not None for event in result.violations[0].events)
+    assert len(part) < 8000 and all(
+        part.find(event.event) is not None for event in result.violations[0].events
+    )
     assert re.search(r"PARTS +consistency.*: by key, \d+ parts", str(result))
     assert analyze(capsys, path, "--report", "run.html")[0] == 1
     assert "the part of the run that has the first violation" in Path("run.html").read_text()
@@ -201,14 +233,19 @@ def test_a_run_in_memory_is_cut_if_its_analysis_does_not_fit(recordings, monkeyp
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
     monkeypatch.setattr("tracekit.analysis.parts.large_input.BASE", 395_000_000)
     result = tracekit.analyze(trace, max_memory="400MB")
-    assert result.cuts[0].parts > 1 and result.violations[0].events == tracekit.analyze(trace).violations[0].events
+    assert (
+        result.cuts[0].parts > 1
+        and result.violations[0].events == tracekit.analyze(trace).violations[0].events
+    )
 
 
 def run_limited(limit, size, *arguments):
     def set_limit():
         resource.setrlimit(limit, (size, size))
 
-    return subprocess.run([*TRACEKIT, *map(str, arguments)], capture_output=True, text=True, preexec_fn=set_limit)
+    return subprocess.run(
+        [*TRACEKIT, *map(str, arguments)], capture_output=True, text=True, preexec_fn=set_limit
+    )
 
 
 @pytest.mark.slow
@@ -216,20 +253,30 @@ def run_limited(limit, size, *arguments):
 def test_the_process_stays_within_the_limit(large):
     from benchmarks.measure import run
 
-    assert run([*TRACEKIT, str(large), "--max-memory", "400MB"], Path(), exit_code=1).megabytes < 400
+    assert (
+        run([*TRACEKIT, str(large), "--max-memory", "400MB"], Path(), exit_code=1).megabytes < 400
+    )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("megabytes", "code"), [(300, 2), (1000, 1), (2000, 1)])
 def test_a_limit_on_the_address_space_is_no_crash(megabytes, code, large):
     done = run_limited(resource.RLIMIT_AS, megabytes * 10**6, large)
-    assert done.returncode == code and ("VIOLATED" in done.stdout if code == 1 else "TK114" in done.stderr), done.stderr
+    assert done.returncode == code and (
+        "VIOLATED" in done.stdout if code == 1 else "TK114" in done.stderr
+    ), done.stderr
 
 
 @pytest.mark.slow
 def test_a_full_scratch_disk_is_a_clear_error(large):
-    done = run_limited(resource.RLIMIT_FSIZE, 1 << 20, large, "--max-memory", "400MB", "--scratch", "tmp")
-    assert done.returncode == 2 and "scratch files cannot be written" in done.stderr and "--scratch DIR" in done.stderr
+    done = run_limited(
+        resource.RLIMIT_FSIZE, 1 << 20, large, "--max-memory", "400MB", "--scratch", "tmp"
+    )
+    assert (
+        done.returncode == 2
+        and "scratch files cannot be written" in done.stderr
+        and "--scratch DIR" in done.stderr
+    )
     assert not list(Path("tmp").iterdir())
 
 
@@ -238,7 +285,10 @@ def test_a_full_scratch_disk_is_a_clear_error(large):
 def test_scratch_files_are_removed_after_an_interruption(stop, large):
     command = [*TRACEKIT, str(large), "--max-memory", "400MB", "--scratch", "tmp"]
     with subprocess.Popen(
-        command, stdout=subprocess.PIPE, text=True, preexec_fn=lambda: signal.signal(2, signal.SIG_DFL)
+        command,
+        stdout=subprocess.PIPE,
+        text=True,
+        preexec_fn=lambda: signal.signal(2, signal.SIG_DFL),
     ) as process:
         while not list(Path("tmp").glob("*/*.arrows")):
             assert process.poll() is None
@@ -278,7 +328,11 @@ def test_a_wrong_option_says_what_is_expected(option, message, capsys):
 
 
 def test_sizes_are_read_and_written_with_units():
-    assert [parse_size(text) for text in ("2GB", "1.5 GiB", "500m")] == [2 * 10**9, 3 * 2**29, 5 * 10**8]
+    assert [parse_size(text) for text in ("2GB", "1.5 GiB", "500m")] == [
+        2 * 10**9,
+        3 * 2**29,
+        5 * 10**8,
+    ]
     assert [size(number) for number in (3.4e8, 9.999e8, 1.5e9)] == ["340 MB", "1 GB", "1.5 GB"]
 
 

@@ -1,4 +1,7 @@
-"""Channels, logical clocks and snapshots in windows. Most cases are runs in which forgetting could hide something."""
+"""Channels, logical clocks and snapshots in windows.
+
+Most cases are runs in which forgetting could hide something.
+"""
 
 import json
 
@@ -20,7 +23,10 @@ FIFO = 'run channels={"fifo":true}'
 
 
 def message(number, sender="a", receiver="b"):
-    return [f"{sender} send m message={number} peer={receiver}", f"{receiver} receive m message={number} peer={sender}"]
+    return [
+        f"{sender} send m message={number} peer={receiver}",
+        f"{receiver} receive m message={number} peer={sender}",
+    ]
 
 
 def chatter(first, count=20):
@@ -29,7 +35,9 @@ def chatter(first, count=20):
 
 
 def stamped(lines, still=lambda number, line: False):
-    """Adds right Lamport and vector timestamps. still: whether an event keeps its process's clock."""
+    """Adds right Lamport and vector timestamps. still: whether an event keeps its process's
+    clock.
+    """
     names = list(dict.fromkeys(line.split()[0] for line in lines))
     now = {name: [0] * (len(names) + 1) for name in names}
     sent = {}
@@ -53,21 +61,30 @@ def stamped(lines, still=lambda number, line: False):
 def test_a_cycle_of_messages_is_never_a_pass():
     first = ["a receive m message=1 peer=b", "a send m message=2 peer=b"]
     second = ["b receive m message=2 peer=a", "b send m message=1 peer=a"]
-    assert verdicts(written([*first, *second, *chatter(10)]), "channel.delivery", 2, 50) == "violated, violated"
+    assert (
+        verdicts(written([*first, *second, *chatter(10)]), "channel.delivery", 2, 50)
+        == "violated, violated"
+    )
     apart = written([*first, *chatter(10), *second])
-    assert {verdicts(apart, "channel.delivery", rows) for rows in (1, 2, 3, 4)} - {"violated, violated"} == {
-        "violated, unknown"
-    }
+    assert {verdicts(apart, "channel.delivery", rows) for rows in (1, 2, 3, 4)} - {
+        "violated, violated"
+    } == {"violated, unknown"}
 
 
 def test_a_message_that_was_never_sent_is_found_by_its_id():
     lines = [*message(1), *chatter(10), "b receive m message=2 peer=a", *chatter(50)]
-    assert verdicts(written(lines, complete=True), "channel.delivery", 6, cut="by message") == "violated, violated"
+    assert (
+        verdicts(written(lines, complete=True), "channel.delivery", 6, cut="by message")
+        == "violated, violated"
+    )
 
 
 def test_a_duplicate_after_the_horizon():
     lines = [*message(1), *chatter(10), message(1)[1]]
-    assert verdicts(written([RELIABLE, *lines]), "channel.delivery", 6, cut="by message") == "violated, violated"
+    assert (
+        verdicts(written([RELIABLE, *lines]), "channel.delivery", 6, cut="by message")
+        == "violated, violated"
+    )
     assert verdicts(written(lines), "channel.delivery", 6) == "holds, unknown"
     assert verdicts(written(lines), "channel.delivery", 6, horizon=50) == "holds, holds"
 
@@ -75,7 +92,10 @@ def test_a_duplicate_after_the_horizon():
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("id", ["1", "first"])
 def test_an_id_that_is_used_again_far_apart(id):
-    between = [line.replace("message=", "message=m" if id == "first" else "message=") for line in chatter(10)]
+    between = [
+        line.replace("message=", "message=m" if id == "first" else "message=")
+        for line in chatter(10)
+    ]
     again = written([RELIABLE, *message(id), *between, *message(id)])
     assert verdicts(again, "channel.delivery", 6) == "violated, violated"
     by_another = written([*message(id), *between, *message(id, sender="c")])
@@ -84,7 +104,11 @@ def test_an_id_that_is_used_again_far_apart(id):
 
 
 def test_ids_that_do_not_grow_are_compared_in_a_pass_of_their_own():
-    pair = both(written([line for number in range(40, 0, -1) for line in message(number)]), "channel.delivery", 6)
+    pair = both(
+        written([line for number in range(40, 0, -1) for line in message(number)]),
+        "channel.delivery",
+        6,
+    )
     assert pair.merged.verdict is Verdict.HOLDS
     assert NEW_IDS not in pair.merged.rests_on
     assert pair.merged.examined == pair.whole.examined == {"sent": 40, "received": 40}
@@ -96,7 +120,8 @@ def test_a_message_that_is_lost_for_good(monkeypatch):
     pair = both(written([RELIABLE, *lost], complete=True), "channel.delivery", 6, cut="by time")
     assert pair.merged.violations_total == pair.whole.violations_total == 2
     assert (
-        verdicts(written([RELIABLE.replace("quiescent=true", ""), *lost]), "channel.delivery", 6) == "unknown, unknown"
+        verdicts(written([RELIABLE.replace("quiescent=true", ""), *lost]), "channel.delivery", 6)
+        == "unknown, unknown"
     )
     assert verdicts(written(lost), "channel.delivery", 6) == "holds, holds"
     assert verdicts(written([*lost, message(1)[1]]), "channel.delivery", 6) == "holds, unknown"
@@ -110,14 +135,24 @@ def test_a_receive_that_is_listed_long_before_its_send_is_not_a_loss():
 def test_a_message_is_overtaken_by_one_that_arrived_long_ago():
     first, late = message(1)
     second = message(2)
-    assert verdicts(written([FIFO, first, *second, *chatter(10), late]), "channel.fifo", 6) == "violated, violated"
+    assert (
+        verdicts(written([FIFO, first, *second, *chatter(10), late]), "channel.fifo", 6)
+        == "violated, violated"
+    )
     resent = written([FIFO, first, *second, late, *chatter(10), first])
     assert verdicts(resent, "channel.fifo", 6) == "holds, unknown"
 
 
 def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
-    lines = [f"{message(1)[0]} vclock=[5,0]", f"{message(1)[1]} vclock=[5,1]", "b receive m message=2 peer=a"]
-    assert verdicts(written([*lines, *chatter(10)], complete=True), "channel.delivery", 6) == "unknown, unknown"
+    lines = [
+        f"{message(1)[0]} vclock=[5,0]",
+        f"{message(1)[1]} vclock=[5,1]",
+        "b receive m message=2 peer=a",
+    ]
+    assert (
+        verdicts(written([*lines, *chatter(10)], complete=True), "channel.delivery", 6)
+        == "unknown, unknown"
+    )
 
 
 # Logical clocks
@@ -126,7 +161,9 @@ def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 def test_a_wrong_clock_on_a_late_receive(check, monkeypatch):
-    lines = stamped(["a internal", "a internal", message(1)[0], "b internal", *chatter(10), message(1)[1]])
+    lines = stamped(
+        ["a internal", "a internal", message(1)[0], "b internal", *chatter(10), message(1)[1]]
+    )
     assert verdicts(written(lines), check, 7) == "holds, holds"
     lines[-1] = f"{message(1)[1]} lamport=2 vclock=[0,2,0,0]"
     assert verdicts(written(lines, complete=True), check, 7) == "violated, violated"
@@ -143,7 +180,12 @@ def test_a_late_copy_of_a_message_that_was_sent_again_is_no_false_alarm():
 
 
 def test_a_vector_that_knows_too_much_before_the_first_message():
-    lines = ["a internal vclock=[1,0]", "b internal vclock=[0,1]", "a internal vclock=[2,1]", "a internal vclock=[3,1]"]
+    lines = [
+        "a internal vclock=[1,0]",
+        "b internal vclock=[0,1]",
+        "a internal vclock=[2,1]",
+        "a internal vclock=[3,1]",
+    ]
     lines += [f"{message(1)[0]} vclock=[4,1]", f"{message(1)[1]} vclock=[4,2]"]
     assert verdicts(written(lines, complete=True), "clock.vector", 3) == "violated, violated"
 
@@ -161,16 +203,30 @@ def test_a_vector_that_knows_too_much_before_the_first_message():
     ],
 )
 def test_which_events_tick_must_not_change_between_windows(check, still, expected):
-    lines = [line for number in range(10) for line in (message(number)[0], *["a internal"] * 10, message(number)[1])]
-    trace = written(stamped(lines, lambda number, line: number in still and "internal" in line), complete=True)
+    lines = [
+        line
+        for number in range(10)
+        for line in (message(number)[0], *["a internal"] * 10, message(number)[1])
+    ]
+    trace = written(
+        stamped(lines, lambda number, line: number in still and "internal" in line), complete=True
+    )
     assert verdicts(trace, check, 24).endswith(expected)
 
 
 def test_zeros_that_only_the_whole_run_shows_to_be_absent_timestamps():
     lines = stamped([*message(1), *["a internal"] * 30])
-    absent = ["a internal lamport=0" if number % 8 == 7 else line for number, line in enumerate(lines)]
-    assert verdicts(written([line.partition(" vclock")[0] for line in absent]), "clock.lamport", 9) == "holds, unknown"
-    reset = [*(line.partition(" vclock")[0] for line in lines), *(f"a internal lamport={k}" for k in range(4))]
+    absent = [
+        "a internal lamport=0" if number % 8 == 7 else line for number, line in enumerate(lines)
+    ]
+    assert (
+        verdicts(written([line.partition(" vclock")[0] for line in absent]), "clock.lamport", 9)
+        == "holds, unknown"
+    )
+    reset = [
+        *(line.partition(" vclock")[0] for line in lines),
+        *(f"a internal lamport={k}" for k in range(4)),
+    ]
     assert verdicts(written(reset), "clock.lamport", 9) == "violated, violated"
 
 
@@ -192,19 +248,28 @@ def hybrid(wrong=-1):
 @pytest.mark.parametrize("rows", [3, 7, 20])
 def test_a_hybrid_clock_that_is_ahead_of_its_reading(rows):
     assert verdicts(hybrid(), "clock.hybrid", 20) == "holds, holds"
-    assert verdicts(hybrid(wrong=50), "clock.hybrid", rows) in ("violated, violated", "violated, unknown")
+    assert verdicts(hybrid(wrong=50), "clock.hybrid", rows) in (
+        "violated, violated",
+        "violated, unknown",
+    )
     assert verdicts(hybrid(wrong=50), "clock.hybrid", 20, horizon=50) == "violated, violated"
 
 
 @pytest.mark.slow
 def test_the_benchmark_in_windows(tmp_path):
     checks = ("clock.*", "channel.delivery")
-    healthy = in_parts(read_trace(record("clocks-large.parquet", tmp_path, 0.001)), 20_000, 1000, check=checks)
+    healthy = in_parts(
+        read_trace(record("clocks-large.parquet", tmp_path, 0.001)), 20_000, 1000, check=checks
+    )
     assert healthy.verdict is Verdict.HOLDS
     assert all(cut.parts == 5 and cut.largest < 23_000 for cut in healthy.cuts)
     broken = read_trace(record("clocks-large-broken.parquet", tmp_path, 0.001))
     pair = both(broken, "clock.vector", 20_000, 1000)
-    assert [v.summary for v in pair.merged.violations] == [v.summary for v in pair.whole.violations] != []
+    assert (
+        [v.summary for v in pair.merged.violations]
+        == [v.summary for v in pair.whole.violations]
+        != []
+    )
     assert pair.merged.violations_total == 1
 
 

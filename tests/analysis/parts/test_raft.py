@@ -38,13 +38,17 @@ def simulated(seed, mutant=None, operations=400, **settings):
 
 def raft_pairs(trace, rows, horizon):
     """The pairs by rule. None of them is wrong."""
-    pairs = [pair for pair in compare(trace, rows, horizon, check=RAFT) if pair.check.startswith("raft.")]
+    pairs = [
+        pair for pair in compare(trace, rows, horizon, check=RAFT) if pair.check.startswith("raft.")
+    ]
     outcomes(pairs)
     return {pair.check.removeprefix("raft."): pair for pair in pairs}
 
 
 def is_decision_on_a_rewritten_log(pair):
-    """Whether a rule about decisions is unknown only because a server changed an entry that the window forgot."""
+    """Whether a rule about decisions is unknown only because a server changed an entry that the
+    window forgot.
+    """
     if pair.outcome != "unknown" or pair.check not in forgotten.DECISIONS:
         return False
     return all("an old entry of its own log" in reason for reason in pair.merged.reasons)
@@ -96,13 +100,20 @@ class Cluster(Events):
             index = len(self.log)
             self("n1", "propose", log=[entry], start=index)
             for follower in followers:
-                self.message("n1", follower, "append_entries", log=[entry], start=index, commit=index - 1)
                 self.message(
-                    follower, "n1", "append_entries_response", {"message_index": index, "message_reject": False}
+                    "n1", follower, "append_entries", log=[entry], start=index, commit=index - 1
+                )
+                self.message(
+                    follower,
+                    "n1",
+                    "append_entries_response",
+                    {"message_index": index, "message_reject": False},
                 )
             self("n1", "commit", commit=index)
             for server in ("n1", *followers):
-                self(server, "apply", apply_index=index, apply_term=self.term, apply_digest=entry[1])
+                self(
+                    server, "apply", apply_index=index, apply_term=self.term, apply_digest=entry[1]
+                )
         return self
 
     def many_terms(self, *followers):
@@ -157,7 +168,9 @@ class TestWhatWasForgotten:
 
     def test_a_second_vote_in_an_old_term_comes_late(self):
         run = Cluster().many_terms("n2").many_terms("n2")
-        run.message("n2", "n3", "request_vote_response", {"message_term": 3, "message_reject": False})
+        run.message(
+            "n2", "n3", "request_vote_response", {"message_term": 3, "message_reject": False}
+        )
         assert verdicts(run.pairs()["one-vote-per-term"]) == (VIOLATED, UNKNOWN)
 
     @pytest.mark.slow
@@ -165,7 +178,14 @@ class TestWhatWasForgotten:
         run = Cluster()
         vote = {"message_term": 2, "message_reject": False}
         for number, candidate in enumerate(("n1", "n2")):
-            run(candidate, "request_vote_response", "receive", peer="n4", message=1000 + number, **vote)
+            run(
+                candidate,
+                "request_vote_response",
+                "receive",
+                peer="n4",
+                message=1000 + number,
+                **vote,
+            )
         run.many_terms("n2").many_terms("n2")
         run("n4", "state", term=run.term, vote="n1")
         pair = run.pairs()["one-vote-per-term"]
@@ -177,7 +197,9 @@ class TestWhatWasForgotten:
         run = Cluster().replicate(20, "n2", "n3")
         run("n3", "state", log=[(1, "other")], start=21)
         pair = run.replicate(20, "n2").many_terms("n2").pairs()["leader-completeness"]
-        assert pair.merged.verdict is UNKNOWN and "logs conflict at entry 21" in " ".join(pair.merged.reasons)
+        assert pair.merged.verdict is UNKNOWN and "logs conflict at entry 21" in " ".join(
+            pair.merged.reasons
+        )
 
     def test_a_dead_server_comes_back_and_votes_again(self):
         run = Cluster().replicate(3, "n2", "n3")
@@ -192,7 +214,11 @@ class TestWhatWasForgotten:
         run = Cluster().replicate(40, "n2", "n3")
         run.message("n1", "n3", "append_entries", log=[(1, "other"), *run.log[2:]], start=2)
         pairs = run.pairs()
-        assert verdicts(pairs["commit-stability"]) == verdicts(pairs["log-matching"]) == (VIOLATED, UNKNOWN)
+        assert (
+            verdicts(pairs["commit-stability"])
+            == verdicts(pairs["log-matching"])
+            == (VIOLATED, UNKNOWN)
+        )
 
     def test_a_dead_server_comes_back_and_commits_its_stale_entry(self):
         run = Cluster().replicate(3, "n2", "n3")
@@ -270,7 +296,8 @@ class TestWhatWasForgotten:
             pairs = raft_pairs(trace, random_rows(trace, seed), 0).values()
             total += outcomes(pairs)
             total["rewritten"] += sum(map(is_decision_on_a_rewritten_log, pairs))
-        # Those decisions rest on a log that the window does not know, so unknown is the right verdict.
+        # Those decisions rest on a log that the window does not know, so unknown is the right
+        # verdict.
         right = total["equal"] + total["rewritten"]
         assert right > 5 * (total["unknown"] - total["rewritten"])
         assert total["equal"] > 3 * total["unknown"]
@@ -284,7 +311,10 @@ class TestWhatWasForgotten:
             trace = play(steps, random.randint(2, 4), True, False)
             indexed = random.random() < 0.5
             sorts = next(deletions.selections(trace, random, 1))
-            for lacking in (deletions.without(trace, sorts, indexed), deletions.shorter(trace, random, indexed)):
+            for lacking in (
+                deletions.without(trace, sorts, indexed),
+                deletions.shorter(trace, random, indexed),
+            ):
                 total += outcomes(raft_pairs(lacking, random_rows(lacking, seed), 0).values())
         assert total["equal"] > 100
 
@@ -299,23 +329,36 @@ def test_the_samples_have_the_same_verdicts():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("settings", [{}, {"membership": "single", "effective": "apply", "compaction": "10"}])
+@pytest.mark.parametrize(
+    "settings", [{}, {"membership": "single", "effective": "apply", "compaction": "10"}]
+)
 def test_a_simulated_run_holds_in_small_windows(settings, kept):
     trace = simulated(1, operations=800, **settings)
     pairs = raft_pairs(trace, 1000, 500)
     assert [verdicts(pair) for pair in pairs.values()] == [(HOLDS, HOLDS)] * 17
-    assert {cut for pair in pairs.values() for cut in pair.cuts} == {"by time, with the ends of the logs"}
+    assert {cut for pair in pairs.values() for cut in pair.cuts} == {
+        "by time, with the ends of the logs"
+    }
     assert max(kept) < len(trace) / 4
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", ["commit-older-term", "vote-twice", "joint-one-majority", "old-snapshot"])
+@pytest.mark.parametrize(
+    "mutant", ["commit-older-term", "vote-twice", "joint-one-majority", "old-snapshot"]
+)
 def test_a_mutant_is_found_at_the_same_event(mutant):
     trace = simulated(1, mutant)
-    violated = [pair for pair in raft_pairs(trace, random_rows(trace, 1), 500).values() if pair.whole.violations]
+    violated = [
+        pair
+        for pair in raft_pairs(trace, random_rows(trace, 1), 500).values()
+        if pair.whole.violations
+    ]
     assert violated
     for pair in violated:
-        culprits = [{one.events[-1].event for one in result.violations} for result in (pair.whole, pair.merged)]
+        culprits = [
+            {one.events[-1].event for one in result.violations}
+            for result in (pair.whole, pair.merged)
+        ]
         assert culprits[0] & culprits[1], pair
 
 
@@ -332,7 +375,9 @@ def test_several_groups_are_judged_whole():
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", [None, "late-configuration", "change-in-any-term"])
 def test_the_cuts_without_parts_give_the_same_results(mutant, monkeypatch):
-    monkeypatch.setattr(schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) is Cut])
+    monkeypatch.setattr(
+        schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) is Cut]
+    )
     trace = simulated(1, mutant)
     pairs = raft_pairs(trace, 5000, 0)
     assert pairs["configuration-in-use"].cuts == ["in one part, using only the servers' changes"]

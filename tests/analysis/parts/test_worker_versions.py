@@ -1,4 +1,7 @@
-"""A Dask worker is used only if its tracekit has the same sources. The workers are real processes on localhost."""
+"""A Dask worker is used only if its tracekit has the same sources.
+
+The workers are real processes on localhost.
+"""
 
 import os
 import shutil
@@ -29,7 +32,9 @@ def write(folder, files):
 
 def test_the_digest_ignores_the_location_line_endings_and_what_is_not_source(tmp_path):
     installed = {name: contents.replace(b"\n", b"\r\n") for name, contents in SOURCES.items()}
-    installed |= dict.fromkeys(["docs/x.py", "sample_traces/MANIFEST.toml", "a/__pycache__/one.pyc", "a/._one.py"], b"")
+    installed |= dict.fromkeys(
+        ["docs/x.py", "sample_traces/MANIFEST.toml", "a/__pycache__/one.pyc", "a/._one.py"], b""
+    )
     one = digest_sources(write(tmp_path / "checkout", SOURCES), ONLY_IN_WHEELS)
     assert digest_sources(write(tmp_path / ".venv" / "docs", installed), ONLY_IN_WHEELS) == one
 
@@ -60,10 +65,28 @@ def engine_with_worker(scheduler, folder):
     """Starts a worker that imports its tracekit from a folder."""
     from distributed import Client
 
-    command = [sys.executable, "-m", "distributed.cli.dask_worker", scheduler, "--host", "127.0.0.1", "--nthreads", "1"]
-    command += ["--no-nanny", "--no-dashboard", "--dashboard-address", "127.0.0.1:0", "--local-directory", str(folder)]
+    command = [
+        sys.executable,
+        "-m",
+        "distributed.cli.dask_worker",
+        scheduler,
+        "--host",
+        "127.0.0.1",
+        "--nthreads",
+        "1",
+    ]
+    command += [
+        "--no-nanny",
+        "--no-dashboard",
+        "--dashboard-address",
+        "127.0.0.1:0",
+        "--local-directory",
+        str(folder),
+    ]
     environment = {**os.environ, "PYTHONPATH": str(folder)}
-    with subprocess.Popen(command, cwd=folder, env=environment, stderr=subprocess.DEVNULL) as worker:
+    with subprocess.Popen(
+        command, cwd=folder, env=environment, stderr=subprocess.DEVNULL
+    ) as worker:
         try:
             with dask_engine(f"dask:{scheduler}", 0, False) as engine:
                 yield engine
@@ -74,14 +97,19 @@ def engine_with_worker(scheduler, folder):
 
 
 def copy_package(folder):
-    return shutil.copytree(PACKAGE, folder / "tracekit", ignore=shutil.ignore_patterns("__pycache__", "static"))
+    return shutil.copytree(
+        PACKAGE, folder / "tracekit", ignore=shutil.ignore_patterns("__pycache__", "static")
+    )
 
 
 def refusal(engine):
     with pytest.raises(TracekitError) as raised:
         list(engine.starmap(count, [(2, "task")]))
     error = raised.value
-    assert (error.code, error.want) == ("TK116", describe_installation()) and "restart" in error.help
+    assert (error.code, error.want) == (
+        "TK116",
+        describe_installation(),
+    ) and "restart" in error.help
     return error.found
 
 
@@ -97,7 +125,9 @@ def test_a_worker_with_the_same_sources_elsewhere_is_used(scheduler, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_worker_with_the_same_version_but_other_sources_is_refused_until_it_restarts(scheduler, tmp_path):
+def test_a_worker_with_the_same_version_but_other_sources_is_refused_until_it_restarts(
+    scheduler, tmp_path
+):
     package = write(copy_package(tmp_path), {"later.py": b""})
     with engine_with_worker(scheduler, tmp_path) as engine:
         assert refusal(engine).startswith(f"{TOOL} (sources ")
@@ -109,7 +139,10 @@ def test_a_worker_with_the_same_version_but_other_sources_is_refused_until_it_re
 @pytest.mark.parametrize(
     ("files", "found"),
     [
-        ({"__init__.py": b"", "version.py": b'TOOL = "tracekit 0.1.0"\n'}, "tracekit 0.1.0 (sources "),
+        (
+            {"__init__.py": b"", "version.py": b'TOOL = "tracekit 0.1.0"\n'},
+            "tracekit 0.1.0 (sources ",
+        ),
         ({"__init__.py": b""}, "an unknown version (sources "),
         ({"__init__.py": b"raise ImportError\n"}, "no tracekit"),
     ],

@@ -1,4 +1,6 @@
-"""Small runs of commit protocols: right ones, and ones in which anything may go wrong at any step."""
+"""Small runs of commit protocols: right ones, and ones in which anything may go wrong at any
+step.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +57,9 @@ class Play:
 
     def send(self, p: str, q: str, name: str, txn: str) -> None:
         self.messages += 1
-        plain = {"yes": "vote", "no": "vote", "commit": "decision", "abort": "decision"}.get(name, name)
+        plain = {"yes": "vote", "no": "vote", "commit": "decision", "abort": "decision"}.get(
+            name, name
+        )
         self.row(p, "send", plain, txn, message=self.messages, peer=q, **SAID.get(name, {}))
         if not (self.wrong() and self.wrong()):
             self.ways.append((p, q, self.messages, name, txn))
@@ -104,7 +108,9 @@ class Play:
         self.tell(p, decision, txn)
 
     def count(self, p: str, txn: str) -> None:
-        if (p, txn) in self.decided or (len(self.votes[txn, "yes"]) < len(self.members[txn]) and not self.wrong()):
+        if (p, txn) in self.decided or (
+            len(self.votes[txn, "yes"]) < len(self.members[txn]) and not self.wrong()
+        ):
             return
         if self.wrong() and self.wrong():
             self.decide(p, txn, "abort")
@@ -117,7 +123,9 @@ class Play:
             self.count_acks(p, txn)
 
     def count_acks(self, p: str, txn: str) -> None:
-        if (p, txn) not in self.decided and (len(self.acks.get(txn, ())) == len(self.members[txn]) - 1 or self.wrong()):
+        if (p, txn) not in self.decided and (
+            len(self.acks.get(txn, ())) == len(self.members[txn]) - 1 or self.wrong()
+        ):
             self.decide(p, txn, "commit")
 
     def arrive(self) -> None:
@@ -140,7 +148,9 @@ class Play:
             if self.wrong():
                 self.row(q, "internal", "vote", txn, vote=self.random.choice(("yes", "no")))
         elif name == "pre_commit":
-            self.row(q, "receive", name, txn, **fields, **({} if self.wrong() else {"committable": True}))
+            self.row(
+                q, "receive", name, txn, **fields, **({} if self.wrong() else {"committable": True})
+            )
             self.send(q, p, "pre_commit_ack", txn)
         elif name == "pre_commit_ack":
             self.row(q, "receive", name, txn, **fields)
@@ -153,15 +163,20 @@ class Play:
 
 
 def demonstration(names: Sequence[str]) -> list[Row]:
-    """What follows a run in which everything is recorded: each process crashes, and coordinates a right transaction of
-    three phases, so that every sort of event is seen at every process. All of it is after all that was before."""
+    """What follows a run in which everything is recorded: each process crashes, and coordinates a
+    right transaction of three phases, so that every sort of event is seen at every process. All of
+    it is after all that was before.
+    """
     rows: list[Row] = []
 
     def send(p: str, q: str, name: str, txn: str = "", **fields: Any) -> None:
         number = 1_000_000 + len(rows)
         about = {"commit.txn": txn} if txn else {}
         done = {f"commit.{k}": v for k, v in fields.items()}
-        ends: tuple[tuple[str, str, str, dict[str, Any]], ...] = ((p, "send", q, {}), (q, "receive", p, done))
+        ends: tuple[tuple[str, str, str, dict[str, Any]], ...] = (
+            (p, "send", q, {}),
+            (q, "receive", p, done),
+        )
         rows.extend({"process": at, "kind": kind, "name": f"commit.{name}", "message": number, "peer": peer, **about,
                      **more} for at, kind, peer, more in ends)  # fmt: skip
 
@@ -173,7 +188,11 @@ def demonstration(names: Sequence[str]) -> list[Row]:
         for q in names:
             if p != q:
                 send(p, q, "greeting")
-    rows += [{"process": p, "kind": k, "name": f"commit.{k}"} for p in names for k in ("crash", "restart")]
+    rows += [
+        {"process": p, "kind": k, "name": f"commit.{k}"}
+        for p in names
+        for k in ("crash", "restart")
+    ]
     for p in names:
         txn = f"shown by {p}"
         others = [q for q in names if q != p]

@@ -1,4 +1,6 @@
-"""Commitment written by hand: what the checks say of single events, and when they say that they cannot know."""
+"""Commitment written by hand: what the checks say of single events, and when they say that they
+cannot know.
+"""
 
 from __future__ import annotations
 
@@ -41,14 +43,21 @@ COMMIT = at("a", "decide", decision="commit")
 ABORT = at("a", "decide", decision="abort")
 TOLD = message("a", "b", 3, "decision", decision="commit")
 RIGHT = [*VOTED, COMMIT, *TOLD]
-CRASH, RESTART = ({"process": "b", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart"))
+CRASH, RESTART = (
+    {"process": "b", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart")
+)
 READY = [*VOTED, at("a", "pre_commit", committable=True)]
 PRE = message("a", "b", 5, "pre_commit", committable=True)
 ACK = message("b", "a", 6, "pre_commit_ack")
 
 
 def judge(
-    name: str, rows: list[Row], set_aside: SetAsides | None = None, *, shown: bool = False, **run: Any
+    name: str,
+    rows: list[Row],
+    set_aside: SetAsides | None = None,
+    *,
+    shown: bool = False,
+    **run: Any,
 ) -> CheckResult:
     """shown: what follows shows that every process records everything."""
     builder = TraceBuilder(NAMES, Run(**{"quiescent": True, **run}))
@@ -69,7 +78,9 @@ def test_a_right_transaction_keeps_every_rule() -> None:
     for row in [*READY, *PRE, *ACK, COMMIT, *TOLD]:
         builder.add(row)
     found = results(builder.build())
-    assert {name: result.verdict for name, result in found.items()} == dict.fromkeys(found, Verdict.HOLDS)
+    assert {name: result.verdict for name, result in found.items()} == dict.fromkeys(
+        found, Verdict.HOLDS
+    )
     assert len(found) == 8
 
 
@@ -92,7 +103,9 @@ def test_a_right_transaction_keeps_every_rule() -> None:
         ("pre-commit", [*READY, PRE[0], COMMIT], "committed-before-pre-commit", ["b:0", "a:5"]),
     ],
 )  # fmt: skip
-def test_each_breach_with_its_witness(name: str, rows: list[Row], anomaly: str, events: list[str]) -> None:
+def test_each_breach_with_its_witness(
+    name: str, rows: list[Row], anomaly: str, events: list[str]
+) -> None:
     result = judge(name, rows, shown=True)
     assert (codes(result), result.violations_total) == ([anomaly], 1)
     assert [e.event for e in result.violations[0].events] == events
@@ -129,7 +142,9 @@ class TestCommitWhenPossible:
     def test_a_lost_message_of_the_transaction_excuses(self) -> None:
         assert judge("commit-when-possible", [*VOTED, TOLD[0], ABORT]).verdict is Verdict.HOLDS
         other = at("a", "decision", "send", txn="u", message=9, peer="b")
-        assert codes(judge("commit-when-possible", [*VOTED, other, ABORT])) == ["aborted-without-reason"]
+        assert codes(judge("commit-when-possible", [*VOTED, other, ABORT])) == [
+            "aborted-without-reason"
+        ]
         nameless = {k: v for k, v in other.items() if k != "commit.txn"}
         assert judge("commit-when-possible", [*VOTED, nameless, ABORT]).verdict is Verdict.HOLDS
 
@@ -140,10 +155,16 @@ class TestCommitWhenPossible:
 
     @pytest.mark.sweep(quick=5)
     @pytest.mark.parametrize("clock", ["", "index", "true_time_ns"])
-    @pytest.mark.parametrize("left_out", [(), ("message",), ("peer",), ("message", "peer"), ("commit.message_vote",)])
+    @pytest.mark.parametrize(
+        "left_out", [(), ("message",), ("peer",), ("message", "peer"), ("commit.message_vote",)]
+    )
     @pytest.mark.parametrize("shown", [False, True])
-    def test_who_has_not_received_a_vote_may_give_up(self, clock: str, left_out: tuple[str, ...], shown: bool) -> None:
-        """Whatever else is recorded: that the vote was cast before, that it was sent, another message of its voter."""
+    def test_who_has_not_received_a_vote_may_give_up(
+        self, clock: str, left_out: tuple[str, ...], shown: bool
+    ) -> None:
+        """Whatever else is recorded: that the vote was cast before, that it was sent, another
+        message of its voter.
+        """
         sent, received = message("b", "a", 2, "vote")
         sent["commit.message_vote"] = received["commit.message_vote"] = "yes"
         other = message("b", "a", 9, "vote_request", txn="u", vote="yes")
@@ -151,8 +172,13 @@ class TestCommitWhenPossible:
             [*ASKED, sent, ABORT, received], [*ASKED, sent, ABORT], [*ASKED, ABORT, received], [*ASKED, ABORT],
             [*ASKED, sent, *other, ABORT, received], [BEGIN, at("b", "vote", vote="yes"), ABORT],
         ):  # fmt: skip
-            timed = [{**row, clock: i} if clock else row for i, row in enumerate(without(rows, *left_out))]
-            assert not codes(judge("commit-when-possible", timed, shown=shown and clock != "true_time_ns")), rows
+            timed = [
+                {**row, clock: i} if clock else row
+                for i, row in enumerate(without(rows, *left_out))
+            ]
+            assert not codes(
+                judge("commit-when-possible", timed, shown=shown and clock != "true_time_ns")
+            ), rows
 
     def test_a_vote_received_needs_no_message_id(self) -> None:
         result = judge("commit-when-possible", without([*VOTED, ABORT], "message"))
@@ -163,12 +189,20 @@ class TestCommitWhenPossible:
         """c gives up on the vote of b, and tells a, which has all votes."""
         names = ["a", "b", "c"]
         begin = at("a", "begin", participants=names, vote="yes")
-        votes = [row for n, p in enumerate("bc") for row in (at(p, "vote", vote="yes"), *message(p, "a", n, "vote"))]
+        votes = [
+            row
+            for n, p in enumerate("bc")
+            for row in (at(p, "vote", vote="yes"), *message(p, "a", n, "vote"))
+        ]
         early = at("c", "decide", decision="abort", reason="waited too long")
-        assert not codes(judge("commit-when-possible", [begin, *votes, early, ABORT])), "word of it is not recorded"
+        assert not codes(judge("commit-when-possible", [begin, *votes, early, ABORT])), (
+            "word of it is not recorded"
+        )
         told = message("c", "a", 7, "decision", message_decision="abort")
         assert not codes(judge("commit-when-possible", [begin, *votes, early, *told, ABORT]))
-        assert codes(judge("commit-when-possible", [begin, *votes, ABORT])) == ["aborted-without-reason"]
+        assert codes(judge("commit-when-possible", [begin, *votes, ABORT])) == [
+            "aborted-without-reason"
+        ]
 
 
 class TestTermination:
@@ -184,13 +218,17 @@ class TestTermination:
     def test_unknown_while_a_process_is_down(self) -> None:
         result = judge("termination", [*self.waiting, CRASH])
         assert "b was down at the end" in result.reasons[0]
-        assert codes(judge("termination", [*self.waiting, CRASH, RESTART], shown=True)) == ["never-decided"]
+        assert codes(judge("termination", [*self.waiting, CRASH, RESTART], shown=True)) == [
+            "never-decided"
+        ]
 
     def test_unknown_while_a_fault_lasts(self) -> None:
         cut = {"process": "nemesis", "kind": "fault", "name": "fault.partition"}
         assert judge("termination", [*self.waiting, cut]).verdict is Verdict.UNKNOWN
         healed = {**cut, "name": "fault.heal"}
-        assert codes(judge("termination", [*self.waiting, cut, healed], shown=True)) == ["never-decided"]
+        assert codes(judge("termination", [*self.waiting, cut, healed], shown=True)) == [
+            "never-decided"
+        ]
 
     def test_who_has_decided_needs_no_rest(self) -> None:
         assert judge("termination", RIGHT, quiescent=None).verdict is Verdict.HOLDS
@@ -202,11 +240,17 @@ class TestPreCommit:
     def test_a_crash_excuses_unless_it_is_known_to_come_later(self) -> None:
         result = judge("pre-commit", [*READY, PRE[0], CRASH, COMMIT])
         assert (result.verdict, result.facts["failed participants excused"]) == (Verdict.HOLDS, 1)
-        assert judge("pre-commit", [*READY, PRE[0], COMMIT, CRASH]).verdict is Verdict.HOLDS, "concurrent"
+        assert judge("pre-commit", [*READY, PRE[0], COMMIT, CRASH]).verdict is Verdict.HOLDS, (
+            "concurrent"
+        )
         rows = [*READY, PRE[0], COMMIT, *TOLD, CRASH]
         assert codes(judge("pre-commit", rows, shown=True)) == ["committed-before-pre-commit"]
-        timed = [{**row, "true_time_ns": i} for i, row in enumerate([*READY, PRE[0], COMMIT, CRASH])]
-        assert judge("pre-commit", timed).verdict is Verdict.UNKNOWN, "b shows no commit.committable as participant"
+        timed = [
+            {**row, "true_time_ns": i} for i, row in enumerate([*READY, PRE[0], COMMIT, CRASH])
+        ]
+        assert judge("pre-commit", timed).verdict is Verdict.UNKNOWN, (
+            "b shows no commit.committable as participant"
+        )
         assert codes(judge("pre-commit", timed, shown=True)) == ["committed-before-pre-commit"]
 
     def test_a_crash_before_the_vote_is_none_of_the_transaction(self) -> None:
@@ -220,7 +264,12 @@ class TestPreCommit:
         assert not checks()["atomic-commit.pre-commit"].applies(Execution(builder.build()))
 
     def test_the_sentence_for_a_coordinator_that_is_uncertain_itself(self) -> None:
-        rows = [*VOTED, at("b", "pre_commit", committable=True), *message("b", "a", 8, "state_response"), COMMIT]
+        rows = [
+            *VOTED,
+            at("b", "pre_commit", committable=True),
+            *message("b", "a", 8, "state_response"),
+            COMMIT,
+        ]
         (violation,) = judge("pre-commit", rows, shown=True).violations
         assert violation.summary.startswith("a committed t while it was still uncertain.")
 
@@ -311,7 +360,10 @@ def test_what_may_be_missing_is_no_violation(name: str, rows: list[Row]) -> None
         ("irrevocable", [*VOTED, COMMIT, ABORT]),
         ("one-vote", [*ASKED, at("b", "vote", vote="no")]),
         ("validity", [BEGIN, *message("a", "b", 1, "vote_request", vote="no"), COMMIT]),
-        ("validity", [BEGIN, at("a", "vote", "receive", message=2, peer="b", message_vote="no"), COMMIT]),
+        (
+            "validity",
+            [BEGIN, at("a", "vote", "receive", message=2, peer="b", message_vote="no"), COMMIT],
+        ),
     ],
 )
 def test_what_shows_in_the_events_themselves_stays_a_violation(name: str, rows: list[Row]) -> None:
@@ -327,11 +379,15 @@ def test_the_log_of_a_coordinator_alone_shows_the_votes_that_it_received() -> No
     vote = at("a", "vote", "receive", message=2, peer="b", message_vote="yes")
     assert judge("validity", [BEGIN, vote, COMMIT]).verdict is Verdict.HOLDS
     assert judge("validity", [BEGIN, COMMIT, vote]).verdict is Verdict.UNKNOWN
-    assert judge("commit-when-possible", [BEGIN, vote, ABORT]).verdict is Verdict.UNKNOWN, "b may have failed"
+    assert judge("commit-when-possible", [BEGIN, vote, ABORT]).verdict is Verdict.UNKNOWN, (
+        "b may have failed"
+    )
 
 
 def test_an_order_without_messages_is_the_recorders() -> None:
-    rows = [{**row, "index": i} for i, row in enumerate(without([BEGIN, COMMIT, *VOTED[1:]], "message"))]
+    rows = [
+        {**row, "index": i} for i, row in enumerate(without([BEGIN, COMMIT, *VOTED[1:]], "message"))
+    ]
     result = judge("validity", rows)
     assert codes(result) == ["committed-before-vote"]
     assert "index" in result.rests_on[0]
@@ -344,14 +400,28 @@ def test_every_page_is_whole(name: str) -> None:
 
 EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
 KINDS = ("internal", "send", "receive", "restart", "crash", "fault", "invoke", "ok")
-EVENTS = ("begin", "vote", "decide", "decision", "terminate", "crash", "restart", "pre_commit", "unheard_of")
+EVENTS = (
+    "begin",
+    "vote",
+    "decide",
+    "decision",
+    "terminate",
+    "crash",
+    "restart",
+    "pre_commit",
+    "unheard_of",
+)
 
 
 def nonsense(draw: random.Random, numbers: bool) -> Row:
     """A row of drawn fields, each with a drawn value or absent."""
     maybe = {
-        "commit.txn": draw.choice((*EXTREMES, 1, 2)) if numbers else draw.choice(("t", "u", "", "t\x1b[2J")),
-        "commit.participants": [draw.choice(("a", "b", "zoe", "", None)) for _ in range(draw.randrange(4))],
+        "commit.txn": draw.choice((*EXTREMES, 1, 2))
+        if numbers
+        else draw.choice(("t", "u", "", "t\x1b[2J")),
+        "commit.participants": [
+            draw.choice(("a", "b", "zoe", "", None)) for _ in range(draw.randrange(4))
+        ],
         "commit.vote": draw.choice(("yes", "no", "maybe", "")),
         "commit.decision": draw.choice(("commit", "abort", "rollback")),
         "commit.committable": draw.random() < 0.6,
@@ -391,7 +461,9 @@ def unheard(rows: list[Row]) -> list[Row]:
 def test_receipts_that_nobody_records_leave_open_what_was_known() -> None:
     found = judge("validity", unheard(RIGHT))
     assert found.verdict is Verdict.UNKNOWN
-    assert "whether a knew the vote of b is not recorded (receipts of commit.vote)" in found.reasons[0]
+    assert (
+        "whether a knew the vote of b is not recorded (receipts of commit.vote)" in found.reasons[0]
+    )
     found = judge("pre-commit", unheard([*READY, *PRE, *ACK, COMMIT]))
     assert found.verdict is Verdict.UNKNOWN
     assert judge("pre-commit", [*READY, *PRE, *ACK, COMMIT]).verdict is Verdict.HOLDS
@@ -400,9 +472,16 @@ def test_receipts_that_nobody_records_leave_open_what_was_known() -> None:
 
 
 def test_places_that_two_events_share_are_no_total_order() -> None:
-    rows = [at("b", "vote", vote="yes", participants=["a", "b"]), at("a", "begin", vote="yes"), COMMIT]
+    rows = [
+        at("b", "vote", vote="yes", participants=["a", "b"]),
+        at("a", "begin", vote="yes"),
+        COMMIT,
+    ]
     assert judge("validity", [{**row, "index": 3} for row in rows]).verdict is not Verdict.VIOLATED
-    assert judge("validity", [{**row, "index": -i} for i, row in enumerate(rows)]).verdict is not Verdict.VIOLATED
+    assert (
+        judge("validity", [{**row, "index": -i} for i, row in enumerate(rows)]).verdict
+        is not Verdict.VIOLATED
+    )
     late = [{**row, "index": i} for i, row in enumerate(rows[1:] + rows[:1])]
     assert judge("validity", late).verdict is Verdict.VIOLATED
 
@@ -414,9 +493,14 @@ def test_two_phases_are_not_three_where_nobody_is_ever_committable() -> None:
     assert not checks()["atomic-commit.pre-commit"].applies(Execution(builder.build()))
 
 
-@pytest.mark.parametrize("name", ["agreement", "irrevocable", "one-vote", "validity", "termination"])
+@pytest.mark.parametrize(
+    "name", ["agreement", "irrevocable", "one-vote", "validity", "termination"]
+)
 def test_transactions_of_another_type_are_not_told_apart(name: str) -> None:
-    rows = [at("a", "decide", txn=1.5, decision="commit", vote="yes"), at("b", "decide", txn=1.5, decision="abort")]
+    rows = [
+        at("a", "decide", txn=1.5, decision="commit", vote="yes"),
+        at("b", "decide", txn=1.5, decision="abort"),
+    ]
     found = judge(name, rows)
     assert found.verdict is Verdict.UNKNOWN
     assert any("commit.txn is recorded as " in reason for reason in found.reasons)

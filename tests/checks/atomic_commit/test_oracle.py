@@ -1,4 +1,6 @@
-"""Every check of atomic commitment against its brute-force definition, on runs with and without mistakes."""
+"""Every check of atomic commitment against its brute-force definition, on runs with and without
+mistakes.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,11 @@ NEEDS = {
 def results(judged: Trace) -> dict[str, CheckResult]:
     execution = Execution(judged)
     names = [name for name in checks() if name.startswith("atomic-commit.")]
-    return {n.partition(".")[2]: checks()[n].run(execution, Options()) for n in names if checks()[n].applies(execution)}
+    return {
+        n.partition(".")[2]: checks()[n].run(execution, Options())
+        for n in names
+        if checks()[n].applies(execution)
+    }
 
 
 def compare(rows: list[Row]) -> dict[str, CheckResult]:
@@ -54,8 +60,15 @@ def compare(rows: list[Row]) -> dict[str, CheckResult]:
             assert not found[name].violations_total
         elif name in PASSED_ON:
             evident = rule(oracle.Run(_decided(rows)))
-            evident -= {row["commit.txn"] for row in rows if _unrecorded(row, run)} if name == "pre-commit" else set()
-            assert len(evident & broken) <= found[name].violations_total <= len(broken), (name, found[name].reasons)
+            evident -= (
+                {row["commit.txn"] for row in rows if _unrecorded(row, run)}
+                if name == "pre-commit"
+                else set()
+            )
+            assert len(evident & broken) <= found[name].violations_total <= len(broken), (
+                name,
+                found[name].reasons,
+            )
             assert not broken or found[name].verdict is not Verdict.HOLDS, name
         else:
             assert found[name].violations_total == len(broken), (name, broken, found[name].reasons)
@@ -66,7 +79,8 @@ def compare(rows: list[Row]) -> dict[str, CheckResult]:
 
 
 PASSED_ON = ("validity", "pre-commit")
-"""Rules that are judged where a decision is made: who passes it on may know less than who made it."""
+"""Rules that are judged where a decision is made: who passes it on may know less than who made
+it."""
 
 
 def _decided(rows: list[Row]) -> list[Row]:
@@ -79,7 +93,9 @@ def _decided(rows: list[Row]) -> list[Row]:
 
 
 def _unrecorded(row: Row, run: oracle.Run) -> bool:
-    """Whether it acknowledges a pre-commit that the process does not record: it may have come before anything."""
+    """Whether it acknowledges a pre-commit that the process does not record: it may have come
+    before anything.
+    """
     named = ("commit.pre_commit_ack", "send")
     return (row["name"], row["kind"]) == named and not run.where(
         txn=row["commit.txn"], process=row["process"], committable=True
@@ -106,7 +122,10 @@ def test_the_order_of_concurrent_rows_and_the_names_do_not_matter(seed: int) -> 
     }
     renamed = [{k: change[k](v) if k in change else v for k, v in row.items()} for row in rows]
     Random(seed).shuffle(renamed)
-    after = {name: found.violations_total for name, found in results(trace(renamed, ("m", "x", "b"))).items()}
+    after = {
+        name: found.violations_total
+        for name, found in results(trace(renamed, ("m", "x", "b"))).items()
+    }
     assert before == after
 
 
@@ -120,9 +139,13 @@ def test_a_witness_is_in_causal_order(seed: int) -> None:
             rows = [judged.find(event.event) for event in violation.events]
             assert all(row is not None for row in rows)
             for i, later in enumerate(rows[:-1]):
-                assert not any(execution.happens_before.precedes(later, earlier) for earlier in rows[:i])
+                assert not any(
+                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                )
             for edge in violation.edges:
-                assert execution.happens_before.precedes(judged.find(edge.start), judged.find(edge.end))
+                assert execution.happens_before.precedes(
+                    judged.find(edge.start), judged.find(edge.end)
+                )
 
 
 @examples(30)

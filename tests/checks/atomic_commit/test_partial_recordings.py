@@ -1,4 +1,6 @@
-"""Correct runs of which whole sorts of events are not recorded at some process break no rule of atomic commitment."""
+"""Correct runs of which whole sorts of events are not recorded at some process break no rule of
+atomic commitment.
+"""
 
 from __future__ import annotations
 
@@ -20,12 +22,15 @@ PROTOCOLS = st.sampled_from(["two-phase-commit", "three-phase-commit"])
 SINGLE_ROWS = {f"atomic-commit.{name}" for name in ("validity", "pre-commit", "termination")}
 """Checks whose pages say that a single event left out looks as if it had not happened."""
 NOWHERE = {"atomic-commit.termination"}
-"""Checks whose pages say that a sort of event that nobody records is taken for one that the protocol has not."""
+"""Checks whose pages say that a sort of event that nobody records is taken for one that the
+protocol has not."""
 
 
 @examples(50)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 4]), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(protocol: str, seed: int, nodes: int, drawn: int, indexed: bool) -> None:
+def test_sorts_of_events_left_out(
+    protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
+) -> None:
     trace = correct_run(protocol, seed, nodes)
     for left_out in selections(trace, Random(drawn), 4):
         part = without(trace, left_out, indexed)
@@ -51,7 +56,9 @@ def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
 
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
-def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
+def test_single_events_left_out_break_what_the_pages_say(
+    protocol: str, seed: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, 3)
     mine = np.flatnonzero(trace.process == trace.process_code(draw.choice(["n1", "n2", "n3"])))
@@ -66,13 +73,20 @@ def test_the_logs_of_coordinator_and_participant_may_both_end_before_a_vote() ->
     lost |= (whole.process == whole.process_code("n3")) & (whole.seq >= 27)
     part = only(whole, np.flatnonzero(~lost), indexed=True)
     assert "atomic-commit.validity" in violated(part, "atomic-commit"), "n1's log is declared whole"
-    assert not violated(replace(part, run=replace(part.run, coverage={}, quiescent=None)), "atomic-commit")
+    assert not violated(
+        replace(part, run=replace(part.run, coverage={}, quiescent=None)), "atomic-commit"
+    )
 
 
 @pytest.mark.parametrize(
     ("protocol", "left_out", "check", "words"),
     [
-        ("two-phase-commit", [("n3", "commit.vote", "receive")], "validity", "whether n3 knew the vote of"),
+        (
+            "two-phase-commit",
+            [("n3", "commit.vote", "receive")],
+            "validity",
+            "whether n3 knew the vote of",
+        ),
         (
             "three-phase-commit",
             [
@@ -83,7 +97,12 @@ def test_the_logs_of_coordinator_and_participant_may_both_end_before_a_vote() ->
             "pre-commit",
             "the pre-commit of n2 may be missing",
         ),
-        ("three-phase-commit", [("n1", "commit.pre_commit_ack", "receive")], "pre-commit", "whether n1 knew the pre-"),
+        (
+            "three-phase-commit",
+            [("n1", "commit.pre_commit_ack", "receive")],
+            "pre-commit",
+            "whether n1 knew the pre-",
+        ),
         ("two-phase-commit", [("n1", "commit.decide", "internal")], "termination", "(first: n1:"),
     ],
 )

@@ -23,11 +23,15 @@ def row(process: str, name: str, message: Any = None, kind: str = "internal") ->
 
 
 def run(seed: int, mistakes: bool) -> list[Row]:
-    """Each process broadcasts; it delivers the log, may leave out messages, and after a restart may repeat some."""
+    """Each process broadcasts; it delivers the log, may leave out messages, and after a restart may
+    repeat some.
+    """
     draw = Random(seed)
     name = draw.choice([int, str])
     log = [name(i) for i in range(3)]
-    rows = [row(process, "broadcast", message) for process, message in zip(PROCESSES, log, strict=True)]
+    rows = [
+        row(process, "broadcast", message) for process, message in zip(PROCESSES, log, strict=True)
+    ]
     reached = dict.fromkeys(PROCESSES, 0)
     for _ in range(draw.randrange(25)):
         process = draw.choice(PROCESSES)

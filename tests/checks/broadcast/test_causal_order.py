@@ -34,15 +34,23 @@ REPLY_FIRST = [
 
 
 def random_steps(seed):
-    """Four processes that send, and deliver what others have sent, mostly the oldest message first."""
+    """Four processes that send, and deliver what others have sent, mostly the oldest message
+    first.
+    """
     draw = Random(seed)
     steps = []
     sent = {}
     for number in range(draw.randrange(4, 30)):
         process = draw.choice("abcd")
-        waiting = [m for m, sender in sent.items() if sender != process and (process, "deliver", m) not in steps]
+        waiting = [
+            m
+            for m, sender in sent.items()
+            if sender != process and (process, "deliver", m) not in steps
+        ]
         if waiting and draw.random() < 0.7:
-            steps.append((process, "deliver", waiting[0] if draw.random() < 0.8 else draw.choice(waiting)))
+            steps.append(
+                (process, "deliver", waiting[0] if draw.random() < 0.8 else draw.choice(waiting))
+            )
         else:
             sent[f"m{number}"] = process
             steps.append((process, "send", f"m{number}"))
@@ -51,7 +59,11 @@ def random_steps(seed):
 
 def as_broadcasts(steps, complete=True):
     names = {"send": "broadcast.broadcast", "deliver": "broadcast.deliver"}
-    trace = recording("\n".join(f"{process} {names[action]} broadcast.message={m}" for process, action, m in steps))
+    trace = recording(
+        "\n".join(
+            f"{process} {names[action]} broadcast.message={m}" for process, action, m in steps
+        )
+    )
     return trace.declaring(True, None) if complete else trace
 
 
@@ -74,7 +86,9 @@ def steps_of(trace):
     """The broadcasts of a simulated run, and their deliveries at other processes."""
     actions = {"broadcast.broadcast": "send", "broadcast.deliver": "deliver"}
     rows = trace.to_pandas()[["process", "name", "broadcast.message"]].itertuples(index=False)
-    steps = [(process, actions[name], message) for process, name, message in rows if name in actions]
+    steps = [
+        (process, actions[name], message) for process, name, message in rows if name in actions
+    ]
     return [step for step in steps if step[1] == "send" or not step[2].startswith(f"{step[0]}.")]
 
 
@@ -85,9 +99,13 @@ def test_broadcasts_agree_with_the_oracle(seed):
     result = run(BROADCAST, as_broadcasts(steps))
     by_anomaly = {"delivered-before-its-cause": set(), "delivered-without-its-cause": set()}
     for violation in result.violations:
-        by_anomaly[violation.anomaly].add((violation.facts["process"], violation.facts["messages"][0]))
+        by_anomaly[violation.anomaly].add(
+            (violation.facts["process"], violation.facts["messages"][0])
+        )
     assert by_anomaly["delivered-before-its-cause"] == oracle.overtaking(steps)
-    assert by_anomaly["delivered-without-its-cause"] == oracle.premature(steps) - oracle.overtaking(steps)
+    assert by_anomaly["delivered-without-its-cause"] == oracle.premature(steps) - oracle.overtaking(
+        steps
+    )
 
 
 @examples(150)
@@ -95,7 +113,9 @@ def test_broadcasts_agree_with_the_oracle(seed):
 def test_messages_agree_with_the_oracle(seed):
     steps = random_steps(seed)
     violations = run(CHANNEL, as_messages(steps)).violations
-    reported = {(one.facts["receiver"], one.facts["by"].removeprefix("message ")) for one in violations}
+    reported = {
+        (one.facts["receiver"], one.facts["by"].removeprefix("message ")) for one in violations
+    }
     assert reported == oracle.overtaking(steps)
 
 
@@ -136,7 +156,9 @@ def test_lost_lines_of_causal_messages_are_never_a_violation(run_seed, seed, ind
 
 def test_a_missing_delivery_is_a_violation_only_in_a_complete_log():
     assert run(BROADCAST, as_broadcasts(REPLY_FIRST[:-1])).verdict is Verdict.VIOLATED
-    assert run(BROADCAST, as_broadcasts(REPLY_FIRST[:-1], complete=False)).verdict is Verdict.UNKNOWN
+    assert (
+        run(BROADCAST, as_broadcasts(REPLY_FIRST[:-1], complete=False)).verdict is Verdict.UNKNOWN
+    )
     assert run(BROADCAST, as_broadcasts(REPLY_FIRST, complete=False)).verdict is Verdict.VIOLATED
 
 
@@ -181,7 +203,10 @@ def test_the_causal_checks_count_only_if_they_are_named_or_declared(check, write
 
 def test_channels_may_be_declared_causal():
     assert tracekit.analyze(as_messages(REPLY_FIRST)).verdict is Verdict.HOLDS
-    assert tracekit.analyze(as_messages(REPLY_FIRST, 'run channels={"causal":true}')).verdict is Verdict.VIOLATED
+    assert (
+        tracekit.analyze(as_messages(REPLY_FIRST, 'run channels={"causal":true}')).verdict
+        is Verdict.VIOLATED
+    )
 
 
 @pytest.mark.slow

@@ -16,14 +16,19 @@ SEEDS = st.integers(0, 2**32)
 
 
 def broken(trace):
-    """These runs skip messages, which only causal order forbids. `test_causal_order` damages causal runs."""
+    """These runs skip messages, which only causal order forbids.
+
+    `test_causal_order` damages causal runs.
+    """
     return violated(trace, "broadcast").keys() - {"broadcast.causal-order"}
 
 
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
-    """But restarts: a message delivered again tells of one that is not recorded, or of a mistake."""
+    """But restarts: a message delivered again tells of one that is not recorded, or of a
+    mistake.
+    """
     whole = trace(run(seed, mistakes=False))
     assert not broken(whole)
     for left_out in selections(whole, Random(seed), 6):

@@ -35,9 +35,15 @@ def carrying(rows):
         event = dict(row)
         if row["kind"] == "receive":
             send = sent[row["message"]]
-            event |= {"carried.lamport": send["lamport"], "carried.vclock": send["vclock"], "peer": send["process"]}
+            event |= {
+                "carried.lamport": send["lamport"],
+                "carried.vclock": send["vclock"],
+                "peer": send["process"],
+            }
             lamport[name] = max(lamport[name], send["lamport"])
-            vector[name] = {other: max(vector[name][other], send["vclock"][other]) for other in names}
+            vector[name] = {
+                other: max(vector[name][other], send["vclock"][other]) for other in names
+            }
         lamport[name] += 1
         vector[name] = vector[name] | {name: vector[name][name] + 1}
         out.append(event | {"lamport": lamport[name], "vclock": vector[name]})
@@ -49,7 +55,12 @@ def carrying(rows):
 def keeping(rows, clock):
     """The rows without message ids, and with one kind of clock."""
     return [
-        {k: v for k, v in row.items() if k in ("process", "kind", "peer", clock, f"carried.{clock}")} for row in rows
+        {
+            k: v
+            for k, v in row.items()
+            if k in ("process", "kind", "peer", clock, f"carried.{clock}")
+        }
+        for row in rows
     ]
 
 
@@ -57,7 +68,12 @@ def build(rows):
     names = sorted({row["process"] for row in rows})
     builder = TraceBuilder(tuple(names))
     for row in rows:
-        builder.add({k: [v.get(name, 0) for name in names] if isinstance(v, dict) else v for k, v in row.items()})
+        builder.add(
+            {
+                k: [v.get(name, 0) for name in names] if isinstance(v, dict) else v
+                for k, v in row.items()
+            }
+        )
     return builder.build()
 
 
@@ -121,7 +137,12 @@ def test_a_missing_merge_is_found_even_without_the_senders_log(clock, processes,
 
 
 def test_delivery_needs_ids_only_if_it_is_named_or_claimed():
-    trace = build([{k: v for k, v in row.items() if "carried" not in k} for row in keeping(exchange(), "vclock")])
+    trace = build(
+        [
+            {k: v for k, v in row.items() if "carried" not in k}
+            for row in keeping(exchange(), "vclock")
+        ]
+    )
     claiming = replace(trace, run=replace(trace.run, claims=("clock.vector", "channel.delivery")))
     assert tracekit.analyze(trace).verdict is Verdict.HOLDS
     assert tracekit.analyze(trace, check="channel.delivery").verdict is Verdict.UNKNOWN
@@ -131,11 +152,19 @@ def test_delivery_needs_ids_only_if_it_is_named_or_claimed():
 def test_carried_vectors_follow_the_processes_when_files_are_joined(tmp_path):
     def own_component_first(row):
         vectors = {k: v for k, v in row.items() if isinstance(v, dict)}
-        return row | {k: dict(sorted(v.items(), reverse=row["process"] == "b")) for k, v in vectors.items()}
+        return row | {
+            k: dict(sorted(v.items(), reverse=row["process"] == "b")) for k, v in vectors.items()
+        }
 
-    for rows, expected in (exchange(), Verdict.HOLDS), (without_merge(exchange()), Verdict.VIOLATED):
+    for rows, expected in (
+        (exchange(), Verdict.HOLDS),
+        (without_merge(exchange()), Verdict.VIOLATED),
+    ):
         rows = list(map(own_component_first, keeping(rows, "vclock")))
-        paths = [write(tmp_path / f"{name}.jsonl", [row for row in rows if row["process"] == name]) for name in "ba"]
+        paths = [
+            write(tmp_path / f"{name}.jsonl", [row for row in rows if row["process"] == name])
+            for name in "ba"
+        ]
         assert tracekit.analyze(paths)["clock.vector"].verdict is expected
 
 
@@ -144,7 +173,10 @@ def test_carried_vectors_follow_the_processes_when_files_are_joined(tmp_path):
 def test_carried_timestamps_are_stored(clock, suffix, tmp_path):
     source = write(tmp_path / "log.jsonl", keeping(exchange(), clock))
     target = tmp_path / f"run.{suffix}"
-    assert CliRunner().invoke(tracekit_command, ["convert", str(source), "-o", str(target)]).exit_code == 0
+    assert (
+        CliRunner().invoke(tracekit_command, ["convert", str(source), "-o", str(target)]).exit_code
+        == 0
+    )
     send_of = Execution(read_trace(target)).messages.send_of
     assert np.array_equal(send_of, Execution(build(exchange())).messages.send_of)
 
@@ -157,4 +189,6 @@ def test_split_and_followed_runs_agree(clock, rows, tmp_path):
     outcomes(pairs)
     assert CLOCKS[clock] in {pair.check for pair in pairs if pair.outcome == "equal"}
     for split in (False, True):
-        assert not following.compare(write(tmp_path / "run.jsonl", keeping(rows, clock)), 1, 3, split)[1]
+        assert not following.compare(
+            write(tmp_path / "run.jsonl", keeping(rows, clock)), 1, 3, split
+        )[1]

@@ -1,4 +1,6 @@
-"""clock.lamport and clock.vector against their definitions, and against every mistake that has a name."""
+"""clock.lamport and clock.vector against their definitions, and against every mistake that has a
+name.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,9 @@ def with_true_clocks(rows: list[Row]) -> list[Row]:
     before = order.happens_before(rows, order.message_edges(rows))
     stamps = order.lamport(rows, before)
     vectors = clocks.vectors(rows, before, PROCESSES)
-    return [{**row, "lamport": c, "vclock": v} for row, c, v in zip(rows, stamps, vectors, strict=True)]
+    return [
+        {**row, "lamport": c, "vclock": v} for row, c, v in zip(rows, stamps, vectors, strict=True)
+    ]
 
 
 @pytest.mark.usefixtures("mode")
@@ -46,7 +50,11 @@ class TestAgainstDefinition:
         rows = [{**row, "lamport": data.draw(st.integers(0, 9))} for row in with_seq(rows)]
         before = order.happens_before(rows, order.message_edges(rows))
         found = run(rows, "clock.lamport") if rows else CheckResult(applicable=False)
-        assume("do not tick" not in found.method and not found.reasons and "zeros" not in str(found.facts))
+        assume(
+            "do not tick" not in found.method
+            and not found.reasons
+            and "zeros" not in str(found.facts)
+        )
         breaks = clocks.lamport_condition_breaks([row["lamport"] for row in rows], before)
         assert (found.verdict is Verdict.VIOLATED) == bool(breaks)
 
@@ -60,7 +68,10 @@ class TestAgainstDefinition:
         component = data.draw(st.integers(0, len(PROCESSES) - 1))
         old = rows[at]["vclock"][component]
         new = data.draw(st.integers(0, 20).filter(lambda v: v != old))
-        rows[at] = {**rows[at], "vclock": [new if c == component else v for c, v in enumerate(rows[at]["vclock"])]}
+        rows[at] = {
+            **rows[at],
+            "vclock": [new if c == component else v for c, v in enumerate(rows[at]["vclock"])],
+        }
         found = run(rows, "clock.vector")
         if found.verdict is not Verdict.VIOLATED:
             first_of_own = rows[at]["process"] == PROCESSES[component] and rows[at]["seq"] == 0
@@ -125,7 +136,15 @@ def test_vector_mistakes_have_names(row: int, value: list[int], anomaly: str, at
     first = found.violations[0]
     assert (first.anomaly, first.events[-1].event) == (anomaly, at)
     clocks = {"recorded clock": value, "expected clock": changed(row)[row]["vclock"]}
-    assert set(first.facts) == {"rule", "component", "recorded", "expected", "at", "consequences", *clocks}
+    assert set(first.facts) == {
+        "rule",
+        "component",
+        "recorded",
+        "expected",
+        "at",
+        "consequences",
+        *clocks,
+    }
     assert {name: first.facts[name] for name in clocks} == clocks
     assert first.summary.startswith(
         f"The vector clock of {at} is {value}, but should be {clocks['expected clock']}. It "
@@ -149,7 +168,10 @@ def test_a_recorder_whose_internal_events_do_not_tick_is_taken_at_its_convention
     for check in ("clock.lamport", "clock.vector"):
         found = run(rows, check)
         assert found.verdict is Verdict.HOLDS
-        assert "internal events do not tick (inferred: 5 of 5 leave the clock unchanged)" in found.method
+        assert (
+            "internal events do not tick (inferred: 5 of 5 leave the clock unchanged)"
+            in found.method
+        )
 
 
 def test_a_send_without_its_timestamp_prevents_a_pass_but_hides_no_violation() -> None:

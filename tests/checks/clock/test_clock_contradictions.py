@@ -1,4 +1,6 @@
-"""clock.vector where no message says how one process learned of another: vectors against each other."""
+"""clock.vector where no message says how one process learned of another: vectors against each
+other.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +42,13 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
 @given(
     executions(),
     st.sampled_from(
-        [Recorder(), Recorder(start=1), Recorder(start=-1), Recorder(internal=False), Recorder(receive=False)]
+        [
+            Recorder(),
+            Recorder(start=1),
+            Recorder(start=-1),
+            Recorder(internal=False),
+            Recorder(receive=False),
+        ]
     ),
     st.data(),
 )
@@ -57,8 +65,12 @@ def test_vectors_of_an_execution_contradict_nothing_however_few_were_recorded(
 
 
 @examples(150)
-@given(st.lists(st.tuples(st.sampled_from("abc"), *[st.integers(0, 3)] * 3), min_size=1, max_size=8))
-def test_there_is_one_exactly_if_the_definition_says_so(steps: list[tuple[str, int, int, int]]) -> None:
+@given(
+    st.lists(st.tuples(st.sampled_from("abc"), *[st.integers(0, 3)] * 3), min_size=1, max_size=8)
+)
+def test_there_is_one_exactly_if_the_definition_says_so(
+    steps: list[tuple[str, int, int, int]],
+) -> None:
     """Where vectors fall nowhere along a process: that is an error of its own."""
     now: dict[str, list[int]] = {}
     rows = []
@@ -76,19 +88,27 @@ def test_there_is_one_exactly_if_the_definition_says_so(steps: list[tuple[str, i
 
 
 TICKING = [event("d", i, 0, 0, 0, i + 1) for i in range(9)]
-"""Enough to tell that internal events tick: an event of which only the count is known is no unrecorded one."""
+"""Enough to tell that internal events tick: an event of which only the count is known is no
+unrecorded one."""
 
 
 def test_two_events_that_know_of_each_other() -> None:
     rows = [
-        event(p, i, *v) for p, vs in {"a": [(1, 1), (2, 1)], "b": [(1, 1), (1, 2)]}.items() for i, v in enumerate(vs)
+        event(p, i, *v)
+        for p, vs in {"a": [(1, 1), (2, 1)], "b": [(1, 1), (1, 2)]}.items()
+        for i, v in enumerate(vs)
     ]
-    assert judge(rows).verdict is Verdict.UNKNOWN, "sends that are not recorded may have ticked, and these events not"
+    assert judge(rows).verdict is Verdict.UNKNOWN, (
+        "sends that are not recorded may have ticked, and these events not"
+    )
     assert judge(rows, WHOLE).verdict is Verdict.VIOLATED
     found = judge([*rows, *TICKING])
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     violation = found.violations[0]
-    assert violation.anomaly == "knowledge-from-the-future" and "neither can have happened first" in violation.summary
+    assert (
+        violation.anomaly == "knowledge-from-the-future"
+        and "neither can have happened first" in violation.summary
+    )
     assert {e.event for e in violation.events} == {"a:0", "b:0"}
 
 
@@ -109,7 +129,11 @@ def test_an_event_that_is_known_without_what_it_knew() -> None:
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     violation = found.violations[0]
     assert violation.anomaly == "missing-merge" and violation.events[-1].event == "c:1"
-    assert (violation.facts["component"], violation.facts["recorded"], violation.facts["expected"]) == ("a", 0, 2)
+    assert (
+        violation.facts["component"],
+        violation.facts["recorded"],
+        violation.facts["expected"],
+    ) == ("a", 0, 2)
     assert judge(LESS, OPEN_ENDED).verdict is Verdict.VIOLATED, "no missing event excuses it"
 
 
@@ -128,7 +152,12 @@ def test_what_follows_from_a_clock_that_fell_is_counted_with_it() -> None:
 def test_more_events_than_were_recorded_are_known() -> None:
     rows = [event("a", i, i + 1, 0) for i in range(3)] + [event("b", 0, 9, 1), event("b", 1, 9, 2)]
     found = judge(rows)
-    assert found.verdict is Verdict.UNKNOWN and "its counts of other processes are correct only if" in found.reasons[-1]
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "its counts of other processes are correct only if" in found.reasons[-1]
+    )
     assert judge(rows, OPEN_ENDED).verdict is Verdict.HOLDS
     untimed = [{"process": "a", "seq": i, "kind": "internal"} for i in range(3, 9)]
-    assert judge([*rows, *untimed]).verdict is Verdict.HOLDS, "events without vectors may have ticked"
+    assert judge([*rows, *untimed]).verdict is Verdict.HOLDS, (
+        "events without vectors may have ticked"
+    )

@@ -1,4 +1,6 @@
-"""Every mistake that a recorder of clocks can make, in otherwise correct executions under every convention."""
+"""Every mistake that a recorder of clocks can make, in otherwise correct executions under every
+convention.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +50,9 @@ def run(rows: list[Row], check: str, said: Run | None = None) -> CheckResult:
     return checks()[check].run(Execution(trace_of(rows, run=said or Run())), Options())
 
 
-def only(rows: list[Row], check: str, anomaly: str, row: int, said: Run | None = None) -> CheckResult:
+def only(
+    rows: list[Row], check: str, anomaly: str, row: int, said: Run | None = None
+) -> CheckResult:
     """The one mistake is found, named and located, and nothing else is."""
     found = run(rows, check, said)
     told = [(v.anomaly, v.facts["at"]) for v in found.violations]
@@ -68,11 +72,17 @@ def before(rows: list[Row], row: int) -> int | None:
 def sender(rows: list[Row], row: int) -> int | None:
     if rows[row]["kind"] != "receive":
         return None
-    return next(i for i, r in enumerate(rows) if r["kind"] == "send" and r["message"] == rows[row]["message"])
+    return next(
+        i
+        for i, r in enumerate(rows)
+        if r["kind"] == "send" and r["message"] == rows[row]["message"]
+    )
 
 
 def but_vectors(right: list[Row], wrong: list[Row]) -> list[Row]:
-    """The right rows with the vectors of the wrong ones: Lamport timestamps show how many events there were."""
+    """The right rows with the vectors of the wrong ones: Lamport timestamps show how many events
+    there were.
+    """
     return [{**row, "vclock": other["vclock"]} for row, other in zip(right, wrong, strict=True)]
 
 
@@ -85,13 +95,17 @@ def own(row: Row) -> int:
 def test_the_algorithm_gives_the_vectors_of_the_definition(rows: list[Row]) -> None:
     rows = with_seq(rows)
     past = order.happens_before(rows, order.message_edges(rows))
-    assert [r["vclock"] for r in recorded(rows, Recorder(), PROCESSES)] == vectors(rows, past, PROCESSES)
+    assert [r["vclock"] for r in recorded(rows, Recorder(), PROCESSES)] == vectors(
+        rows, past, PROCESSES
+    )
 
 
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(rows=runs(), whole=st.booleans())
-def test_correct_clocks_are_silent_under_each_convention(recorder: Recorder, rows: list[Row], whole: bool) -> None:
+def test_correct_clocks_are_silent_under_each_convention(
+    recorder: Recorder, rows: list[Row], whole: bool
+) -> None:
     stamped = recorded(rows, recorder, PROCESSES)
     for check in BOTH:
         found = run(stamped, check, WHOLE if whole else None)
@@ -120,10 +134,16 @@ def test_a_missing_increment_and_all_that_follows_are_one_error(
 
 @examples(100)
 @given(runs(), any_recorder, st.integers(2, 9), st.data())
-def test_a_jump_of_the_own_component(rows: list[Row], recorder: Recorder, tick: int, data: st.DataObject) -> None:
+def test_a_jump_of_the_own_component(
+    rows: list[Row], recorder: Recorder, tick: int, data: st.DataObject
+) -> None:
     row = data.draw(st.sampled_from([i for i in range(len(rows)) if before(rows, i) is not None]))
-    right, wrong = (recorded(rows, recorder, PROCESSES, fault) for fault in (None, Fault(row, tick=tick)))
-    assert run(wrong, "clock.vector").verdict is Verdict.UNKNOWN, "events before it may not be recorded"
+    right, wrong = (
+        recorded(rows, recorder, PROCESSES, fault) for fault in (None, Fault(row, tick=tick))
+    )
+    assert run(wrong, "clock.vector").verdict is Verdict.UNKNOWN, (
+        "events before it may not be recorded"
+    )
     earlier = before(rows, row)
     assert earlier is not None
     if own(wrong[row]) - own(wrong[earlier]) <= right[row]["lamport"] - right[earlier]["lamport"]:
@@ -139,7 +159,9 @@ def first_of_its_process(rows: list[Row], row: int) -> bool:
 
 @examples(80)
 @given(runs(), any_recorder, st.data())
-def test_a_message_that_is_not_merged(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_a_message_that_is_not_merged(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     row = data.draw(st.sampled_from([i for i, r in enumerate(rows) if r["kind"] == "receive"]))
     right = recorded(rows, recorder, PROCESSES)
     wrong = recorded(rows, recorder, PROCESSES, Fault(row, merges=False))
@@ -155,7 +177,9 @@ def test_a_message_that_is_not_merged(rows: list[Row], recorder: Recorder, data:
 
 @examples(80)
 @given(runs(), any_recorder, st.data())
-def test_knowledge_from_the_future_at_any_event(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_knowledge_from_the_future_at_any_event(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     row = data.draw(st.integers(0, len(rows) - 1))
     me = PROCESSES.index(rows[row]["process"])
     component = data.draw(st.sampled_from([c for c in range(len(PROCESSES)) if c != me]))
@@ -163,13 +187,17 @@ def test_knowledge_from_the_future_at_any_event(rows: list[Row], recorder: Recor
     anomaly = "unknown-process" if PROCESSES[component] == "d" else "knowledge-from-the-future"
     if recorder.receive and recorder.start < 1:
         only(wrong, "clock.vector", anomaly, row)
-    else:  # an event before it that is not recorded, or a receive that did not tick, may have brought it
+    else:
+        # an event before it that is not recorded, or a receive that did not tick, may have brought
+        # it
         assert run(wrong, "clock.vector").violations_total <= 1
 
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_a_restart_that_resets_the_clock(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_a_restart_that_resets_the_clock(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     stamped = recorded(rows, recorder, PROCESSES)
     places = [i for i in range(len(rows)) if own(stamped[i]) >= 1 and stamped[i]["lamport"] >= 1]
     row = data.draw(st.sampled_from(places)) + 1
@@ -183,9 +211,15 @@ def test_a_restart_that_resets_the_clock(rows: list[Row], recorder: Recorder, da
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_a_single_value_that_falls_and_what_follows(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_a_single_value_that_falls_and_what_follows(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     wrong = recorded(rows, recorder, PROCESSES)
-    able = [i for i in range(len(rows)) if (b := before(rows, i)) is not None and own(wrong[b]) and wrong[b]["lamport"]]
+    able = [
+        i
+        for i in range(len(rows))
+        if (b := before(rows, i)) is not None and own(wrong[b]) and wrong[b]["lamport"]
+    ]
     row = data.draw(st.sampled_from(able))
     earlier = before(rows, row)
     assert earlier is not None
@@ -208,7 +242,9 @@ def test_two_rows_of_one_event(rows: list[Row], recorder: Recorder, data: st.Dat
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_an_event_missing_from_a_whole_recording(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_an_event_missing_from_a_whole_recording(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     inner = [i for i in range(len(rows)) if at_process(rows, i)[0] < i < at_process(rows, i)[-1]]
     row = data.draw(st.sampled_from(inner))
     after = min(i for i in at_process(rows, row) if i > row)
@@ -239,7 +275,9 @@ def test_one_wrong_component_is_one_error_at_its_event(
     assume(before(rows, row) is not None or PROCESSES[component] != rows[row]["process"])
     vector[component] = value
     wrong[row] = {**wrong[row], "vclock": vector}
-    assert run(wrong, "clock.vector").violations_total <= 1, "receives that do not tick may not be recorded"
+    assert run(wrong, "clock.vector").violations_total <= 1, (
+        "receives that do not tick may not be recorded"
+    )
     found = run(wrong, "clock.vector", WHOLE)
     assert [v.facts["at"] for v in found.violations] == [f"row {row}"]
     following = found.facts.get("of these, consequences of others", 0)
@@ -248,7 +286,9 @@ def test_one_wrong_component_is_one_error_at_its_event(
 
 @examples(100)
 @given(runs(), any_recorder, st.integers(4, 20), st.data())
-def test_first_events_of_a_whole_recording(rows: list[Row], recorder: Recorder, more: int, data: st.DataObject) -> None:
+def test_first_events_of_a_whole_recording(
+    rows: list[Row], recorder: Recorder, more: int, data: st.DataObject
+) -> None:
     wrong = recorded(rows, recorder, PROCESSES)
     row = data.draw(st.sampled_from([i for i in range(len(rows)) if before(rows, i) is None]))
     vector = list(wrong[row]["vclock"])
@@ -299,7 +339,10 @@ def test_zeros_that_mean_no_timestamp() -> None:
 
 
 def test_vectors_of_zeros_that_mean_no_timestamp() -> None:
-    rows = [{"process": "a", "kind": "internal", "vclock": v} for v in ([1], [0], [3], [0], [5], [0], [7])]
+    rows = [
+        {"process": "a", "kind": "internal", "vclock": v}
+        for v in ([1], [0], [3], [0], [5], [0], [7])
+    ]
     found = run(rows, "clock.vector")
     assert (found.verdict, found.examined) == (Verdict.HOLDS, {"events": 4})
 
@@ -327,12 +370,21 @@ def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:
         {"process": "a", "kind": "send", "message": 2, "vclock": [3, 5]},
         {"process": "b", "kind": "receive", "message": 2, "vclock": [3, 7]},
     ]
-    assert run(rows, "clock.vector").verdict is Verdict.UNKNOWN, "four events of b may not be recorded"
-    counted = [{**row, "lamport": stamp} for row, stamp in zip(rows, (1, 2, 3, 4, 4, 5), strict=True)]
+    assert run(rows, "clock.vector").verdict is Verdict.UNKNOWN, (
+        "four events of b may not be recorded"
+    )
+    counted = [
+        {**row, "lamport": stamp} for row, stamp in zip(rows, (1, 2, 3, 4, 4, 5), strict=True)
+    ]
     found = only(counted, "clock.vector", "knowledge-from-the-future", 3)
-    assert "received a message that counts 5 events of b, but there had been only 1" in found.violations[0].summary
+    assert (
+        "received a message that counts 5 events of b, but there had been only 1"
+        in found.violations[0].summary
+    )
     early = [*rows[:3], {**rows[3], "vclock": [2, 5]}]
-    assert run(early, "clock.vector").verdict is Verdict.UNKNOWN, "nor does it show that receives tick"
+    assert run(early, "clock.vector").verdict is Verdict.UNKNOWN, (
+        "nor does it show that receives tick"
+    )
     only(early, "clock.vector", "knowledge-from-the-future", 3, WHOLE)
 
 
@@ -348,7 +400,12 @@ def test_a_process_without_a_component() -> None:
     rows += [{"process": "stranger", "kind": "internal", "vclock": [1]} for _ in range(3)]
     found = only(rows, "clock.vector", "unknown-process", 1)
     assert found.violations[0].facts["consequences"] == 2
-    assert run([{**r, "vclock": [0]} if i else r for i, r in enumerate(rows)], "clock.vector").violations_total == 0
+    assert (
+        run(
+            [{**r, "vclock": [0]} if i else r for i, r in enumerate(rows)], "clock.vector"
+        ).violations_total
+        == 0
+    )
 
 
 def test_a_stamp_too_high_explains_the_receives_that_are_not_later() -> None:
@@ -356,12 +413,17 @@ def test_a_stamp_too_high_explains_the_receives_that_are_not_later() -> None:
     rows += [{"process": "a", "kind": "send", "message": 1, "lamport": 900}, *stamps("a", 7, 8)]
     rows += [{"process": p, "kind": "receive", "message": 1, "lamport": 7} for p in "bcd"]
     found = only(rows, "clock.lamport", "clock-went-back", 6)
-    assert found.facts == {"clock-went-back": 1, "receive-not-after-send": 3, "of these, consequences of others": 3}
+    assert found.facts == {
+        "clock-went-back": 1,
+        "receive-not-after-send": 3,
+        "of these, consequences of others": 3,
+    }
 
 
 def test_all_are_counted_and_twenty_listed() -> None:
     rows: list[Row] = [
-        {"process": "a", "kind": "internal", "vclock": [i * (i + 3) // 2 + 1], "lamport": i} for i in range(100)
+        {"process": "a", "kind": "internal", "vclock": [i * (i + 3) // 2 + 1], "lamport": i}
+        for i in range(100)
     ]
     found = run(rows, "clock.vector")
     assert (found.violations_total, len(found.violations)) == (99, 20)
@@ -370,7 +432,10 @@ def test_all_are_counted_and_twenty_listed() -> None:
 
 
 def test_an_error_tells_its_source_its_rule_and_what_was_expected() -> None:
-    rows = [{**r, "source": "a.log", "line": 10 + i} for i, r in enumerate(stamps("a", 1, 2, 3, 4, 5, 3))]
+    rows = [
+        {**r, "source": "a.log", "line": 10 + i}
+        for i, r in enumerate(stamps("a", 1, 2, 3, 4, 5, 3))
+    ]
     assert run(rows, "clock.lamport").violations[0].facts == {
         "rule": "a process's clock never decreases",
         "recorded": 3,
@@ -381,7 +446,9 @@ def test_an_error_tells_its_source_its_rule_and_what_was_expected() -> None:
 
 
 def off(rows: list[Row], process: str, own: int, lamport: int) -> list[Row]:
-    """The rows with one process's stamps off by as much, as its recorder writes them; messages carry the right ones."""
+    """The rows with one process's stamps off by as much, as its recorder writes them; messages
+    carry the right ones.
+    """
     at = PROCESSES.index(process)
     return [
         {
@@ -409,7 +476,9 @@ ROUND: list[Row] = with_seq(
 @pytest.mark.parametrize("by", [-1, 1])
 @pytest.mark.parametrize("check", BOTH)
 def test_a_process_whose_stamps_are_off_by_one_is_one_error(check: str, by: int) -> None:
-    rows = recorded([{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES)
+    rows = recorded(
+        [{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES
+    )
     found = run(off(rows, "b", by, 0 if check == "clock.vector" else by), check)
     assert found.violations_total == 1
     assert "more errors have the same cause" in found.violations[0].summary
@@ -417,7 +486,9 @@ def test_a_process_whose_stamps_are_off_by_one_is_one_error(check: str, by: int)
 
 
 def test_a_clock_that_jumps_and_stays_explains_all_who_do_not_know_it() -> None:
-    rows = recorded([{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES)
+    rows = recorded(
+        [{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES
+    )
     half = [*rows[:60], *off(rows[60:], "b", 5, 0)]
     found = run(half, "clock.vector")
     assert found.violations[0].anomaly == "own-component-jumped" and found.violations_total <= 2
@@ -425,7 +496,9 @@ def test_a_clock_that_jumps_and_stays_explains_all_who_do_not_know_it() -> None:
 
 
 def test_stamps_that_are_one_event_late_are_few_errors() -> None:
-    rows = recorded([{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES)
+    rows = recorded(
+        [{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES
+    )
     last = {p: [0] * len(PROCESSES) for p in PROCESSES}
     late = []
     for row in rows:
@@ -438,7 +511,9 @@ def test_stamps_that_are_one_event_late_are_few_errors() -> None:
 
 
 @pytest.mark.parametrize("others", [0, 5])
-def test_a_first_event_that_counts_as_0_may_be_the_first_of_a_clock_that_counts_from_0(others: int) -> None:
+def test_a_first_event_that_counts_as_0_may_be_the_first_of_a_clock_that_counts_from_0(
+    others: int,
+) -> None:
     rows: list[Row] = [{"process": "a", "kind": "internal", "vclock": [0, 0, 0, 0]}]
     for i, p in enumerate("bcd"):
         first = {"process": p, "kind": "send", "message": p}

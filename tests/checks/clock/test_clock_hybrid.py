@@ -1,4 +1,6 @@
-"""clock.hybrid: silent on every way to keep hybrid clocks, and every mistake in them is one error where it is made."""
+"""clock.hybrid: silent on every way to keep hybrid clocks, and every mistake in them is one error
+where it is made.
+"""
 
 from __future__ import annotations
 
@@ -55,8 +57,9 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
 
 @st.composite
 def runs(draw: st.DrawFn) -> tuple[list[Row], list[int]]:
-    """An execution of a, b and c between two times the evidence, and the readings of their clocks, in ns, which are off
-    by up to two seconds and stand still now and then."""
+    """An execution of a, b and c between two times the evidence, and the readings of their clocks,
+    in ns, which are off by up to two seconds and stand still now and then.
+    """
     rows = with_seq([*EVIDENCE, *draw(executions(12, 3)), *[later(row) for row in EVIDENCE]])
     offset = {p: draw(st.integers(0, 2 * 10**8)) * 10 + 3 for p in PROCESSES}
     dice = draw(st.randoms(use_true_random=False))
@@ -64,7 +67,11 @@ def runs(draw: st.DrawFn) -> tuple[list[Row], list[int]]:
     clock = 0
     middle = range(len(EVIDENCE), len(rows) - len(EVIDENCE))
     for number, row in enumerate(rows):
-        clock += dice.choice([0, 0, 7, 13 * MILLISECOND, 7 * 10**8]) if number in middle else (number % 3) * 41 * 10**7
+        clock += (
+            dice.choice([0, 0, 7, 13 * MILLISECOND, 7 * 10**8])
+            if number in middle
+            else (number % 3) * 41 * 10**7
+        )
         readings.append(10**15 + clock + offset[row["process"]])
     return rows, readings
 
@@ -72,11 +79,15 @@ def runs(draw: st.DrawFn) -> tuple[list[Row], list[int]]:
 def leading(drawn: tuple[list[Row], list[int]]) -> tuple[list[Row], list[int]]:
     """a's clock is far ahead: the others' timestamps live on what they heard of it."""
     rows, readings = drawn
-    return rows, [r + 10**12 * (row["process"] == "a") for row, r in zip(rows, readings, strict=True)]
+    return rows, [
+        r + 10**12 * (row["process"] == "a") for row, r in zip(rows, readings, strict=True)
+    ]
 
 
 def shown(rows: list[Row]) -> list[int]:
-    """Rows of a behind the evidence: with a clock far ahead, it has shown by then that l is its own reading."""
+    """Rows of a behind the evidence: with a clock far ahead, it has shown by then that l is its own
+    reading.
+    """
     return [i for i in range(len(EVIDENCE), len(rows)) if rows[i]["process"] == "a"]
 
 
@@ -99,7 +110,8 @@ def stamped(rows: list[Row], found: list[Stamp], readings: list[int] | None = No
 def counted(rows: list[Row]) -> list[Row]:
     """With right vectors, which show that no event is missing between two others."""
     return [
-        {**row, "vclock": right["vclock"]} for row, right in zip(rows, vectors(rows, Clocks(), PROCESSES), strict=True)
+        {**row, "vclock": right["vclock"]}
+        for row, right in zip(rows, vectors(rows, Clocks(), PROCESSES), strict=True)
     ]
 
 
@@ -112,7 +124,9 @@ def told(found: CheckResult) -> list[tuple[str, str]]:
     return [(v.anomaly, v.facts["at"]) for v in found.violations]
 
 
-def only(rows: list[Row], found: list[Stamp], readings: list[int], anomaly: str, row: int) -> CheckResult:
+def only(
+    rows: list[Row], found: list[Stamp], readings: list[int], anomaly: str, row: int
+) -> CheckResult:
     """The one mistake is found, named and located, and nothing else is."""
     result = run(counted(stamped(rows, found, readings)))
     assert told(result) == [(anomaly, f"row {row}")], (result.violations, result.method)
@@ -149,7 +163,9 @@ class TestAgainstTheDefinition:
 
     @examples(120)
     @given(runs(), st.data())
-    def test_any_other_timestamp_is_found(self, drawn: tuple[list[Row], list[int]], data: st.DataObject) -> None:
+    def test_any_other_timestamp_is_found(
+        self, drawn: tuple[list[Row], list[int]], data: st.DataObject
+    ) -> None:
         rows, readings = leading(drawn)
         found = stamps(rows, readings, PAPER)
         wrong = data.draw(st.tuples(st.integers(-3, 3), st.integers(-3, 3)).filter(any))
@@ -195,7 +211,10 @@ def test_a_single_reading_taken_later_is_an_error_only_on_a_clock_that_would_sho
     step: int, unit: int
 ) -> None:
     rows = with_seq(EVIDENCE)
-    readings = [10**15 + (7 * i + 3) * 10**6 // step * step + (i % 7 if step == 1 else 0) for i in range(len(rows))]
+    readings = [
+        10**15 + (7 * i + 3) * 10**6 // step * step + (i % 7 if step == 1 else 0)
+        for i in range(len(rows))
+    ]
     found = stamps(rows, readings, Recorder(unit=unit))
     readings[8] += 2 * 10**6
     result = run(stamped(rows, found, readings))
@@ -210,7 +229,9 @@ def test_one_process_whose_readings_are_not_its_clocks() -> None:
     rows = with_seq(EVIDENCE)
     readings = [10**15 + 7 * i * 10**6 + i % 7 for i in range(len(rows))]
     found = stamps(rows, readings, PAPER)
-    shown = [reading + 40 * (row["process"] == "b") for row, reading in zip(rows, readings, strict=True)]
+    shown = [
+        reading + 40 * (row["process"] == "b") for row, reading in zip(rows, readings, strict=True)
+    ]
     result = run(stamped(rows, found, shown))
     assert result.verdict is Verdict.HOLDS, result.violations
     assert "l differs from time_ns" in result.method
@@ -218,14 +239,23 @@ def test_one_process_whose_readings_are_not_its_clocks() -> None:
 
 @examples(80)
 @given(runs(), st.data())
-def test_a_message_that_is_not_merged(drawn: tuple[list[Row], list[int]], data: st.DataObject) -> None:
+def test_a_message_that_is_not_merged(
+    drawn: tuple[list[Row], list[int]], data: st.DataObject
+) -> None:
     rows, readings = leading(drawn)
     right = stamps(rows, readings, PAPER)
 
     def lagging(i: int) -> bool:
         return stamps(rows, readings, PAPER, Fault(i, merges=False))[i] <= right[sender(rows, i)]
 
-    row = draw_row(data, [i for i in range(len(rows)) if sender(rows, i) >= 0 and before(rows, i) >= 0 and lagging(i)])
+    row = draw_row(
+        data,
+        [
+            i
+            for i in range(len(rows))
+            if sender(rows, i) >= 0 and before(rows, i) >= 0 and lagging(i)
+        ],
+    )
     found = stamps(rows, readings, PAPER, Fault(row, merges=False))
     only(rows, found, readings, "receive-not-after-send", row)
 
@@ -233,25 +263,42 @@ def test_a_message_that_is_not_merged(drawn: tuple[list[Row], list[int]], data: 
 def sender(rows: list[Row], row: int) -> int:
     if rows[row]["kind"] != "receive":
         return -1
-    return next(i for i, r in enumerate(rows) if r["kind"] == "send" and r["message"] == rows[row]["message"])
+    return next(
+        i
+        for i, r in enumerate(rows)
+        if r["kind"] == "send" and r["message"] == rows[row]["message"]
+    )
 
 
 @examples(80)
 @given(runs(), st.data())
-def test_a_clock_that_does_not_tick(drawn: tuple[list[Row], list[int]], data: st.DataObject) -> None:
+def test_a_clock_that_does_not_tick(
+    drawn: tuple[list[Row], list[int]], data: st.DataObject
+) -> None:
     rows, readings = drawn
-    row = draw_row(data, [i for i in range(len(rows)) if rows[i]["kind"] != "receive" and before(rows, i) >= 0])
+    row = draw_row(
+        data, [i for i in range(len(rows)) if rows[i]["kind"] != "receive" and before(rows, i) >= 0]
+    )
     found = stamps(rows, readings, PAPER, Fault(row, ticks=False))
     only(rows, found, readings, "missing-increment", row)
 
 
 @examples(80)
 @given(runs(), st.booleans(), st.data())
-def test_a_clock_that_begins_anew(drawn: tuple[list[Row], list[int]], crashed: bool, data: st.DataObject) -> None:
+def test_a_clock_that_begins_anew(
+    drawn: tuple[list[Row], list[int]], crashed: bool, data: st.DataObject
+) -> None:
     rows, readings = leading(drawn)
     right = stamps(rows, readings, PAPER)
-    able = [i for i in range(len(rows)) if before(rows, i) >= 0 and readings[i] < right[before(rows, i)][0]]
-    row = draw_row(data, [i for i in able if rows[i]["kind"] in ("internal", "internal" if crashed else "send")])
+    able = [
+        i
+        for i in range(len(rows))
+        if before(rows, i) >= 0 and readings[i] < right[before(rows, i)][0]
+    ]
+    row = draw_row(
+        data,
+        [i for i in able if rows[i]["kind"] in ("internal", "internal" if crashed else "send")],
+    )
     found = stamps(rows, readings, PAPER, Fault(row, resets=True))
     if crashed:
         rows = [{**r, "kind": "restart"} if i == row else r for i, r in enumerate(rows)]
@@ -260,11 +307,15 @@ def test_a_clock_that_begins_anew(drawn: tuple[list[Row], list[int]], crashed: b
 
 @examples(80)
 @given(runs(), st.integers(1, 10**12), st.data())
-def test_an_l_that_no_clock_has_shown(drawn: tuple[list[Row], list[int]], ahead: int, data: st.DataObject) -> None:
+def test_an_l_that_no_clock_has_shown(
+    drawn: tuple[list[Row], list[int]], ahead: int, data: st.DataObject
+) -> None:
     rows, readings = leading(drawn)
     row = draw_row(data, shown(rows))
     found = stamps(rows, readings, PAPER, Fault(row, shift=(ahead, 0)))
-    assert run(stamped(rows, found, readings)).verdict is Verdict.UNKNOWN, "a receive before it may not be recorded"
+    assert run(stamped(rows, found, readings)).verdict is Verdict.UNKNOWN, (
+        "a receive before it may not be recorded"
+    )
     only(rows, found, readings, "ahead-of-every-clock", row)
 
 
@@ -274,7 +325,12 @@ def test_a_clock_that_is_not_read(drawn: tuple[list[Row], list[int]], data: st.D
     rows, readings = leading(drawn)
     right = stamps(rows, readings, PAPER)
     row = draw_row(
-        data, [i for i in shown(rows) if stamps(rows, readings, PAPER, Fault(i, reads=False))[i] != right[i]]
+        data,
+        [
+            i
+            for i in shown(rows)
+            if stamps(rows, readings, PAPER, Fault(i, reads=False))[i] != right[i]
+        ],
     )
     found = stamps(rows, readings, PAPER, Fault(row, reads=False))
     only(rows, found, readings, "behind-own-clock", row)
@@ -282,7 +338,9 @@ def test_a_clock_that_is_not_read(drawn: tuple[list[Row], list[int]], data: st.D
 
 @examples(80)
 @given(runs(), st.integers(1, 9), st.booleans(), st.data())
-def test_a_count_that_jumps(drawn: tuple[list[Row], list[int]], more: int, goes_on: bool, data: st.DataObject) -> None:
+def test_a_count_that_jumps(
+    drawn: tuple[list[Row], list[int]], more: int, goes_on: bool, data: st.DataObject
+) -> None:
     rows, readings = drawn
     row = draw_row(data, [i for i in range(len(rows)) if before(rows, i) >= 0])
     found = stamps(rows, readings, PAPER, Fault(row, shift=(0, more)))
@@ -306,7 +364,8 @@ class TestWhatIsSaid:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)]))
         (violation,) = found.violations
         assert violation.summary == (
-            "The hybrid time of b:1 is (91, 0), but should be at least (100, 2). Its send, a:1, has (100, 1)."
+            "The hybrid time of b:1 is (91, 0), but should be at least (100, 2). Its send, a:1, "
+            "has (100, 1)."
         )
         assert [e.event for e in violation.events] == ["a:1", "b:1"]
         assert violation.facts == {
@@ -316,7 +375,9 @@ class TestWhatIsSaid:
             "at": "row 3",
             "consequences": 0,
         }
-        assert [(e.start, e.end, e.reason) for e in violation.edges] == [("a:1", "b:1", "message 1")]
+        assert [(e.start, e.end, e.reason) for e in violation.edges] == [
+            ("a:1", "b:1", "message 1")
+        ]
 
     def test_too_little_to_tell_whether_receives_tick(self) -> None:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (100, 1), (100, 2)]))
@@ -350,6 +411,8 @@ class TestWhatIsSaid:
 
     def test_nothing_is_ordered_by_hybrid_clocks(self) -> None:
         rows = [{k: v for k, v in row.items() if k != "message"} for row in with_seq(BASE)]
-        execution = Execution(trace_of(stamped(rows, [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)])))
+        execution = Execution(
+            trace_of(stamped(rows, [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)]))
+        )
         assert len(execution.happens_before.receives) == 0
         assert analyze(execution).verdict is not Verdict.VIOLATED

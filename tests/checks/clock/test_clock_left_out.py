@@ -1,5 +1,6 @@
-"""Correct clocks of which events or fields are not recorded are never violated; what only such events could explain is
-unknown, unless the recording is declared whole."""
+"""Correct clocks of which events or fields are not recorded are never violated; what only such
+events could explain is unknown, unless the recording is declared whole.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +23,12 @@ Row = dict[str, Any]
 
 
 @examples(15)
-@given(st.sampled_from(["abd", "lock", "two-phase-commit"]), st.integers(0, 15), st.integers(0, 2**32), st.booleans())
+@given(
+    st.sampled_from(["abd", "lock", "two-phase-commit"]),
+    st.integers(0, 15),
+    st.integers(0, 2**32),
+    st.booleans(),
+)
 def test_parts_of_a_run_left_out(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
     trace = correct_run(protocol, seed, 3)
     draw = Random(drawn)
@@ -36,7 +42,13 @@ def test_parts_of_a_run_left_out(protocol: str, seed: int, drawn: int, indexed: 
 
 
 @examples(300)
-@given(executions(40), st.sampled_from(RECORDERS), st.booleans(), st.booleans(), st.randoms(use_true_random=False))
+@given(
+    executions(40),
+    st.sampled_from(RECORDERS),
+    st.booleans(),
+    st.booleans(),
+    st.randoms(use_true_random=False),
+)
 def test_any_events_of_a_plain_log_left_out(
     rows: list[Row], recorder: Recorder, numbered: bool, shown: bool, draw: Random
 ) -> None:
@@ -54,7 +66,10 @@ def test_any_events_of_a_plain_log_left_out(
     ):
         only = [{k: v for k, v in row.items() if k in ("process", "kind", *fields)} for row in kept]
         if only:
-            assert run(with_seq(only) if numbered else only, check, skew).verdict is not Verdict.VIOLATED
+            assert (
+                run(with_seq(only) if numbered else only, check, skew).verdict
+                is not Verdict.VIOLATED
+            )
 
 
 def event(process: str, kind: str, *vclock: int, **fields: Any) -> Row:
@@ -105,7 +120,9 @@ JUMP: list[Row] = [{"process": "a", "kind": "internal", "vclock": [own]} for own
 def test_a_jump_is_an_error_where_the_recording_is_declared_whole() -> None:
     found = run(JUMP, "clock.vector")
     assert found.verdict is Verdict.UNKNOWN
-    assert "(first: a:3): its clock is correct only if earlier events are missing" in found.reasons[0]
+    assert (
+        "(first: a:3): its clock is correct only if earlier events are missing" in found.reasons[0]
+    )
     assert "`coverage`" in found.reasons[0], "what to do next"
     declared = run(JUMP, "clock.vector", WHOLE)
     assert [v.anomaly for v in declared.violations] == ["own-component-jumped"]
@@ -113,7 +130,10 @@ def test_a_jump_is_an_error_where_the_recording_is_declared_whole() -> None:
 
 @pytest.mark.parametrize(("last", "expected"), [(4, Verdict.VIOLATED), (6, Verdict.UNKNOWN)])
 def test_a_second_clock_shows_whether_there_was_room(last: int, expected: Verdict) -> None:
-    rows = [{**row, "lamport": stamp} for row, stamp in zip(JUMP, (1, 2, 3, last, last + 1), strict=True)]
+    rows = [
+        {**row, "lamport": stamp}
+        for row, stamp in zip(JUMP, (1, 2, 3, last, last + 1), strict=True)
+    ]
     assert run(rows, "clock.vector").verdict is expected
     assert run(rows, "clock.vector", WHOLE).verdict is Verdict.VIOLATED
 
@@ -125,10 +145,18 @@ def test_events_that_advance_by_more_than_one_do_not_show_that_their_sort_ticks(
 
 
 def test_a_receive_that_does_not_tick_leaves_no_trace() -> None:
-    """b knows an event of a though no receive was recorded; receives tick where others show that they do."""
+    """b knows an event of a though no receive was recorded; receives tick where others show that
+    they do.
+    """
     rows: list[Row] = [{"process": "a", "kind": "send", "message": "x", "vclock": [1, 0, 0, 0]}]
-    rows += [{"process": "b", "kind": "internal", "vclock": [int(own > 1), own, 0, 0]} for own in range(1, 10)]
+    rows += [
+        {"process": "b", "kind": "internal", "vclock": [int(own > 1), own, 0, 0]}
+        for own in range(1, 10)
+    ]
     assert run(rows, "clock.vector").verdict is Verdict.UNKNOWN
     assert run(rows, "clock.vector", WHOLE).verdict is Verdict.VIOLATED
-    rows += [{"process": "c", "kind": "receive", "message": "x", "vclock": [1, 0, own, 0]} for own in range(1, 10)]
+    rows += [
+        {"process": "c", "kind": "receive", "message": "x", "vclock": [1, 0, own, 0]}
+        for own in range(1, 10)
+    ]
     assert run(rows, "clock.vector").verdict is Verdict.VIOLATED

@@ -1,4 +1,7 @@
-"""Clocks as real programs log them. Each allowance comes with the nearest bug, which must still be caught."""
+"""Clocks as real programs log them.
+
+Each allowance comes with the nearest bug, which must still be caught.
+"""
 
 import json
 
@@ -15,7 +18,10 @@ BOTH = ["clock.lamport", "clock.vector"]
 
 
 def stamped(*lines, names="abc"):
-    """Adds right timestamps. A line that ends in ``!`` keeps its clock, and one that ends in ``^`` resets it first."""
+    """Adds right timestamps.
+
+    A line that ends in ``!`` keeps its clock, and one that ends in ``^`` resets it first.
+    """
     now = {name: [0] * (len(names) + 1) for name in names}
     sent = {}
     out = []
@@ -29,12 +35,16 @@ def stamped(*lines, names="abc"):
         now[name] = clock
         sent |= {message: clock} if kind == "send" else {}
         hybrid = f"hlc.physical_ns=5 hlc.logical={clock[-1]}"
-        out.append(f"{line.rstrip('!^')} lamport={clock[-1]} vclock={json.dumps(clock[:-1])} {hybrid}")
+        out.append(
+            f"{line.rstrip('!^')} lamport={clock[-1]} vclock={json.dumps(clock[:-1])} {hybrid}"
+        )
     return out
 
 
 def trace(lines):
-    return recording("\n".join(f"{line} index={index}" for index, line in enumerate(lines))).declaring(True, None)
+    return recording(
+        "\n".join(f"{line} index={index}" for index, line in enumerate(lines))
+    ).declaring(True, None)
 
 
 def result(check, lines):
@@ -52,7 +62,9 @@ def work(names="abc", times=4):
 def ring(first, names="abc"):
     """Each process sends a message to the next."""
     lines = []
-    for number, (sender, receiver) in enumerate(zip(names, names[1:] + names[0], strict=True), first):
+    for number, (sender, receiver) in enumerate(
+        zip(names, names[1:] + names[0], strict=True), first
+    ):
         lines.append(f"{sender} send m message={number} peer={receiver}")
         lines.append(f"{receiver} receive m message={number} peer={sender}")
     return lines
@@ -101,9 +113,17 @@ def test_a_second_multicast_must_tick(check):
 
 @pytest.mark.parametrize(
     ("physical", "logical", "complete", "exit_code"),
-    [(1000, 2, False, 0), (1001, 0, True, 0), (990, 5, False, 3), (990, 5, True, 1), (1000, 0, True, 1)],
+    [
+        (1000, 2, False, 0),
+        (1001, 0, True, 0),
+        (990, 5, False, 3),
+        (990, 5, True, 1),
+        (1000, 0, True, 1),
+    ],
 )
-def test_a_hybrid_clock_must_merge_although_messages_have_no_ids(physical, logical, complete, exit_code):
+def test_a_hybrid_clock_must_merge_although_messages_have_no_ids(
+    physical, logical, complete, exit_code
+):
     run = recording(f"""
         a internal hlc.physical_ns=1000 hlc.logical=0
         a send peer=b hlc.physical_ns=1000 hlc.logical=1
@@ -127,14 +147,18 @@ def test_lines_at_start_up_and_shutdown_need_not_tick(check):
 
 @pytest.mark.parametrize("check", BOTH)
 @pytest.mark.parametrize(
-    "lines", [[*BUSY, "a internal flush !", *work()], [*BUSY, "a internal work !"]], ids=["mid-run", "ticks elsewhere"]
+    "lines",
+    [[*BUSY, "a internal flush !", *work()], [*BUSY, "a internal work !"]],
+    ids=["mid-run", "ticks elsewhere"],
 )
 def test_other_lines_must_tick(check, lines):
     assert verdict(check, stamped(*STARTING, *lines, *STOPPING)) == "violated"
 
 
 @pytest.mark.parametrize("check", BOTH)
-@pytest.mark.parametrize(("late_by", "expected"), [(1, "holds"), (2, "holds"), (3, "violated"), (12, "violated")])
+@pytest.mark.parametrize(
+    ("late_by", "expected"), [(1, "holds"), (2, "holds"), (3, "violated"), (12, "violated")]
+)
 def test_a_shutdown_line_may_show_an_old_clock_only_after_a_short_race(check, late_by, expected):
     lines = stamped(*BUSY, *work(times=12), "a internal stopping !", *work("a", late_by))
     lines.append(lines.pop(-1 - late_by))
@@ -179,7 +203,12 @@ NO_NEW_RUN = {
     "one process goes on": [*BUSY, *second_run("ab")],
     "a crash is recorded": [*BUSY, "a crash", *second_run()],
     "the runs overlap": [*BUSY, "a internal work ^", *work("bc"), *second_run("bc")],
-    "a message crosses": [*BUSY, "a send m message=30 peer=b", *second_run(), "b receive m message=30 peer=a"],
+    "a message crosses": [
+        *BUSY,
+        "a send m message=30 peer=b",
+        *second_run(),
+        "b receive m message=30 peer=a",
+    ],
     "the second run has a bug": [*BUSY, *second_run(), *work(), "a internal work !", *work()],
     "the first run has a bug": [*BUSY, "a internal work !", *work(), *second_run()],
 }
@@ -218,7 +247,9 @@ def write_log(tmp_path, own_components, **more):
     for line, own in enumerate(own_components):
         kind = {"kind": "receive", "message": 1, "peer": "a"} if own == 3 else {"kind": "internal"}
         numbered = {name: line + first for name, first in more.items()}
-        events.append({"process": "b", **kind, "vclock": {"a": int(own >= 3), "b": own}, **numbered})
+        events.append(
+            {"process": "b", **kind, "vclock": {"a": int(own >= 3), "b": own}, **numbered}
+        )
     events[0] |= dict.fromkeys(more, 0)
     path = tmp_path / "run.jsonl"
     path.write_text("".join(json.dumps(event) + "\n" for event in events))
@@ -228,7 +259,10 @@ def write_log(tmp_path, own_components, **more):
 def test_vector_clocks_outrank_the_order_of_lines(tmp_path):
     path = write_log(tmp_path, [1, 3, 2, 4, 5])
     assert tracekit.analyze(path).exit_code == 0
-    assert any("2 lines put in the order of their vector clocks" in one for one in read_trace(path).inferred)
+    assert any(
+        "2 lines put in the order of their vector clocks" in one
+        for one in read_trace(path).inferred
+    )
 
 
 @pytest.mark.parametrize("numbered", [{"seq": 0}, {"index": 1}])
@@ -236,7 +270,9 @@ def test_a_recorded_order_outranks_vector_clocks(tmp_path, numbered):
     assert tracekit.analyze(write_log(tmp_path, [1, 3, 2, 4, 5], **numbered)).exit_code == 1
 
 
-@pytest.mark.parametrize("own_components", [[1, 2, 3, 40, 5, 6], [1, 2, 3, 4, 2, 6], [1, 2, 3, 4, 1, 2]])
+@pytest.mark.parametrize(
+    "own_components", [[1, 2, 3, 40, 5, 6], [1, 2, 3, 4, 2, 6], [1, 2, 3, 4, 1, 2]]
+)
 def test_a_wrong_own_component_is_not_sorted_away(tmp_path, own_components):
     assert tracekit.analyze(write_log(tmp_path, own_components)).exit_code == 1
 

@@ -44,11 +44,15 @@ EMPTY = {"counter": "0", "set": "[]", "queue": "[]", "multi-register": "{}"} | d
 
 def vacuous(found: CheckResult) -> bool:
     """Whether a check is undecided only because nothing could have broken it."""
-    return found.verdict is Verdict.UNKNOWN and [*map(code_of, found.reasons)] == [Why.NOTHING_EXAMINED]
+    return found.verdict is Verdict.UNKNOWN and [*map(code_of, found.reasons)] == [
+        Why.NOTHING_EXAMINED
+    ]
 
 
 def by_definition(found: CheckResult) -> Verdict:
-    """The verdict to compare with a definition, by which a history holds if nothing in it could break the rule."""
+    """The verdict to compare with a definition, by which a history holds if nothing in it could
+    break the rule.
+    """
     return Verdict.HOLDS if vacuous(found) else found.verdict
 
 
@@ -64,7 +68,9 @@ def call(model: str, rng: random.Random, values: Sequence[int], f: str) -> tuple
     """An argument and an answer for a call of a model."""
     value = rng.choice(values)
     if model == "counter":
-        return (value if f == "add" else None), (rng.choice((None, -1, 0, 1, 2, value)) if f == "read" else None)
+        return (value if f == "add" else None), (
+            rng.choice((None, -1, 0, 1, 2, value)) if f == "read" else None
+        )
     if f == "read" and model in ("set", "log"):
         members = [rng.choice(values) for _ in range(rng.randint(0, 3))]
         return None, sorted(set(members)) if model == "set" else members
@@ -79,7 +85,9 @@ def call(model: str, rng: random.Random, values: Sequence[int], f: str) -> tuple
 
 
 def object_history(model: str, rng: random.Random, most: int = 7, clients: int = 0) -> list[Op]:
-    """Three to `most` calls on one object of any kind, more or less crowded; some failed or crashed."""
+    """Three to `most` calls on one object of any kind, more or less crowded; some failed or
+    crashed.
+    """
     span = rng.choice((4, 8, 14))
     longest = rng.choice((2, 5, 9))
     values = rng.choice(((1, 2), (1, 2, 3), (10, 20, 30, 40, 50)))
@@ -99,14 +107,25 @@ def text(value: Any) -> str | None:
     return None if value is None else json.dumps(value, separators=(",", ":"))
 
 
-def trace_of(ops: Sequence[Op], keys: Sequence[Any] = (), run: Run | None = None, clock: str = "time_ns") -> Trace:
-    """One process an operation; rows in order of time, invocations before completions of the same moment."""
+def trace_of(
+    ops: Sequence[Op], keys: Sequence[Any] = (), run: Run | None = None, clock: str = "time_ns"
+) -> Trace:
+    """One process an operation; rows in order of time, invocations before completions of the same
+    moment.
+    """
     rows: list[tuple[int, int, dict[str, Any]]] = []
     for number, op in enumerate(ops):
-        common = {"process": f"c{number}", "op": number, "f": op.f, "key": keys[number] if keys else None}
+        common = {
+            "process": f"c{number}",
+            "op": number,
+            "f": op.f,
+            "key": keys[number] if keys else None,
+        }
         if op.start is not None:
             argument = None if op.f in ANSWERED and op.f != "contains" else text(op.argument)
-            rows.append((op.start, 0, common | {"kind": "invoke", "value": argument, clock: op.start}))
+            rows.append(
+                (op.start, 0, common | {"kind": "invoke", "value": argument, clock: op.start})
+            )
         if op.end is not None:
             answer = text(op.answer if op.f in ANSWERED else op.argument)
             if op.outcome != "ok" and op.f in ANSWERED:
@@ -133,7 +152,9 @@ def histories(
     outcomes: Sequence[str] = ("ok", "ok", "ok", "info", "fail"),
     lost: bool = True,
 ) -> list[Op]:
-    """Up to `most` operations on one object within a few moments, so that ties and overlaps are common."""
+    """Up to `most` operations on one object within a few moments, so that ties and overlaps are
+    common.
+    """
     ops: list[Op] = []
     for number in range(draw(st.integers(1, most))):
         f = draw(st.sampled_from(functions))
@@ -149,5 +170,14 @@ def histories(
         if f == "read" and unique:
             value = draw(st.sampled_from([None, *range(100, 100 + most)]))
         missing = lost and end is not None and draw(st.integers(0, 9)) == 0
-        ops.append(Op(f, argument, value if f == "read" else None, outcome, None if missing else start, end))
+        ops.append(
+            Op(
+                f,
+                argument,
+                value if f == "read" else None,
+                outcome,
+                None if missing else start,
+                end,
+            )
+        )
     return ops

@@ -1,9 +1,11 @@
-"""Many random histories of sessions against the definitions; the tests run a few hundred, this as many as one likes.
+"""Many random histories of sessions against the definitions; the tests run a few hundred, this as
+many as one likes.
 
 python -m tests.checks.consistency.many_sessions --histories 100000 --seed 1 [--only pram]
 
-Every property is compared on so many histories that its check decides. Failed operations, operations that were never
-answered and values that nobody wrote are among them; certificates are checked as well.
+Every property is compared on so many histories that its check decides. Failed operations,
+operations that were never answered and values that nobody wrote are among them; certificates are
+checked as well.
 """
 
 from __future__ import annotations
@@ -50,11 +52,14 @@ ORACLES: dict[str, tuple[int, Oracle]] = {
     "session.monotonic-writes": (6, lambda p: satisfiable(p, frozenset({MR, MW}))),
     "session.writes-follow-reads": (6, lambda p: satisfiable(p, frozenset({WFR}))),
 }
-"""Checks of sessions, the most operations for which the definition is affordable, and the definition."""
+"""Checks of sessions, the most operations for which the definition is affordable, and the
+definition."""
 
 
 def draw(rng: random.Random, most: int, unique: bool = True) -> Calls:
-    """Up to `most` calls of two or three sessions at one or two keys; some failed, some never answered."""
+    """Up to `most` calls of two or three sessions at one or two keys; some failed, some never
+    answered.
+    """
     keys = rng.choice(("x", "xy", "xy"))
     sessions = rng.choice((2, 2, 3))
     crashing = rng.random() < 0.4
@@ -78,11 +83,18 @@ def draw(rng: random.Random, most: int, unique: bool = True) -> Calls:
             answer = rng.choice(values[key])
         out[session].append(Call(f, key, answer, outcome))
     # Who goes on after an operation was told that it has no answer.
-    return [[c._replace(outcome="info") if c.outcome == "lost" else c for c in own[:-1]] + own[-1:] for own in out]
+    return [
+        [c._replace(outcome="info") if c.outcome == "lost" else c for c in own[:-1]] + own[-1:]
+        for own in out
+    ]
 
 
-def sessions_problem(names: tuple[str, ...], rng: random.Random, tally: Tally, unique: bool = True) -> str:
-    """Draws one history and compares checks of sessions on it; says what is wrong, empty where nothing is."""
+def sessions_problem(
+    names: tuple[str, ...], rng: random.Random, tally: Tally, unique: bool = True
+) -> str:
+    """Draws one history and compares checks of sessions on it; says what is wrong, empty where
+    nothing is.
+    """
     calls = draw(rng, min(ORACLES[name][0] for name in names), unique)
     program = program_of(calls)
     ops = [op for session in program for op in session]
@@ -103,7 +115,9 @@ def sessions_problem(names: tuple[str, ...], rng: random.Random, tally: Tally, u
 
 
 def repeated_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> str:
-    """Values that were written twice: a check may leave it open, and never say what the definition does not."""
+    """Values that were written twice: a check may leave it open, and never say what the definition
+    does not.
+    """
     calls = draw(rng, min(ORACLES[name][0] for name in names), unique=False)
     program = program_of(calls)
     ops = [op for session in program for op in session]
@@ -113,7 +127,9 @@ def repeated_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -
     for name in names:
         found = checks()[name].run(execution, execution.options)
         tally[name, f"{found.verdict}"] += 1
-        if found.verdict is not Verdict.UNKNOWN and (found.verdict is Verdict.HOLDS) != ORACLES[name][1](program):
+        if found.verdict is not Verdict.UNKNOWN and (found.verdict is Verdict.HOLDS) != ORACLES[
+            name
+        ][1](program):
             return f"{name}: {found.verdict}, and it is not\n{calls}"
         if found.verdict is Verdict.HOLDS and (why := refuted(found.certificate, calls)):
             return f"{name}: the certificate is none: {why}\n{found.certificate}\n{calls}"
@@ -148,7 +164,11 @@ def eventual_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -
     else:
         wanted = Verdict.VIOLATED
     tally[name, str(found.verdict)] += 1
-    return "" if found.verdict is wanted else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{history}"
+    return (
+        ""
+        if found.verdict is wanted
+        else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{history}"
+    )
 
 
 def strong_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> str:
@@ -166,7 +186,10 @@ def strong_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> 
     if not {"replica.deliver", "replica.state"} <= {row["name"] for row in rows}:
         return ""
     # Every replica shows that it records deliveries.
-    rows += [{"process": one, "kind": "internal", "name": "replica.deliver", "replica.update": 9} for one in "abc"]
+    rows += [
+        {"process": one, "kind": "internal", "name": "replica.deliver", "replica.update": 9}
+        for one in "abc"
+    ]
     builder = TraceBuilder()
     for row in rows:
         builder.add(row)
@@ -180,7 +203,11 @@ def strong_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> 
     else:
         wanted = Verdict.VIOLATED
     tally[name, str(found.verdict)] += 1
-    return "" if found.verdict is wanted else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{rows}"
+    return (
+        ""
+        if found.verdict is wanted
+        else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{rows}"
+    )
 
 
 NEVER = 10**6
@@ -202,22 +229,35 @@ def staleness_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) 
             values.append(number)
         ops.append(Timed(f, number if f == "w" else rng.choice(values), start, end))
         outcomes.append(outcome)
-    done = [op for op, o in zip(ops, outcomes, strict=True) if o != "fail" and not (op.f == "r" and o == "info")]
+    done = [
+        op
+        for op, o in zip(ops, outcomes, strict=True)
+        if o != "fail" and not (op.f == "r" and o == "info")
+    ]
     written = {op.value for op in done if op.f == "w"}
     reads = [op for op in done if op.f == "r"]
     if not reads or not any(op.end < NEVER for op in done if op.f == "w"):
         return ""
-    early = [op for op in reads if any(w.f == "w" and w.value == op.value and op.end < w.start for w in done)]
+    early = [
+        op
+        for op in reads
+        if any(w.f == "w" and w.value == op.value and op.end < w.start for w in done)
+    ]
     kept = [op for op in done if op not in early]
     worst = max((behind(kept, op)[0] for op in kept if op.f == "r"), default=0)
     bound = rng.randint(0, 2)
-    execution = Execution(_timed(ops, outcomes, Run(bounds={"staleness_versions": bound}, model="kv:initial=nil")))
+    execution = Execution(
+        _timed(ops, outcomes, Run(bounds={"staleness_versions": bound}, model="kv:initial=nil"))
+    )
     found = bounded_staleness(execution, Options())
     strange = early or any(op.value is not None and op.value not in written for op in reads)
     wanted = Verdict.VIOLATED if worst > bound or strange else Verdict.HOLDS
     tally[name, str(found.verdict)] += 1
     if by_definition(found) is not wanted or found.facts["most_versions_behind"] != worst:
-        return f"{name}: {found.verdict} {found.facts}, wanted {wanted}, {worst} behind\n{ops} {outcomes}"
+        return (
+            f"{name}: {found.verdict} {found.facts}, wanted {wanted}, {worst} behind\n"
+            f"{ops} {outcomes}"
+        )
     exact = least_k(done)
     k = found.facts["k"]
     if strange:
@@ -233,16 +273,22 @@ def _timed(ops: list[Timed], outcomes: list[str], run: Run) -> Any:
     for number, (op, outcome) in enumerate(zip(ops, outcomes, strict=True)):
         common = {"process": f"c{number}", "f": "read" if op.f == "r" else "write", "key": "x"}
         asked = op.value if op.f == "w" else None
-        rows.append((op.start, 0, common | {"kind": "invoke", "value": asked, "true_time_ns": op.start}))
+        rows.append(
+            (op.start, 0, common | {"kind": "invoke", "value": asked, "true_time_ns": op.start})
+        )
         if outcome != "info":
-            rows.append((op.end, 1, common | {"kind": outcome, "value": op.value, "true_time_ns": op.end}))
+            rows.append(
+                (op.end, 1, common | {"kind": outcome, "value": op.value, "true_time_ns": op.end})
+            )
     builder = TraceBuilder(run=run)
     for _, _, row in sorted(rows, key=lambda entry: entry[:2]):
         builder.add(row)
     return builder.build()
 
 
-COMPARED: tuple[tuple[tuple[str, ...], Callable[[tuple[str, ...], random.Random, Tally], str]], ...] = (
+COMPARED: tuple[
+    tuple[tuple[str, ...], Callable[[tuple[str, ...], random.Random, Tally], str]], ...
+] = (
     (
         (
             "session.read-your-writes",
@@ -257,7 +303,10 @@ COMPARED: tuple[tuple[tuple[str, ...], Callable[[tuple[str, ...], random.Random,
     (("consistency.eventual",), eventual_problem),
     (("consistency.strong-eventual",), strong_problem),
     (("consistency.bounded-staleness",), staleness_problem),
-    (("consistency.causal", "consistency.causal-convergence", "consistency.causal-memory"), sessions_problem),
+    (
+        ("consistency.causal", "consistency.causal-convergence", "consistency.causal-memory"),
+        sessions_problem,
+    ),
     (("consistency.sequential",), partial(sessions_problem, unique=False)),
     (tuple(name for name in ORACLES if name != "consistency.sequential"), repeated_problem),
 )

@@ -53,10 +53,17 @@ def build(model: str, calls: Sequence[Call], faults: Sequence[Fault] = (), **run
         result = call.value if call.outcome == "ok" else argument
         events.append(_build_event(model, call, "invoke", call.start, argument))
         response = _build_event(model, call, call.outcome, call.start + call.length, result)
-        events.append(response | {"history.final": call.is_final or None, "replica.server": call.server})
+        events.append(
+            response | {"history.final": call.is_final or None, "replica.server": call.server}
+        )
     for time, name, victim in faults:
         field = "fault.process" if isinstance(victim, str) else "fault.groups"
-        fault = {"process": "nemesis", "kind": "fault", "name": f"fault.{name}", "time_ns": time * 10**6}
+        fault = {
+            "process": "nemesis",
+            "kind": "fault",
+            "name": f"fault.{name}",
+            "time_ns": time * 10**6,
+        }
         events.append(fault | {field: victim or None})
     run.setdefault("clocks", {event["process"]: "recorder" for event in events})
     builder = TraceBuilder(run=Run(model=model, **run))
@@ -74,7 +81,8 @@ def _build_event(model: str, call: Call, kind: str, time: int, value: Any) -> di
 def run_store(model: str, seed: int, forgets: int = 0, lags: bool = False) -> list[Call]:
     """Makes 24 updates to 4 keys, and reads them back through two replicas.
 
-    forgets: how many of the last updates are acknowledged but not stored. lags: whether r1's replica is empty.
+    forgets: how many of the last updates are acknowledged but not stored. lags: whether r1's
+        replica is empty.
     """
     rng = random.Random(seed)
     stored: dict[str, list[int]] = {key: [] for key in "abcd"}
@@ -82,7 +90,17 @@ def run_store(model: str, seed: int, forgets: int = 0, lags: bool = False) -> li
     for value in range(1, 25):
         key = rng.choice("abcd")
         outcome = "ok" if forgets else rng.choice(["ok", "ok", "ok", "info", "fail"])
-        calls.append(Call(f"c{value % 3}", UPDATES[model], value, 3 * value, key=key, outcome=outcome, server="n1"))
+        calls.append(
+            Call(
+                f"c{value % 3}",
+                UPDATES[model],
+                value,
+                3 * value,
+                key=key,
+                outcome=outcome,
+                server="n1",
+            )
+        )
         takes_effect = outcome == "ok" or (outcome == "info" and rng.random() < 0.5)
         if takes_effect and value <= 24 - forgets:
             stored[key].append(value)

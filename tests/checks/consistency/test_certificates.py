@@ -1,4 +1,6 @@
-"""What causal, PRAM and session checks show for HOLDS, replayed by definition; what is no proof is refused."""
+"""What causal, PRAM and session checks show for HOLDS, replayed by definition; what is no proof is
+refused.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,10 @@ CERTIFYING = [name for name in ORACLES if name != "consistency.sequential"]
 
 
 def calls(text: str) -> list[list[Call]]:
-    return [[Call(op.f, op.key, op.value, "info" if op.open else "ok") for op in own] for own in program(text)]
+    return [
+        [Call(op.f, op.key, op.value, "info" if op.open else "ok") for op in own]
+        for own in program(text)
+    ]
 
 
 @examples(80)
@@ -73,7 +78,10 @@ def test_what_each_shows() -> None:
     """Both clients write; s2 sees 2 and then 1, s3 only 2."""
     trace = trace_of(program("w(x1) | w(x2) | r(x2) r(x1) | r(x2)"))
     shown = {name: judge(trace, name).certificate for name in CERTIFYING}
-    assert shown["consistency.causal-convergence"] == {"kind": "arbitration", "order": ["s1:0", "s0:0"]}
+    assert shown["consistency.causal-convergence"] == {
+        "kind": "arbitration",
+        "order": ["s1:0", "s0:0"],
+    }
     assert shown["consistency.causal-memory"]["views"] == {
         "s2": ["s1:0", "s2:0", "s0:0", "s2:2"],
         "s3": ["s1:0", "s3:0"],
@@ -90,7 +98,9 @@ def test_long_orders_are_left_out_and_that_is_said() -> None:
     text = " ".join(f"w(x{i})" for i in range(1, 1001)) + " r(x1000) r(x1000) w(y1) | r(x1)"
     for name in CERTIFYING:
         found = judge(trace_of(program(text)), name)
-        assert found.verdict is Verdict.HOLDS and "too many to list" in found.certificate["omitted"], name
+        assert (
+            found.verdict is Verdict.HOLDS and "too many to list" in found.certificate["omitted"]
+        ), name
 
 
 def test_with_messages_alone_no_order_explains_reads() -> None:

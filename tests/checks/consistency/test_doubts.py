@@ -22,7 +22,14 @@ def rows_of(calls: list[tuple[str, str, Any]], first_seq: int | None = 0) -> lis
     for client, f, value in calls:
         for kind in ("invoke", "ok"):
             shown = None if (f, kind) == ("read", "invoke") else value
-            row = {"process": client, "kind": kind, "f": f, "key": "x", "value": shown, "time_ns": 10 * len(rows)}
+            row = {
+                "process": client,
+                "kind": kind,
+                "f": f,
+                "key": "x",
+                "value": shown,
+                "time_ns": 10 * len(rows),
+            }
             earlier = sum(other["process"] == client for other in rows)
             rows.append(row if first_seq is None else row | {"seq": first_seq + earlier})
     return rows
@@ -31,7 +38,9 @@ def rows_of(calls: list[tuple[str, str, Any]], first_seq: int | None = 0) -> lis
 def judged(folder: Path, *logs: list[Any], **settings: Any) -> CheckResult:
     paths = [folder / f"{number}.jsonl" for number in range(len(logs))]
     for path, rows in zip(paths, logs, strict=True):
-        path.write_text("".join(f"{row if isinstance(row, str) else json.dumps(row)}\n" for row in rows))
+        path.write_text(
+            "".join(f"{row if isinstance(row, str) else json.dumps(row)}\n" for row in rows)
+        )
     return tracekit.analyze(paths, **settings)["consistency.linearizable"]
 
 
@@ -54,13 +63,19 @@ def test_one_damaged_line_neither_hides_a_stale_read_nor_makes_one(
     for last_read, wanted in ((6, {Verdict.VIOLATED}), (8, {Verdict.HOLDS, Verdict.UNKNOWN})):
         rows = rows_of(run_with(last_read), first_seq)
         for lost in range(20):
-            damaged = [*rows[:lost], *([json.dumps(rows[lost])[:30]] if garbled else []), *rows[lost + 1 :], CLOSED]
+            damaged = [
+                *rows[:lost],
+                *([json.dumps(rows[lost])[:30]] if garbled else []),
+                *rows[lost + 1 :],
+                CLOSED,
+            ]
             assert judged(tmp_path, damaged).verdict in wanted, (last_read, lost)
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    ("values", "last_read", "verdict"), [(99, 6, "violated"), (99, 77, "unknown"), (3, 1, "unknown")]
+    ("values", "last_read", "verdict"),
+    [(99, 6, "violated"), (99, 77, "unknown"), (3, 1, "unknown")],
 )
 def test_a_missing_operation_explains_only_what_it_could_have_written(
     tmp_path: Path, values: int, last_read: int, verdict: str
@@ -70,10 +85,17 @@ def test_a_missing_operation_explains_only_what_it_could_have_written(
     assert judged(tmp_path, [*rows[:10], *rows[11:], CLOSED]).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.parametrize("calls", [[("a", "write", 1), ("b", "read", 9)], [("b", "read", 9), ("a", "write", 1)]])
-def test_logs_that_count_from_one_do_not_pass_an_unwritten_value(tmp_path: Path, calls: list[Any]) -> None:
+@pytest.mark.parametrize(
+    "calls", [[("a", "write", 1), ("b", "read", 9)], [("b", "read", 9), ("a", "write", 1)]]
+)
+def test_logs_that_count_from_one_do_not_pass_an_unwritten_value(
+    tmp_path: Path, calls: list[Any]
+) -> None:
     rows = rows_of(calls, first_seq=1)
-    assert judged(tmp_path, [*of("a", rows), CLOSED], [*of("b", rows), CLOSED]).verdict is Verdict.UNKNOWN
+    assert (
+        judged(tmp_path, [*of("a", rows), CLOSED], [*of("b", rows), CLOSED]).verdict
+        is Verdict.UNKNOWN
+    )
 
 
 def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: Path) -> None:
@@ -84,7 +106,10 @@ def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: P
     assert judged(tmp_path, of("a", rows), [*of("b", rows), CLOSED]).verdict is Verdict.UNKNOWN
     later = {"process": "s", "seq": 0, "kind": "receive", "message": 1, "peer": "a", "time_ns": 35}
     found = judged(tmp_path, [*rows, later, CLOSED])
-    assert found.verdict is Verdict.UNKNOWN and "the log of a lacks the send of the message" in found.reasons[0]
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "the log of a lacks the send of the message" in found.reasons[0]
+    )
 
 
 @pytest.mark.sweep(quick=3)
@@ -97,13 +122,21 @@ def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: P
         [("a", "enqueue", 1), ("b", "dequeue", 1), ("c", "dequeue", 1)],
     ],
 )
-def test_clients_that_take_turns_in_a_hand_written_file(tmp_path: Path, calls: list[Any], order: str | None) -> None:
-    rows = [{**row, "time_ns": None, order or "note": n} for n, row in enumerate(rows_of(calls, first_seq=None))]
+def test_clients_that_take_turns_in_a_hand_written_file(
+    tmp_path: Path, calls: list[Any], order: str | None
+) -> None:
+    rows = [
+        {**row, "time_ns": None, order or "note": n}
+        for n, row in enumerate(rows_of(calls, first_seq=None))
+    ]
     assert judged(tmp_path, rows).verdict is Verdict.VIOLATED
 
 
 def through_a_server(rng: random.Random, stale: bool, pause: int) -> list[Row]:
-    """Clients with very different clocks use a register on a server, `pause` apart. The last read may be stale."""
+    """Clients with very different clocks use a register on a server, `pause` apart.
+
+    The last read may be stale.
+    """
     offset = {name: rng.randrange(10**6) for name in "sab"} | {"c": 2 * 10**6}
     rows: list[Row] = []
     for number, (client, f, value) in enumerate(run_with(7 if stale else 8)):
@@ -115,7 +148,9 @@ def through_a_server(rng: random.Random, stale: bool, pause: int) -> list[Row]:
             ("s", "send", reply), (client, "receive", reply), (client, "ok", call),
         ):  # fmt: skip
             now += rng.randint(20, 40) if kind == "receive" else 1
-            rows.append({"process": process, "kind": kind, "time_ns": now + offset[process], **fields})
+            rows.append(
+                {"process": process, "kind": kind, "time_ns": now + offset[process], **fields}
+            )
     return [*rows, CLOSED]
 
 
@@ -125,9 +160,16 @@ def test_messages_bound_clocks_that_differ(tmp_path: Path, seed: int) -> None:
     rng = random.Random(seed)
     found = judged(tmp_path, through_a_server(rng, stale=False, pause=1000))
     assert found.verdict is Verdict.HOLDS and "corrected to within" in found.rests_on[0]
-    assert judged(tmp_path, through_a_server(rng, stale=True, pause=1000)).verdict is Verdict.VIOLATED
-    assert judged(tmp_path, through_a_server(rng, stale=False, pause=-10)).verdict is not Verdict.VIOLATED
-    assert judged(tmp_path, through_a_server(rng, stale=True, pause=-10)).verdict is not Verdict.HOLDS
+    assert (
+        judged(tmp_path, through_a_server(rng, stale=True, pause=1000)).verdict is Verdict.VIOLATED
+    )
+    assert (
+        judged(tmp_path, through_a_server(rng, stale=False, pause=-10)).verdict
+        is not Verdict.VIOLATED
+    )
+    assert (
+        judged(tmp_path, through_a_server(rng, stale=True, pause=-10)).verdict is not Verdict.HOLDS
+    )
 
 
 def test_a_clock_that_jumps_gives_no_bound(tmp_path: Path) -> None:
@@ -138,7 +180,9 @@ def test_a_clock_that_jumps_gives_no_bound(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("unclosed", "verdict"), [("server", "violated"), ("writer", "unknown")])
-def test_only_the_unclosed_log_of_a_client_excuses_a_value_that_nobody_wrote(unclosed, verdict, tmp_path):
+def test_only_the_unclosed_log_of_a_client_excuses_a_value_that_nobody_wrote(
+    unclosed, verdict, tmp_path
+):
     def call(f, given, result, time):
         return [
             {"kind": "invoke", "f": f, "value": given, "time_ns": time},
@@ -151,6 +195,8 @@ def test_only_the_unclosed_log_of_a_client_excuses_a_value_that_nobody_wrote(unc
         "reader": [*call("read", None, 1, 10), *call("read", None, 9, 20)],
     }
     for name, rows in logs.items():
-        lines = [{"process": name, **row} for row in rows] + [{"tracekit.complete": True}] * (name != unclosed)
+        lines = [{"process": name, **row} for row in rows] + [{"tracekit.complete": True}] * (
+            name != unclosed
+        )
         (tmp_path / f"{name}.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     assert tracekit.analyze([tmp_path / f"{name}.jsonl" for name in logs]).verdict == verdict

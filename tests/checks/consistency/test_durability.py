@@ -1,4 +1,6 @@
-"""Many final reads: the verdict is that of the definition, each read is parsed once, and the budget holds."""
+"""Many final reads: the verdict is that of the definition, each read is parsed once, and the budget
+holds.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +19,33 @@ from tracekit.history.models import Values
 from tracekit.history.models.texts import Texts
 from tracekit.results import Verdict
 
-ELEMENTS: list[Any] = [1, -20, "a", "", "a,b", '","', 'x"', "\\", [1, 2], {"a": "b"}, True, 1.5, ",", "é"]
+ELEMENTS: list[Any] = [
+    1,
+    -20,
+    "a",
+    "",
+    "a,b",
+    '","',
+    'x"',
+    "\\",
+    [1, 2],
+    {"a": "b"},
+    True,
+    1.5,
+    ",",
+    "é",
+]
 
 
 def test_the_members_of_a_list_are_those_that_parsing_finds() -> None:
     rng = random.Random(1)
     for _ in range(2000):
-        members = rng.choices(ELEMENTS[: rng.randint(1, len(ELEMENTS))][-rng.randint(1, 6) :], k=rng.randint(0, 3))
-        assert Values(Texts(["null", json_text(members)])).members(1) == [json_text(member) for member in members]
+        members = rng.choices(
+            ELEMENTS[: rng.randint(1, len(ELEMENTS))][-rng.randint(1, 6) :], k=rng.randint(0, 3)
+        )
+        assert Values(Texts(["null", json_text(members)])).members(1) == [
+            json_text(member) for member in members
+        ]
 
 
 def test_a_final_read_must_have_what_was_acknowledged_or_read_before() -> None:
@@ -50,8 +71,12 @@ def test_a_counter_may_include_any_subset_of_the_open_updates() -> None:
     rng = random.Random(3)
     for _ in range(15):
         amounts = rng.choices((-3, 2, 2, 2, 7), k=rng.randint(1, 8))
-        sums = {sum(some) for size in range(len(amounts) + 1) for some in combinations(amounts, size)}
-        calls: list[Call] = [(f"w{number}", "add", amount, None, "info") for number, amount in enumerate(amounts)]
+        sums = {
+            sum(some) for size in range(len(amounts) + 1) for some in combinations(amounts, size)
+        }
+        calls: list[Call] = [
+            (f"w{number}", "add", amount, None, "info") for number, amount in enumerate(amounts)
+        ]
         calls += [("r", "read", None, value, "ok", True) for value in range(-10, 30)]
         assert judged(calls, "counter", DURABLE).violations_total == len(set(range(-10, 30)) - sums)
 
@@ -64,7 +89,9 @@ def broadcasts(size: int) -> list[Call]:
     return calls + [("c", "read", None, json.dumps([*range(size)]), "ok", True)] * size
 
 
-def test_earlier_reads_are_not_parsed_again_for_each_final_read(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_earlier_reads_are_not_parsed_again_for_each_final_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     parsed: list[int] = []
     members = Values.members
 
@@ -81,4 +108,6 @@ def test_final_reads_beyond_the_budget_leave_it_undecided(monkeypatch: pytest.Mo
     monkeypatch.setattr(durability, "STEPS_PER_READ", 10**12)
     result = judged(broadcasts(5), "set-full", DURABLE)
     assert result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.BUDGET]
-    assert result.reasons[0].startswith("4 final reads not checked") and "--budget" in result.tried[0]
+    assert (
+        result.reasons[0].startswith("4 final reads not checked") and "--budget" in result.tried[0]
+    )

@@ -1,4 +1,6 @@
-"""A witness shows the update that proves it: the one that a response lacks, or the failed one whose value it has."""
+"""A witness shows the update that proves it: the one that a response lacks, or the failed one whose
+value it has.
+"""
 
 from __future__ import annotations
 
@@ -17,13 +19,21 @@ LINEARIZABLE = "consistency.linearizable"
 
 
 def history(calls: list[str], key: str = "k") -> Trace:
-    """Calls as ``client f value [outcome]``, one after another. The value of a read or a removal is its result."""
+    """Calls as ``client f value [outcome]``, one after another.
+
+    The value of a read or a removal is its result.
+    """
     lines = []
     for number, call in enumerate(calls):
         client, f, value, outcome = [*call.split(), "ok"][:4]
         given = "null" if f in ("read", "dequeue") else json.dumps(value)
-        lines.append(f"{client} invoke f={f} key={key} op={number} value={given} index={2 * number}")
-        lines.append(f"{client} {outcome} f={f} key={key} op={number} value={json.dumps(value)} index={2 * number + 1}")
+        lines.append(
+            f"{client} invoke f={f} key={key} op={number} value={given} index={2 * number}"
+        )
+        lines.append(
+            f"{client} {outcome} f={f} key={key} op={number} value={json.dumps(value)} "
+            f"index={2 * number + 1}"
+        )
     return recording("\n".join(lines))
 
 
@@ -39,17 +49,48 @@ def clients(violation: Violation) -> set[str]:
     ("model", "calls", "words"),
     [
         ("log", ["lost append 11", "b read [11]", "r read []"], "lacks 1 acknowledged append: 11."),
-        ("log", ["a append 1", "lost append 2", "a append 3", "r read [1,3]"], "lacks 1 acknowledged append: 2."),
+        (
+            "log",
+            ["a append 1", "lost append 2", "a append 3", "r read [1,3]"],
+            "lacks 1 acknowledged append: 2.",
+        ),
         (
             "log",
             [*(f"lost append {n}" for n in range(39)), "r read []"],
             "39 acknowledged appends: 0, 1, 2 and 36 more",
         ),
-        ("log", ["a append 1 info", "a append 2 fail", "lost append 3", "r read []"], "1 acknowledged append: 3."),
-        ("kv", ['a append "x"', 'lost append "y"', 'b read "xy"', 'r read "x"'], 'lacks 1 acknowledged append: "y".'),
-        ("kv", ['a append "w"', 'a write "x"', 'lost append "y"', 'r read "x"'], 'lacks 1 acknowledged append: "y".'),
-        ("counter", ["a add 2", "lost add 3", "b read 5", "r read 2"], "2 updates with a sum of 5 had finished"),
-        ("set", ["lost add 1", "lost add 1", "a add 2", "a remove 2", *["b read [1]"] * 12, "r read []"], "r read []"),
+        (
+            "log",
+            ["a append 1 info", "a append 2 fail", "lost append 3", "r read []"],
+            "1 acknowledged append: 3.",
+        ),
+        (
+            "kv",
+            ['a append "x"', 'lost append "y"', 'b read "xy"', 'r read "x"'],
+            'lacks 1 acknowledged append: "y".',
+        ),
+        (
+            "kv",
+            ['a append "w"', 'a write "x"', 'lost append "y"', 'r read "x"'],
+            'lacks 1 acknowledged append: "y".',
+        ),
+        (
+            "counter",
+            ["a add 2", "lost add 3", "b read 5", "r read 2"],
+            "2 updates with a sum of 5 had finished",
+        ),
+        (
+            "set",
+            [
+                "lost add 1",
+                "lost add 1",
+                "a add 2",
+                "a remove 2",
+                *["b read [1]"] * 12,
+                "r read []",
+            ],
+            "r read []",
+        ),
     ],
 )
 def test_a_witness_shows_the_lost_update(model: str, calls: list[str], words: str) -> None:
@@ -72,7 +113,9 @@ def test_a_witness_shows_the_lost_update(model: str, calls: list[str], words: st
         ("counter", ["a add 2", "failed add 3 fail", "r read 5"]),
     ],
 )
-def test_a_witness_shows_the_failed_update_that_a_response_builds_on(model: str, calls: list[str]) -> None:
+def test_a_witness_shows_the_failed_update_that_a_response_builds_on(
+    model: str, calls: list[str]
+) -> None:
     violation = witness(model, calls)
     assert "which failed" in violation.summary
     assert "failed" in clients(violation)
@@ -83,7 +126,11 @@ def test_a_failed_cas_is_shown_with_the_value_that_it_tried_to_store() -> None:
     violation = witness("cas-register", ["a write 10", "b cas [10,11] fail", "r cas [11,12]"])
     assert violation.events[-2].text == "tries to set k to 11 with cas (failed)"
     assert violation.moment is not None
-    assert [bar["text"] for bar in violation.moment["operations"]] == ["write 10", "cas [10,11] failed", "cas [11,12]"]
+    assert [bar["text"] for bar in violation.moment["operations"]] == [
+        "write 10",
+        "cas [10,11] failed",
+        "cas [11,12]",
+    ]
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,8 @@ WRITE_THEN_READ = [("a", "put", "x", 1, 0, 1), ("b", "get", "x", 1, 2, 3)]
 
 @pytest.mark.parametrize("expect", ["linearizable", "causal", "read-your-writes", "serializable"])
 @pytest.mark.parametrize(
-    ("outcomes", "says"), [(("fail", "fail"), "2 failed"), (("info", "info"), "got a response"), (("ok", "info"), "")]
+    ("outcomes", "says"),
+    [(("fail", "fail"), "2 failed"), (("info", "info"), "got a response"), (("ok", "info"), "")],
 )
 def test_without_a_successful_read(expect: str, outcomes: tuple[str, str], says: str) -> None:
     calls = [(*call, outcome) for call, outcome in zip(WRITE_THEN_READ, outcomes, strict=True)]
@@ -36,24 +37,42 @@ def test_without_a_successful_read(expect: str, outcomes: tuple[str, str], says:
 @pytest.mark.parametrize("took", [0, 5_000_000])
 def test_times_that_were_cut_to_minutes(expect: str, took: int) -> None:
     calls = [("a", "put", "x", 1), ("b", "put", "x", 2), ("c", "get", "x", 1)]
-    cut = tracekit.analyze([(*call, 7 * MINUTE, 7 * MINUTE + took) for call in calls], expect=expect)
-    assert cut.verdict is Verdict.UNKNOWN and any("too coarse" in why for c in cut.required for why in c.reasons)
+    cut = tracekit.analyze(
+        [(*call, 7 * MINUTE, 7 * MINUTE + took) for call in calls], expect=expect
+    )
+    assert cut.verdict is Verdict.UNKNOWN and any(
+        "too coarse" in why for c in cut.required for why in c.reasons
+    )
     assert tracekit.analyze([(*call, 7.0, 9.0) for call in calls], expect=expect)
 
 
 @pytest.mark.parametrize("everything", [False, True])
 def test_a_vacuous_guarantee_passes_only_as_part_of_a_stronger_model(everything: bool) -> None:
     assert tracekit.analyze(WRITE_THEN_READ, expect="linearizable", everything=everything)
-    (found,) = tracekit.analyze(WRITE_THEN_READ, expect="read-your-writes", everything=everything).required
+    (found,) = tracekit.analyze(
+        WRITE_THEN_READ, expect="read-your-writes", everything=everything
+    ).required
     assert vacuous(found) and "no client read a key after writing it" in found.reasons[0]
 
 
 @pytest.mark.parametrize(
     ("calls", "asked", "says"),
     [
-        ([("a", "put", "x", 1, 0, 9), ("a", "get", "x", 1, 2, 3)], "read-your-writes", "another one pending"),
-        ([("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)], "read-your-writes", "model of this run is stack"),
-        ([("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)], "serializable", "model of this run is stack"),
+        (
+            [("a", "put", "x", 1, 0, 9), ("a", "get", "x", 1, 2, 3)],
+            "read-your-writes",
+            "another one pending",
+        ),
+        (
+            [("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)],
+            "read-your-writes",
+            "model of this run is stack",
+        ),
+        (
+            [("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)],
+            "serializable",
+            "model of this run is stack",
+        ),
         (WRITE_THEN_READ[:1], "monotonic-reads", "called only put"),
         (WRITE_THEN_READ, "durability", "--model set-full"),
     ],
@@ -68,21 +87,33 @@ def test_no_other_results_could_have_broken_a_vacuous_guarantee() -> None:
     rng = random.Random(2)
     seen = 0
     for _ in range(60):
-        ops = [(rng.randrange(2), Op(rng.choice("rw"), rng.choice("xy"), n + 1)) for n in range(rng.randint(2, 5))]
+        ops = [
+            (rng.randrange(2), Op(rng.choice("rw"), rng.choice("xy"), n + 1))
+            for n in range(rng.randint(2, 5))
+        ]
         options = [
-            [replace(op, value=value) for value in (None, *(w.value for _, w in ops if (w.f, w.key) == ("w", op.key)))]
+            [
+                replace(op, value=value)
+                for value in (None, *(w.value for _, w in ops if (w.f, w.key) == ("w", op.key)))
+            ]
             if op.f == "r"
             else [op]
             for _, op in ops
         ]
         programs = [
-            [[op for (owner, _), op in zip(ops, chosen, strict=True) if owner == session] for session in range(2)]
+            [
+                [op for (owner, _), op in zip(ops, chosen, strict=True) if owner == session]
+                for session in range(2)
+            ]
             for chosen in itertools.product(*options)
         ]
         execution = Execution(trace_of(programs[-1]))
         for check, guarantees in CHECKS.items():
             if vacuous(check(execution, Options())):
                 seen += 1
-                others = guarantees - {MW} if MW in guarantees else frozenset()  # Its check includes monotonic reads.
-                assert all(satisfiable(one, guarantees) == satisfiable(one, others) for one in programs), programs[-1]
+                # Its check includes monotonic reads.
+                others = guarantees - {MW} if MW in guarantees else frozenset()
+                assert all(
+                    satisfiable(one, guarantees) == satisfiable(one, others) for one in programs
+                ), programs[-1]
     assert seen > 100

@@ -39,16 +39,25 @@ def test_compare_and_set_of_a_value_that_json_writes_otherwise_is_no_violation(v
 
 
 def test_a_pair_with_a_blank_is_read() -> None:
-    assert judge(calls(("write", "1"), ("cas", "[1, 2]"), ("read", "2")), "cas-register").verdict is Verdict.HOLDS
+    assert (
+        judge(calls(("write", "1"), ("cas", "[1, 2]"), ("read", "2")), "cas-register").verdict
+        is Verdict.HOLDS
+    )
 
 
 @pytest.mark.parametrize(
-    ("written", "read"), [('{"a": 1}', '{"a":1}'), ("1.10", "1.1"), ("1", "1.0"), ('"\\u0061"', '"a"')]
+    ("written", "read"),
+    [('{"a": 1}', '{"a":1}'), ("1.10", "1.1"), ("1", "1.0"), ('"\\u0061"', '"a"')],
 )
-def test_two_spellings_are_one_value_unless_both_are_written_numbers(written: str, read: str) -> None:
+def test_two_spellings_are_one_value_unless_both_are_written_numbers(
+    written: str, read: str
+) -> None:
     assert judge(calls(("write", written), ("read", read)), "register").verdict is Verdict.HOLDS
     expected = Verdict.VIOLATED if written[0].isdigit() else Verdict.HOLDS
-    assert judge(calls(("write", written), ("write", read), ("read", written)), "register").verdict is expected
+    assert (
+        judge(calls(("write", written), ("write", read), ("read", written)), "register").verdict
+        is expected
+    )
 
 
 def test_large_numbers_are_exact() -> None:
@@ -66,7 +75,9 @@ def test_a_history_in_which_nobody_was_answered_is_no_pass() -> None:
 
 
 def test_a_read_may_see_the_older_of_two_overlapping_writes() -> None:
-    """Found in a recording of a real store: the read of 145 overlaps the write of 146 that a later read sees."""
+    """Found in a recording of a real store: the read of 145 overlaps the write of 146 that a later
+    read sees.
+    """
     history = [
         Op("write", 145, None, "ok", 68877, 69990),
         Op("write", 146, None, "ok", 69814, 70397),
@@ -94,10 +105,18 @@ def test_a_read_may_see_the_older_of_two_overlapping_writes() -> None:
         ("multi-register", [("write", {"x": 1}, None), ("read", None, None)]),
     ],
 )
-def test_values_of_another_kind_refute_nothing(model: str, calls: list[tuple[str, Any, Any]]) -> None:
-    ops = [Op(f, argument, answer, "ok", 2 * n, 2 * n + 1) for n, (f, argument, answer) in enumerate(calls)]
+def test_values_of_another_kind_refute_nothing(
+    model: str, calls: list[tuple[str, Any, Any]]
+) -> None:
+    ops = [
+        Op(f, argument, answer, "ok", 2 * n, 2 * n + 1)
+        for n, (f, argument, answer) in enumerate(calls)
+    ]
     found = judge(with_argument_answers(ops), model)
-    assert found.verdict is Verdict.UNKNOWN and "whose values it cannot read (first: c" in found.reasons[0]
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "whose values it cannot read (first: c" in found.reasons[0]
+    )
 
 
 def with_argument_answers(ops: list[Op]) -> Trace:

@@ -44,7 +44,10 @@ def test_the_table_is_true_of_the_checks(sessions: Program) -> None:
             verdicts[name] = checks()[name].run(execution, Options()).verdict
     for name, verdict in verdicts.items():
         for other in ladder.implied(name) & verdicts.keys():
-            assert not (verdict is Verdict.HOLDS and verdicts[other] is Verdict.VIOLATED), (name, other)
+            assert not (verdict is Verdict.HOLDS and verdicts[other] is Verdict.VIOLATED), (
+                name,
+                other,
+            )
 
 
 def history(*lines: str) -> Trace:
@@ -54,7 +57,9 @@ def history(*lines: str) -> Trace:
         client, f, value = line.split()
         written = {"value": int(value)} if f == "write" else {}
         builder.add({"process": client, "kind": "invoke", "f": f, "index": 2 * i, **written})
-        builder.add({"process": client, "kind": "ok", "f": f, "index": 2 * i + 1, "value": int(value)})
+        builder.add(
+            {"process": client, "kind": "ok", "f": f, "index": 2 * i + 1, "value": int(value)}
+        )
     return builder.build()
 
 
@@ -90,7 +95,8 @@ def test_named_checks_are_run_even_where_they_are_implied() -> None:
 
 
 @pytest.mark.parametrize(
-    ("model", "code"), [("linearizable", 1), ("sequential", 0), ("causal", 0), ("session.monotonic-reads", 0)]
+    ("model", "code"),
+    [("linearizable", 1), ("sequential", 0), ("causal", 0), ("session.monotonic-reads", 0)],
 )
 def test_expect_makes_a_rung_and_what_it_implies_required(model: str, code: int) -> None:
     result = analyze(history(*STALE), expect=model)
@@ -110,12 +116,22 @@ def test_expect_of_no_model() -> None:
 def test_a_clock_that_does_not_order_a_client_keeps_linearizability_apart() -> None:
     builder = TraceBuilder([])
     for f, value in (("write", 1), ("read", 1)):
-        builder.add({"process": "a", "kind": "invoke", "f": f, "time_ns": 5, **({"value": 1} if f == "write" else {})})
+        builder.add(
+            {
+                "process": "a",
+                "kind": "invoke",
+                "f": f,
+                "time_ns": 5,
+                **({"value": 1} if f == "write" else {}),
+            }
+        )
         builder.add({"process": "a", "kind": "ok", "f": f, "time_ns": 5, "value": value})
     assert "consistency.linearizable" not in ladder.comparable(Execution(builder.build()))
 
 
-def test_what_nobody_requires_is_left_out_where_it_is_much_work(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_nobody_requires_is_left_out_where_it_is_much_work(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     stale = history(*STALE)
     monkeypatch.setattr(effort, "MIN_ALLOWANCE_S", 1e-9)
     found = analyze(stale)
@@ -125,20 +141,34 @@ def test_what_nobody_requires_is_left_out_where_it_is_much_work(monkeypatch: pyt
     assert "consistency.causal" in told and "session.monotonic-reads" in told
     assert "consistency.causal" in by_name(analyze(stale, everything=True).checks)
     asked = by_name(analyze(stale, expect="causal").checks)
-    assert asked["consistency.causal"].verdict is Verdict.HOLDS and asked["consistency.causal"].required
+    assert (
+        asked["consistency.causal"].verdict is Verdict.HOLDS
+        and asked["consistency.causal"].required
+    )
 
 
 def test_a_model_is_asked_before_those_that_its_answer_spares() -> None:
     turns = ladder.in_turn([*ladder.RELATED, "consistency.eventual"])
-    assert turns[:3] == ["consistency.eventual", "isolation.strict-serializable", "consistency.linearizable"]
+    assert turns[:3] == [
+        "consistency.eventual",
+        "isolation.strict-serializable",
+        "consistency.linearizable",
+    ]
     for name in ladder.RELATED - {"consistency.causal"}:
-        assert all(turns.index(name) < turns.index(other) for other in ladder.implied(name) - {"consistency.causal"})
+        assert all(
+            turns.index(name) < turns.index(other)
+            for other in ladder.implied(name) - {"consistency.causal"}
+        )
     assert turns.index("consistency.causal") < turns.index("consistency.causal-convergence")
 
 
 def test_required_checks_run_first() -> None:
     asked: list[str] = []
-    analyze(history(*STALE), expect="monotonic-reads", progress=lambda name, done, total: asked.append(name))
+    analyze(
+        history(*STALE),
+        expect="monotonic-reads",
+        progress=lambda name, done, total: asked.append(name),
+    )
     assert asked[0] == "session.monotonic-reads"
 
 
@@ -152,13 +182,20 @@ def test_the_paper_s_figure_on_the_ladder() -> None:
 def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     found = analyze(history(*STALE))
     assert "UNDECIDED     consistency.eventual (not required); -v says why" in render(found)
-    assert "eventual is undecided: the run is not marked quiescent" in " ".join(render(found, verbose=True).split())
-    long = CheckResult(check="consistency.eventual", examined={"keys": 1}, reasons=("because " * 60 + "so",))
+    assert "eventual is undecided: the run is not marked quiescent" in " ".join(
+        render(found, verbose=True).split()
+    )
+    long = CheckResult(
+        check="consistency.eventual", examined={"keys": 1}, reasons=("because " * 60 + "so",)
+    )
     ((_, shown),) = measured(replace(found, checks=(long,)))
     whole = render(replace(found, checks=(long,)), verbose=True)
     assert " ..." in shown and "because so" not in " ".join(shown.split())
     assert "because so" in " ".join(whole.split())
-    two = (replace(long, reasons=("no.",)), replace(long, check="consistency.pram", reasons=("no.",)))
+    two = (
+        replace(long, reasons=("no.",)),
+        replace(long, check="consistency.pram", reasons=("no.",)),
+    )
     assert "eventual, pram are undecided: no." in render(replace(found, checks=two), verbose=True)
 
 
@@ -167,5 +204,7 @@ def test_a_value_out_of_thin_air_is_seen_where_nobody_wrote_at_all() -> None:
     for kind, value in (("invoke", None), ("ok", 1)):
         builder.add({"process": "a", "kind": kind, "f": "read", "value": value})
     empty = Options(model="register:initial=nil")
-    found = by_name(analyze(builder.build(), expect="causal", options=empty).checks)["consistency.causal"]
+    found = by_name(analyze(builder.build(), expect="causal", options=empty).checks)[
+        "consistency.causal"
+    ]
     assert found.verdict is Verdict.VIOLATED and found.violations[0].anomaly == "ThinAirRead"

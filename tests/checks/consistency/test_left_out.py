@@ -1,4 +1,6 @@
-"""Correct stores of which a client, or a sort of event, is not recorded break no model that they claim."""
+"""Correct stores of which a client, or a sort of event, is not recorded break no model that they
+claim.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +23,19 @@ def test_clients_and_deliveries_left_out(store: str) -> None:
     client = whole.process == whole.process_code("c2")
     for kept in (client, ~client, ~whole.named("replica.deliver")):
         result = analyze(only(whole, np.flatnonzero(kept), indexed=False))
-        models = [check for check in result.required if check.check.startswith(("consistency.", "session."))]
+        models = [
+            check
+            for check in result.required
+            if check.check.startswith(("consistency.", "session."))
+        ]
         assert models
         assert not [check.check for check in models if check.verdict is Verdict.VIOLATED]
 
 
 @pytest.mark.parametrize(("read", "verdict"), [(1, Verdict.VIOLATED), (3, Verdict.UNKNOWN)])
-def test_a_process_without_events_explains_only_values_that_nobody_else_wrote(read: int, verdict: Verdict) -> None:
+def test_a_process_without_events_explains_only_values_that_nobody_else_wrote(
+    read: int, verdict: Verdict
+) -> None:
     builder = TraceBuilder(("c1", "other"))
     for f, value in (("write", 1), ("write", 2), ("read", read)):
         for kind in ("invoke", "ok"):

@@ -32,7 +32,9 @@ TWO = ("a", "read", None, 2)
         ([NIL, ADD], "counter:initial=5", VIOLATED),
     ],
 )
-def test_nil_is_right_only_before_the_first_update(calls: list[Call], model: str | None, verdict: Verdict) -> None:
+def test_nil_is_right_only_before_the_first_update(
+    calls: list[Call], model: str | None, verdict: Verdict
+) -> None:
     assert judged(calls, model).verdict is verdict
 
 
@@ -41,7 +43,9 @@ def test_nil_and_numbers_mean_a_counter_but_nil_alone_means_a_set() -> None:
     assert "model: set (inferred)" in judged([NIL, ADD]).rests_on
 
 
-@pytest.mark.parametrize(("outcome", "verdict"), [("ok", VIOLATED), ("info", HOLDS), ("fail", HOLDS)])
+@pytest.mark.parametrize(
+    ("outcome", "verdict"), [("ok", VIOLATED), ("info", HOLDS), ("fail", HOLDS)]
+)
 def test_a_final_read_of_nil_loses_an_acknowledged_update(outcome: str, verdict: Verdict) -> None:
     calls = [NIL, (*ADD, outcome), (*NIL, "ok", True)]
     assert judged(calls, "counter", "consistency.durability").verdict is verdict

@@ -16,7 +16,10 @@ Call = tuple[str, Any, Any]
 
 
 def judged(calls: list[Call], model: str | None = None, racing: bool = False) -> CheckResult:
-    """Each call (f, argument, response) has a client of its own. They take turns, or all overlap."""
+    """Each call (f, argument, response) has a client of its own.
+
+    They take turns, or all overlap.
+    """
     rows = [
         {"process": f"c{number}", "kind": kind, "f": f, "key": "k", "value": text(value)}
         for number, (f, *values) in enumerate(calls)
@@ -55,17 +58,37 @@ def counts(*responses: Any, f: str = "incr", by: Any = None) -> list[Call]:
         ([("write", 1, 1), ("cas", [3, 2], False), ("read", None, 1)], None, "holds"),
         ([("setnx", "a", 1), ("setnx", "b", 0), ("get", None, "a")], None, "holds"),
         ([("setnx", "a", "OK"), ("setnx", "b", None), ("get", None, "b")], None, "violated"),
-        ([("put", 1, 1), ("delete", None, 1), ("delete", None, 0), ("get", None, None)], None, "holds"),
+        (
+            [("put", 1, 1), ("delete", None, 1), ("delete", None, 0), ("get", None, None)],
+            None,
+            "holds",
+        ),
         ([("put", 1, 1), ("delete", None, 1), ("delete", None, 1)], None, "violated"),
-        ([("put", 1, 1), ("delete", None, True), ("delete", None, True), ("get", None, None)], None, "holds"),
+        (
+            [("put", 1, 1), ("delete", None, True), ("delete", None, True), ("get", None, None)],
+            None,
+            "holds",
+        ),
         ([("add", "a", 1), ("add", "a", 1)], "set", "violated"),
         ([("add", 7, 1), ("add", 7, 0), ("contains", 7, 1), ("contains", 8, 0)], "set", "holds"),
         ([("add", 0, 0), ("add", 1, 1), ("add", 1, 1), ("read", None, [0, 1])], "set", "holds"),
-        ([("acquire", None, True), ("release", None, False), ("acquire", None, True)], None, "violated"),
-        ([("set", 5, "OK"), ("incr", None, 6), ("get", None, "6"), ("append", "x", 2)], None, "holds"),
+        (
+            [("acquire", None, True), ("release", None, False), ("acquire", None, True)],
+            None,
+            "violated",
+        ),
+        (
+            [("set", 5, "OK"), ("incr", None, 6), ("get", None, "6"), ("append", "x", 2)],
+            None,
+            "holds",
+        ),
         ([("set", 5, "OK"), ("incr", None, 6), ("getset", 1, "5")], None, "violated"),
         ([("incr", 1, None), ("add", "1", True), ("decr", 5, 0)], "memcached", "holds"),
-        ([("set", 10, True), ("decr", 1, 9), ("get", None, "9 "), ("incr", 1, 10)], "memcached", "holds"),
+        (
+            [("set", 10, True), ("decr", 1, 9), ("get", None, "9 "), ("incr", 1, 10)],
+            "memcached",
+            "holds",
+        ),
         ([("set", 1, None), ("decr", None, 0), ("decr", None, 0)], "redis", "violated"),
     ],
 )
@@ -92,7 +115,9 @@ def test_a_response_with_another_value_is_reported(f: str, read: str, response: 
 
 def test_responses_that_the_model_does_not_define_are_named() -> None:
     found = judged([("write", "a", 101), ("write", "b", 102), ("read", None, "b")])
-    assert found.verdict is Verdict.HOLDS and any("write are not checked" in one for one in found.rests_on)
+    assert found.verdict is Verdict.HOLDS and any(
+        "write are not checked" in one for one in found.rests_on
+    )
 
 
 @pytest.mark.parametrize("change", [{"f": "read"}, {"key": "y"}])
@@ -122,7 +147,9 @@ def test_a_response_to_another_call_is_reported(change: dict[str, str], op: int 
 )
 def test_the_response_of_a_transaction_lists_its_steps(reported: str, fits: bool) -> None:
     builder = TraceBuilder()
-    builder.add({"process": "a", "kind": "invoke", "f": "txn", "value": '[["r","x",null],["w","y",1]]'})
+    builder.add(
+        {"process": "a", "kind": "invoke", "f": "txn", "value": '[["r","x",null],["w","y",1]]'}
+    )
     builder.add({"process": "a", "kind": "ok", "f": "txn", "value": reported})
     (found,) = tracekit.analyze(builder.build()).required
     assert found.verdict is Verdict.HOLDS if fits else has_code(found.reasons, Why.CONTRADICTORY)

@@ -30,7 +30,9 @@ def made(*rows: dict[str, Any]) -> Trace:
     return builder.build()
 
 
-def call(process: str, f: str, value: Any, key: Any = None, kind: str = "ok", **more: Any) -> list[dict[str, Any]]:
+def call(
+    process: str, f: str, value: Any, key: Any = None, kind: str = "ok", **more: Any
+) -> list[dict[str, Any]]:
     common = {"process": process, "f": f, "key": key} | more
     argument = None if f in ("read", "get") else value
     return [common | {"kind": "invoke", "value": argument}, common | {"kind": kind, "value": value}]
@@ -63,7 +65,11 @@ def test_an_open_write_has_a_part_only_where_it_was_read() -> None:
 
 
 def test_failed_operations_and_reads_without_answer_have_none() -> None:
-    rows = [*call("a", "write", 1, kind="fail"), *call("a", "read", 1), *call("b", "read", None, kind="info")]
+    rows = [
+        *call("a", "write", 1, kind="fail"),
+        *call("a", "read", 1),
+        *call("b", "read", None, kind="info"),
+    ]
     found = read(made(*rows))
     assert found.operation.tolist() == [1] and found.source.tolist() == [UNWRITTEN]
 
@@ -72,7 +78,11 @@ def test_nil() -> None:
     rows = [*call("a", "put", '"v"', "k"), *call("a", "get", None, "k")]
     assert read(made(*rows)).source.tolist() == [NONE, INITIAL]
     assert len(read(made(*rows), "register:nil=any")) == 1
-    null = [*call("a", "put", "null", "k"), *call("a", "put", '"v"', "k"), *call("a", "get", "null", "k")]
+    null = [
+        *call("a", "put", "null", "k"),
+        *call("a", "put", '"v"', "k"),
+        *call("a", "get", "null", "k"),
+    ]
     assert read(made(*null)).source.tolist() == [NONE, NONE, AMBIGUOUS]
 
 
@@ -92,7 +102,9 @@ def test_other_operations_leave_their_key_unclear() -> None:
 
 
 def test_without_a_key_an_operation_may_be_about_any() -> None:
-    found = read(made(*call("a", "write", 1, "x"), *call("b", "append", 1), *call("b", "read", 1, "x")))
+    found = read(
+        made(*call("a", "write", 1, "x"), *call("b", "append", 1), *call("b", "read", 1, "x"))
+    )
     assert found.unclear_keys.all() and found.source.tolist() == [NONE, AMBIGUOUS]
 
 
@@ -115,10 +127,17 @@ def test_overlapping_operations_are_told() -> None:
 
 
 @examples(120)
-@given(programs(most=10, unique=False, opens=True), st.permutations(range(3)), st.sampled_from([1, 2**40, -5]))
-def test_reads_from_by_its_definition(sessions: list[list[Op]], turns: list[int], scale: int) -> None:
+@given(
+    programs(most=10, unique=False, opens=True),
+    st.permutations(range(3)),
+    st.sampled_from([1, 2**40, -5]),
+)
+def test_reads_from_by_its_definition(
+    sessions: list[list[Op]], turns: list[int], scale: int
+) -> None:
     scaled = [
-        [Op(o.f, o.key, None if o.value is None else o.value * scale, o.open) for o in session] for session in sessions
+        [Op(o.f, o.key, None if o.value is None else o.value * scale, o.open) for o in session]
+        for session in sessions
     ]
     trace = trace_of(scaled, turns=turns)
     found = read(trace)
@@ -132,7 +151,11 @@ def test_reads_from_by_its_definition(sessions: list[list[Op]], turns: list[int]
         if op.f == "w":
             assert found.source[entry] == NONE and found.open[entry] == op.open
             continue
-        writers = [e for e, (_, w) in enumerate(kept) if w.f == "w" and (w.key, w.value) == (op.key, op.value)]
+        writers = [
+            e
+            for e, (_, w) in enumerate(kept)
+            if w.f == "w" and (w.key, w.value) == (op.key, op.value)
+        ]
         if op.value is None:
             assert found.source[entry] == INITIAL
         else:

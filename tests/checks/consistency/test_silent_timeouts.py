@@ -1,4 +1,7 @@
-"""A client gives up on a call without a line and goes on. The rows do not say which call a response belongs to."""
+"""A client gives up on a call without a line and goes on.
+
+The rows do not say which call a response belongs to.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,9 @@ def read(value: int) -> list[str]:
 
 
 def history(lines: list[str], clock: str = "time_ns") -> Trace:
-    return recording("\n".join(f"{line} {clock}={10 * number}" for number, line in enumerate(lines)))
+    return recording(
+        "\n".join(f"{line} {clock}={10 * number}" for number, line in enumerate(lines))
+    )
 
 
 def judge(lines: list[str], clock: str = "time_ns") -> CheckResult:
@@ -49,11 +54,30 @@ def judge(lines: list[str], clock: str = "time_ns") -> CheckResult:
         ([*ASK, *read(2), *write(3), *read(2)], VIOLATED),
         ([*ASK, *write(3), *read(2)], UNKNOWN),
         ([*ASK, *write(3), *read(3), *write(4), *read(3), "r ok f=read value=4"], UNKNOWN),
-        (["r invoke f=write value=5", "r invoke f=write value=6", "r ok f=write", *read(5), *read(6)], UNKNOWN),
-        (["r invoke f=write value=5", "r invoke f=write value=6", "r ok f=write value=5", *read(5)], UNKNOWN),
+        (
+            [
+                "r invoke f=write value=5",
+                "r invoke f=write value=6",
+                "r ok f=write",
+                *read(5),
+                *read(6),
+            ],
+            UNKNOWN,
+        ),
+        (
+            [
+                "r invoke f=write value=5",
+                "r invoke f=write value=6",
+                "r ok f=write value=5",
+                *read(5),
+            ],
+            UNKNOWN,
+        ),
     ],
 )
-def test_a_violation_must_not_depend_on_a_late_response(later: list[str], clock: str, verdict: Verdict) -> None:
+def test_a_violation_must_not_depend_on_a_late_response(
+    later: list[str], clock: str, verdict: Verdict
+) -> None:
     result = judge([*write(1), *read(1), *write(2), *later], clock)
     assert result.verdict is verdict
     assert (TIMED_OUT in result.rests_on) == (verdict is not UNKNOWN)
@@ -71,7 +95,10 @@ def test_a_pass_says_that_the_client_is_taken_to_have_timed_out() -> None:
 
 
 def simulate(seed: int, style: str, stale: bool = False) -> Trace:
-    """One register, whose client r times out, keeps two calls open, or is two threads. Writes do not echo."""
+    """One register, whose client r times out, keeps two calls open, or is two threads.
+
+    Writes do not echo.
+    """
     draw = Random(seed)
     lines: list[str] = []
     value = 0
@@ -109,7 +136,9 @@ def test_a_correct_register_holds_and_a_stale_read_is_caught_despite_timeouts(se
 @pytest.mark.parametrize("seed", range(10))
 @pytest.mark.parametrize("style", ["pipeline", "threads"])
 def test_a_client_with_several_open_calls_raises_no_alarm(style: str, seed: int) -> None:
-    assert not [check.check for check in analyze(simulate(seed, style)).checks if check.verdict is VIOLATED]
+    assert not [
+        check.check for check in analyze(simulate(seed, style)).checks if check.verdict is VIOLATED
+    ]
 
 
 @pytest.mark.slow

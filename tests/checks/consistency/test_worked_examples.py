@@ -13,7 +13,11 @@ from tracekit.results import Verdict
 
 @pytest.mark.parametrize(("read_start", "expected"), [(40, Verdict.VIOLATED), (25, Verdict.HOLDS)])
 def test_zones(read_start: int, expected: Verdict) -> None:
-    history = [("c1", "write", "x", 1, 0, 10), ("c2", "write", "x", 2, 20, 30), ("c3", "read", "x", 1, read_start, 50)]
+    history = [
+        ("c1", "write", "x", 1, 0, 10),
+        ("c2", "write", "x", 2, 20, 30),
+        ("c3", "read", "x", 1, read_start, 50),
+    ]
     (result,) = tracekit.analyze(history, checks="consistency.linearizable").checks
     assert result.verdict is expected and result.facts["keys_by_zones"] == 1
 

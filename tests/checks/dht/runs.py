@@ -1,4 +1,6 @@
-"""A small table of four hosts on sixteen positions, driven by a seed; some of its steps go wrong."""
+"""A small table of four hosts on sixteen positions, driven by a seed; some of its steps go
+wrong.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +56,9 @@ class Table:
     def links(self, wrong: float = 0.0) -> None:
         """Every node says who follows it."""
         for node in self.nodes:
-            successor = self.draw.choice([*NODES]) if self.wrong(wrong) else ahead(self.nodes, node + 1)[0]
+            successor = (
+                self.draw.choice([*NODES]) if self.wrong(wrong) else ahead(self.nodes, node + 1)[0]
+            )
             self.add(NODES[node], "state", node=node, status="member", successor=successor)
 
     def owners(self, key: int) -> list[str]:
@@ -109,7 +113,11 @@ class Table:
         call = self.calls
         self.add(self.draw.choice(HOSTS), "rebalance", call=call)
         for key, hosts in self.held.items():
-            owners = self.draw.sample(HOSTS, self.draw.randrange(3)) if self.wrong() else self.owners(key)
+            owners = (
+                self.draw.sample(HOSTS, self.draw.randrange(3))
+                if self.wrong()
+                else self.owners(key)
+            )
             for host in (h for h in owners if h not in hosts and hosts):
                 self.store(host, key, call=call)
             for host in sorted(hosts.difference(owners)):

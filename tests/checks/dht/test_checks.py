@@ -13,7 +13,14 @@ from tracekit.trace.builder import TraceBuilder
 
 def state(host: str, node: int | str, successor: int | str | None = None, **more: object) -> Row:
     links = {} if successor is None else {"dht.successor": successor}
-    return {"process": host, "kind": "internal", "name": "dht.state", "dht.node": node, **links, **more}
+    return {
+        "process": host,
+        "kind": "internal",
+        "name": "dht.state",
+        "dht.node": node,
+        **links,
+        **more,
+    }
 
 
 RING = [state("n1", 10, 40), state("n2", 25, 40), state("n3", 40, 10)]
@@ -40,7 +47,11 @@ def test_a_successor_of_which_nothing_is_recorded_may_be_right() -> None:
 
 def test_positions_may_be_of_any_size_and_base() -> None:
     """Only their order counts; those of Cassandra may be negative."""
-    for low, middle, high in (("00ff" * 10, "a0" * 20, "b" * 40), (str(-(2**63)), "0", str(2**127)), (-7, 0, 9)):
+    for low, middle, high in (
+        ("00ff" * 10, "a0" * 20, "b" * 40),
+        (str(-(2**63)), "0", str(2**127)),
+        (-7, 0, 9),
+    ):
         right = [state("n1", low, middle), state("n2", middle, high), state("n3", high, low)]
         assert ring(right).verdict is Verdict.HOLDS
         assert ring([state("n1", low, high), *right[1:]]).verdict is Verdict.VIOLATED
@@ -56,7 +67,9 @@ MEMBERS = (
 
 def judged(name: str, *events: str) -> Verdict:
     """What a check says of a run that was left alone at its end."""
-    plain = recording("\n".join(["run quiescent=true", *(f"{event} index={i}" for i, event in enumerate(events))]))
+    plain = recording(
+        "\n".join(["run quiescent=true", *(f"{event} index={i}" for i, event in enumerate(events))])
+    )
     return checks()[f"dht.{name}"].run(Execution(plain), Options()).verdict
 
 
@@ -82,16 +95,24 @@ def test_a_node_may_be_away_while_its_process_restarts() -> None:
     for restart in (("n2 crash", "n2 restart"), ("n2 dht.init",)):
         assert look(*MEMBERS, *call("n1", 40), *restart, *MEMBERS) is Verdict.UNKNOWN
         assert look(*MEMBERS, *restart, *call("n1", 40), *MEMBERS) is Verdict.HOLDS
-        assert look(*MEMBERS, *restart, *call("n1", 25), *MEMBERS) is Verdict.HOLDS, "it may have been back already"
+        assert look(*MEMBERS, *restart, *call("n1", 25), *MEMBERS) is Verdict.HOLDS, (
+            "it may have been back already"
+        )
     assert look(*MEMBERS, "n2 crash", *call("n1", 25), "n2 restart", *MEMBERS) is Verdict.VIOLATED
     joins = "n2 dht.state dht.node=25 dht.status=joining"
-    assert look(*MEMBERS, "n2 crash", "n2 restart", *call("n1", 25), joins, *MEMBERS) is Verdict.VIOLATED
+    assert (
+        look(*MEMBERS, "n2 crash", "n2 restart", *call("n1", 25), joins, *MEMBERS)
+        is Verdict.VIOLATED
+    )
 
 
 def test_a_node_may_be_back_on_the_ring_after_its_process_restarted() -> None:
     others = MEMBERS[::2]
     assert judged("ring", *MEMBERS, "n2 crash", "n2 restart", *others) is Verdict.UNKNOWN
-    assert judged("ring", *MEMBERS, "n2 dht.state dht.node=25 dht.status=left", *others) is Verdict.VIOLATED
+    assert (
+        judged("ring", *MEMBERS, "n2 dht.state dht.node=25 dht.status=left", *others)
+        is Verdict.VIOLATED
+    )
 
 
 def test_a_node_that_nobody_knows_yet_need_not_be_found() -> None:
@@ -104,7 +125,10 @@ def test_a_node_that_nobody_knows_yet_need_not_be_found() -> None:
 def test_a_lookup_may_have_begun_before_its_log() -> None:
     _, ends = call("c1", 40)
     assert look(*MEMBERS, ends, *MEMBERS) is Verdict.UNKNOWN, "c1 may have asked before n2 joined"
-    assert look(*MEMBERS, "n1 dht.lookup dht.call=1 dht.position=30", ends, *MEMBERS) is Verdict.UNKNOWN
+    assert (
+        look(*MEMBERS, "n1 dht.lookup dht.call=1 dht.position=30", ends, *MEMBERS)
+        is Verdict.UNKNOWN
+    )
     assert look(*MEMBERS, "c1 dht.init", ends, *MEMBERS) is Verdict.VIOLATED
 
 
@@ -113,13 +137,21 @@ def test_processes_may_number_their_own_calls() -> None:
     others = call("n1", 25)
     early = MEMBERS[0], MEMBERS[2], begins, MEMBERS[1]
     assert look(*early, *others, ends, *MEMBERS) is Verdict.HOLDS, "n3 asked before n2 joined"
-    assert look(*early, ends, *call("n3", 40), *MEMBERS) is Verdict.VIOLATED, "the second time it asked later"
+    assert look(*early, ends, *call("n3", 40), *MEMBERS) is Verdict.VIOLATED, (
+        "the second time it asked later"
+    )
 
 
 def keep(*steps: str) -> CheckResult:
     """What becomes of a key with two copies on three hosts: ``n1 reset``."""
-    states = [f"{host} dht.state dht.node={i} dht.status=member" for i, host in enumerate(("n1", "n2", "n3"))]
-    stores = [f"{host} dht.store dht.key={key}" for host, key in (("n1", "k"), ("n2", "k"), ("n3", "other"))]
+    states = [
+        f"{host} dht.state dht.node={i} dht.status=member"
+        for i, host in enumerate(("n1", "n2", "n3"))
+    ]
+    stores = [
+        f"{host} dht.store dht.key={key}"
+        for host, key in (("n1", "k"), ("n2", "k"), ("n3", "other"))
+    ]
     events = [*states, *stores, "n3 dht.put dht.key=k dht.replicas=2", *steps, *states]
     plain = recording("\n".join(f"{event} index={i}" for i, event in enumerate(events)))
     return checks()["dht.durability"].run(Execution(plain), Options())
@@ -131,7 +163,9 @@ def test_a_key_may_be_lost_only_if_all_its_hosts_fail_at_once() -> None:
     assert keep("n1 dht.reset", "n2 dht.drop dht.key=k").verdict is Verdict.VIOLATED
     one_by_one = keep(gone[0], "n3 dht.store dht.key=k", gone[1], "n3 dht.drop dht.key=k")
     assert one_by_one.verdict is Verdict.VIOLATED
-    assert "although only n2 failed since it was last replicated" in one_by_one.violations[0].summary
+    assert (
+        "although only n2 failed since it was last replicated" in one_by_one.violations[0].summary
+    )
 
 
 def test_a_host_that_left_may_be_back_unless_the_ring_has_closed_without_it() -> None:
@@ -151,10 +185,15 @@ def test_a_key_that_was_deleted_is_not_lost() -> None:
 
 
 def test_moved_keys_are_measured_against_their_even_share() -> None:
-    """Each node that came took all keys: more than the tenth that is expected, and than chance brings."""
+    """Each node that came took all keys: more than the tenth that is expected, and than chance
+    brings.
+    """
     builder = TraceBuilder(())
     first = [state(f"n{i}", i * 100, (i + 1) % 10 * 100) for i in range(10)]
-    puts = [{"process": "n0", "name": "dht.put", "dht.key": f"k{i}", "dht.replicas": 1} for i in range(5)]
+    puts = [
+        {"process": "n0", "name": "dht.put", "dht.key": f"k{i}", "dht.replicas": 1}
+        for i in range(5)
+    ]
     keys = [{"dht.key": f"k{i}", "dht.position": 50} for i in range(5)]
     calls = [
         row
@@ -171,4 +210,6 @@ def test_moved_keys_are_measured_against_their_even_share() -> None:
         builder.add({"kind": "internal", "index": i, **row})
     result = check(builder.build(), "movement")
     assert result.verdict is Verdict.HOLDS and result.facts["share expected"] == 0.1
-    assert result.broken_assumptions and result.broken_assumptions[0].startswith("A node that joined or left moved")
+    assert result.broken_assumptions and result.broken_assumptions[0].startswith(
+        "A node that joined or left moved"
+    )

@@ -72,8 +72,12 @@ def test_a_ring_that_never_learns_of_its_new_node(tmp_path: Path) -> None:
     result = judge(tmp_path, START + FORGOTTEN + END.format("9b22"))
     found = {c.check: c.violations[0].summary for c in result.checks if c.violations}
     assert found == {
-        "dht.lookup": "peer-c found node 9b22 for position 40aa, although node 52c7 of peer-d is closer and was on "
-        "the ring the whole time. A position belongs to the first node at or after it.",
-        "dht.ring": "Node 1f03 of peer-a has node 9b22 as its successor, skipping node 52c7 of peer-d. On a stable "
-        "ring, every node's successor is the next node.",
+        "dht.lookup": (
+            "peer-c found node 9b22 for position 40aa, although node 52c7 of peer-d is closer and "
+            "was on the ring the whole time. A position belongs to the first node at or after it."
+        ),
+        "dht.ring": (
+            "Node 1f03 of peer-a has node 9b22 as its successor, skipping node 52c7 of peer-d. "
+            "On a stable ring, every node's successor is the next node."
+        ),
     }

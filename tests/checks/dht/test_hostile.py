@@ -18,8 +18,13 @@ EXTREMES = (-(2**63), -1, 0, 1, 2**31, 2**62, 2**63 - 1)
 
 def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     """A row of drawn fields, each with a drawn value or absent."""
-    row: dict[str, Any] = {"process": draw.choice(("a", "b", "nemesis")), "kind": draw.choice(KINDS)}
-    positions = {f"dht.{name}": draw.choice(EXTREMES) for name in ("node", "successor", "owner", "position")}
+    row: dict[str, Any] = {
+        "process": draw.choice(("a", "b", "nemesis")),
+        "kind": draw.choice(KINDS),
+    }
+    positions = {
+        f"dht.{name}": draw.choice(EXTREMES) for name in ("node", "successor", "owner", "position")
+    }
     maybe: dict[str, Any] = {
         "name": draw.choice(list(EVENTS)), "message": draw.randrange(4), "peer": draw.choice("ab"),
         "time_ns": draw.choice(EXTREMES), **positions, "dht.predecessor": draw.randrange(5),
@@ -27,7 +32,13 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
         "dht.call": draw.randrange(3), "dht.replicas": draw.choice(EXTREMES),
     }  # fmt: skip
     if wrong:
-        maybe |= {"dht.node": "here", "dht.successor": 0.5, "dht.status": 3, "dht.key": True, "dht.replicas": "two"}
+        maybe |= {
+            "dht.node": "here",
+            "dht.successor": 0.5,
+            "dht.status": 3,
+            "dht.key": True,
+            "dht.replicas": "two",
+        }
         maybe |= {"dht.call": 1.5, "dht.owner": False}
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.7}
 

@@ -19,12 +19,17 @@ DRAWN = st.integers(0, 2**32)
 
 
 def cut(trace: Trace, draw: Random, indexed: bool) -> list[Trace]:
-    """One process's log without its end, though nobody says so; and a part of the recording, not settled."""
+    """One process's log without its end, though nobody says so; and a part of the recording, not
+    settled.
+    """
     trace = replace(trace, run=replace(trace.run, coverage={}))
     mine = np.flatnonzero(trace.process == draw.choice(np.unique(trace.process).tolist()))
     lost = mine[draw.randrange(len(mine)) :]
     unsettled = replace(trace, run=replace(trace.run, quiescent=None))
-    return [only(trace, np.setdiff1d(np.arange(len(trace)), lost), indexed), shorter(unsettled, draw, indexed)]
+    return [
+        only(trace, np.setdiff1d(np.arange(len(trace)), lost), indexed),
+        shorter(unsettled, draw, indexed),
+    ]
 
 
 @examples(12)

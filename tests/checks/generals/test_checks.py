@@ -22,13 +22,23 @@ Row = dict[str, Any]
 def anything(seed: int) -> list[Row]:
     """Three generals who command and obey as they like; one may be a traitor."""
     draw = Random(seed)
-    liar: Row = {"process": "nemesis", "kind": "fault", "name": "fault.byzantine", "fault.process": "a"}
+    liar: Row = {
+        "process": "nemesis",
+        "kind": "fault",
+        "name": "fault.byzantine",
+        "fault.process": "a",
+    }
     rows = [liar] * draw.randrange(2)
     for battle in range(draw.randrange(5)):
         for general in draw.sample("abc", 3):
             what = "command" if general == "abc"[battle % 3] else "obey"
-            said = {"generals.battle": battle, "generals.order": draw.choice(("attack", "attack", "retreat"))}
-            rows.append({"process": general, "kind": "internal", "name": f"generals.{what}", **said})
+            said = {
+                "generals.battle": battle,
+                "generals.order": draw.choice(("attack", "attack", "retreat")),
+            }
+            rows.append(
+                {"process": general, "kind": "internal", "name": f"generals.{what}", **said}
+            )
     return rows
 
 
@@ -40,7 +50,10 @@ def test_definitions_where_generals_do_as_they_like(seed: int) -> None:
     for row in rows:
         builder.add(row)
     execution = Execution(builder.build())
-    found = {name: checks()[f"generals.{name}"].run(execution, Options()) for name in ("agreement", "validity")}
+    found = {
+        name: checks()[f"generals.{name}"].run(execution, Options())
+        for name in ("agreement", "validity")
+    }
     assert found["agreement"].violations_total == len(oracle.agreement(rows))
     assert found["validity"].violations_total == len(oracle.validity(rows))
     one_of_three = any(row["kind"] == "fault" for row in rows)
@@ -58,5 +71,7 @@ def test_what_is_left_out_breaks_no_rule(seed: int, drawn: int, indexed: bool) -
         assert not violated(part, "generals"), left_out
         fields = [name for name in part.columns if name.startswith("generals.")]
         if fields:
-            assert not violated(blank(part, draw.choice(["n1", "n2", "n3", "n4"]), draw.choice(fields)), "generals")
+            assert not violated(
+                blank(part, draw.choice(["n1", "n2", "n3", "n4"]), draw.choice(fields)), "generals"
+            )
     assert not violated(shorter(trace, draw, indexed), "generals")

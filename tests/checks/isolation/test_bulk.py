@@ -1,4 +1,6 @@
-"""What long histories of transactions use, against the definitions and against parsing one piece at a time."""
+"""What long histories of transactions use, against the definitions and against parsing one piece at
+a time.
+"""
 
 from __future__ import annotations
 
@@ -59,9 +61,14 @@ def lists_of_steps(random: Random) -> list[str]:
     ]
     texts = []
     for _ in range(1500):
-        some = [random.choices(members, k=random.choice((1, 2, 3, 3, 3, 3, 4))) for _ in range(random.randint(0, 2))]
+        some = [
+            random.choices(members, k=random.choice((1, 2, 3, 3, 3, 3, 4)))
+            for _ in range(random.randint(0, 2))
+        ]
         text = json.dumps(
-            some, separators=random.choice([(",", ":"), (", ", ": ")]), ensure_ascii=random.random() < 0.5
+            some,
+            separators=random.choice([(",", ":"), (", ", ": ")]),
+            ensure_ascii=random.random() < 0.5,
         )
         texts.append(damaged(random, text, '[]{},:" \\\t0-e'))
     return list(dict.fromkeys(texts))
@@ -69,7 +76,9 @@ def lists_of_steps(random: Random) -> list[str]:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [0, 10**9])
-def test_steps_in_bulk_equal_those_parsed_one_by_one(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_steps_in_bulk_equal_those_parsed_one_by_one(
+    work: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(steps, "kernels", lambda name, **_: kernels(name, work))
     texts = lists_of_steps(Random(work))
     column = Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts))
@@ -81,10 +90,14 @@ def test_steps_in_bulk_equal_those_parsed_one_by_one(work: int, monkeypatch: pyt
     assert [*map(in_bulk.at, range(len(texts)))] == [*map(one_by_one.at, range(len(texts)))]
 
 
-def test_the_patterns_for_canonical_lists_agree_with_the_parser(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_patterns_for_canonical_lists_agree_with_the_parser(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(canonical, "COMPILE_FROM", 0)
     texts = lists_of_steps(Random(1))
-    column = canonical.canonical(Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts)))
+    column = canonical.canonical(
+        Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts))
+    )
     assert [*map(column.at, range(len(texts)))] == [*map(canonical._rewrite, texts)]
 
 
@@ -100,8 +113,14 @@ def test_lines_are_parsed_as_their_pattern_says(
     random = Random(2)
     brackets = "(" in template
     for _ in range(400):
-        numbers = random.choices([0, 7, 7, 12345, 2**63 - 1, 2**63, 10**20 - 1, -1 if brackets else 1], k=4)
-        line = damaged(random, random.choice([template.format(*numbers)] * 4 + ["--", "="]), "rw(),-= \t\r\f\v05")
+        numbers = random.choices(
+            [0, 7, 7, 12345, 2**63 - 1, 2**63, 10**20 - 1, -1 if brackets else 1], k=4
+        )
+        line = damaged(
+            random,
+            random.choice([template.format(*numbers)] * 4 + ["--", "="]),
+            "rw(),-= \t\r\f\v05",
+        )
         data = f"\n{line}".encode()
         if re.fullmatch(rf"[\t\f\r ]*(?:{pattern})?[\t\f\r ]*", line):
             _, at, fields = sessions.parse_lines(Path("h"), data, brackets, "")
@@ -143,10 +162,16 @@ def test_tables_are_sorted_stably(counted_from: int, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("level", ["read-committed", "read-atomic"])
-def test_skipping_unread_writes_finds_the_same(level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_skipping_unread_writes_finds_the_same(
+    level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def decide(longer: int) -> list[tuple[int, int]]:
-        variant = FunctionType(visibility.seen_directly.__code__, vars(visibility) | {"LONGER": longer})
-        monkeypatch.setattr(weak, "kernels", lambda *_, **__: SimpleNamespace(seen_directly=variant))
+        variant = FunctionType(
+            visibility.seen_directly.__code__, vars(visibility) | {"LONGER": longer}
+        )
+        monkeypatch.setattr(
+            weak, "kernels", lambda *_, **__: SimpleNamespace(seen_directly=variant)
+        )
         found = weak.decide(versions, level, Budget(60)).graph.edges
         return list(zip(found.at.tolist(), found.via.tolist(), strict=True))
 

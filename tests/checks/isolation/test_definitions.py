@@ -20,7 +20,9 @@ def test_levels_agree_with_their_definitions(workload: str, search: Search) -> N
     @examples(len(search.trials(200 if workload in EXACT else 60)))
     @given(st.integers(0, 2**32))
     def agree(seed: int) -> None:
-        violated.append(bool(compare(drawn(Random(seed), workload), workload)["strict-serializable"].violations))
+        violated.append(
+            bool(compare(drawn(Random(seed), workload), workload)["strict-serializable"].violations)
+        )
 
     agree()
     if search.is_full:

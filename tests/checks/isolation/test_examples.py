@@ -1,4 +1,6 @@
-"""Known anomalies under their names; what is assumed; and histories that are damaged or incomplete."""
+"""Known anomalies under their names; what is assumed; and histories that are damaged or
+incomplete.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +28,18 @@ def history(text: str) -> Trace:
     for txn in text.split(";"):
         who, _, told = txn.partition(":")
         client, kind = [*who.split(), "ok"][:2]
-        steps = [[f, key, json.loads(value)] for f, key, value in map(str.split, filter(str.strip, told.split(", ")))]
+        steps = [
+            [f, key, json.loads(value)]
+            for f, key, value in map(str.split, filter(str.strip, told.split(", ")))
+        ]
         field = f"txn={json.dumps(steps, separators=(',', ':'))}" if steps else ""
         lines += [f"{client} invoke f=txn", f"{client} {kind} f=txn {field}"]
     return recording("\n".join(lines))
 
 
-def judged(source: str | Trace | Path, level: str, model: str | None = None, budget_s: float = 60) -> CheckResult:
+def judged(
+    source: str | Trace | Path, level: str, model: str | None = None, budget_s: float = 60
+) -> CheckResult:
     trace = history(source) if isinstance(source, str) else source
     (found,) = analyze(trace, checks=f"isolation.{level}", model=model, budget=budget_s).checks
     return found
@@ -63,7 +70,9 @@ WRITE_SKEW = "a: r x null, w y 1; b: r y null, w x 2"
     ("a: inc n 1; b: inc n 1; c: r n 1", "serializable", "strict-serializable", "G-single-realtime", "Stale read"),
     ("a: inc n 2; b: inc n 2; c: r n 3", "read-uncommitted", "serializable", "no-commit-order", "No order"),
 ])  # fmt: skip
-def test_an_anomaly_separates_two_levels(text: str, holds: str, fails: str, anomaly: str, name: str) -> None:
+def test_an_anomaly_separates_two_levels(
+    text: str, holds: str, fails: str, anomaly: str, name: str
+) -> None:
     assert judged(text, holds)
     (violation,) = judged(text, fails).violations
     assert violation.anomaly == anomaly and violation.summary.startswith(name)
@@ -87,14 +96,22 @@ def test_a_lost_update_does_not_call_different_lists_the_same() -> None:
 def test_long_lists_are_shown_where_they_differ() -> None:
     right = list(range(500))
     wrong = [*right[:200], 201, 200, *right[202:]]
-    reads = "; ".join(f"b: r x {json.dumps(read, separators=(',', ':'))}" for read in (right, wrong))
-    text = "\n".join(finding(judged("".join(f"a: append x {k}; " for k in right) + reads, "snapshot").violations[0]))
+    reads = "; ".join(
+        f"b: r x {json.dumps(read, separators=(',', ':'))}" for read in (right, wrong)
+    )
+    text = "\n".join(
+        finding(
+            judged("".join(f"a: append x {k}; " for k in right) + reads, "snapshot").violations[0]
+        )
+    )
     assert "199,201,200" in text and "199,200,201" in text and len(text) < 600
 
 
 def test_a_weak_level_that_fails_below_a_strong_one_says_why() -> None:
     result = analyze(history("a: w x 1; a: r x null"), expect="serializable", everything=True)
-    assert result and "unlike serializable, it requires each client" in " ".join(render(result).split())
+    assert result and "unlike serializable, it requires each client" in " ".join(
+        render(result).split()
+    )
 
 
 def test_what_is_required() -> None:
@@ -103,7 +120,9 @@ def test_what_is_required() -> None:
 
     timed = history(WRITE_SKEW)
     assert required(timed) == ["isolation.strict-serializable"]
-    assert required(replace(timed, run=replace(timed.run, claims=("isolation.snapshot",)))) == ["isolation.snapshot"]
+    assert required(replace(timed, run=replace(timed.run, claims=("isolation.snapshot",)))) == [
+        "isolation.snapshot"
+    ]
     untimed = recording('a ok f=txn txn=[["w","x",1]]')
     assert required(untimed) == ["isolation.serializable"]
     assert judged(untimed, "strict-serializable").verdict is Verdict.UNKNOWN
@@ -131,12 +150,18 @@ class TestAssumptions:
         assert [violation.anomaly for violation in found.violations] == [anomaly]
 
     def test_another_client_may_see_an_earlier_version_of_a_sequential_key(self) -> None:
-        found = judged("a: w x 1; a: w x 2; b: r x null; b: r x 1", "serializable", "rw-register:keys=sequential")
+        found = judged(
+            "a: w x 1; a: w x 2; b: r x null; b: r x 1",
+            "serializable",
+            "rw-register:keys=sequential",
+        )
         assert found.verdict is Verdict.HOLDS
 
     def test_recorded_versions(self, tmp_path: Path) -> None:
         txns = [[["w", "x", 1, 1], ["w", "y", 1, 2]], [["w", "x", 2, 2], ["w", "y", 2, 1]]]
-        rows = [{"process": f"c{k}", "kind": "ok", "f": "txn", "txn": txn} for k, txn in enumerate(txns)]
+        rows = [
+            {"process": f"c{k}", "kind": "ok", "f": "txn", "txn": txn} for k, txn in enumerate(txns)
+        ]
         (tmp_path / "h.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
         found = judged(tmp_path / "h.jsonl", "read-uncommitted")
         assert found.violations[0].anomaly == "G0" and "numbers" in found.rests_on[0]
@@ -167,7 +192,10 @@ def test_what_is_set_aside_makes_the_verdict_unknown(text: str) -> None:
 
 def test_a_violation_stands_beside_what_is_set_aside() -> None:
     assert judged(f"{WRITE_SKEW}; c: teleport z 1", "serializable").violations
-    assert judged("a: w x 1; c: r x 2; b info: ", "serializable").violations[0].anomaly == "thin-air-read"
+    assert (
+        judged("a: w x 1; c: r x 2; b info: ", "serializable").violations[0].anomaly
+        == "thin-air-read"
+    )
 
 
 def test_a_recorder_takes_the_steps_as_the_value(tmp_path: Path) -> None:
@@ -181,10 +209,16 @@ def test_a_recorder_takes_the_steps_as_the_value(tmp_path: Path) -> None:
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
 def test_a_store_with_snapshots(tmp_path: Path, lists: bool, timed: bool) -> None:
-    Workload(400, steps=4, keys=20, lists=lists, snapshots=True, timed=timed)(tmp_path / "h.parquet")
+    Workload(400, steps=4, keys=20, lists=lists, snapshots=True, timed=timed)(
+        tmp_path / "h.parquet"
+    )
     trace = read_trace(tmp_path / "h.parquet")
-    assert judged(trace, "strong-snapshot" if timed else "strong-session-snapshot") and judged(trace, "causal")
-    assert [violation.anomaly for violation in judged(trace, "serializable").violations] == ["G2-item"]
+    assert judged(trace, "strong-snapshot" if timed else "strong-session-snapshot") and judged(
+        trace, "causal"
+    )
+    assert [violation.anomaly for violation in judged(trace, "serializable").violations] == [
+        "G2-item"
+    ]
 
 
 @pytest.mark.slow
@@ -193,25 +227,41 @@ def test_a_store_with_snapshots(tmp_path: Path, lists: bool, timed: bool) -> Non
 def test_no_alarm_where_events_are_left_out(tmp_path: Path, lists: bool, timed: bool) -> None:
     Workload(80, steps=4, keys=8, lists=lists, timed=timed)(tmp_path / "h.parquet")
     trace = read_trace(tmp_path / "h.parquet")
-    for kept in (np.random.default_rng(1).random(len(trace)) < 0.9, np.arange(len(trace)) < 50, trace.process != 3):
-        assert [violation for level in LEVELS for violation in judged(trace.select(kept), level).violations] == []
+    for kept in (
+        np.random.default_rng(1).random(len(trace)) < 0.9,
+        np.arange(len(trace)) < 50,
+        trace.process != 3,
+    ):
+        assert [
+            violation
+            for level in LEVELS
+            for violation in judged(trace.select(kept), level).violations
+        ] == []
 
 
 def test_a_spent_budget_says_what_is_open(tmp_path: Path) -> None:
     Workload(400, keys=20)(tmp_path / "h.parquet")
     found = judged(tmp_path / "h.parquet", "serializable", budget_s=0.0001)
-    assert found.verdict is Verdict.UNKNOWN and "budget ran out" in found.reasons[0] and found.certificate is None
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "budget ran out" in found.reasons[0]
+        and found.certificate is None
+    )
     assert judged(tmp_path / "h.parquet", "serializable")
 
 
 def test_one_stale_read_is_shown_once() -> None:
     text = "a: w x 1, w y 1, r z null; b: w z 1, w u 1; c: r x null, r y 1, r u 1"
-    assert [violation.anomaly for violation in judged(text, "serializable").violations] == ["G-single"]
+    assert [violation.anomaly for violation in judged(text, "serializable").violations] == [
+        "G-single"
+    ]
 
 
 def test_a_long_list_shows_the_elements_whose_order_it_proves() -> None:
     read = json.dumps([*range(20), 21, 20, *range(22, 40)], separators=(",", ":"))
-    found = judged("".join(f"a: append x {k}; " for k in range(40)) + f"b: r x {read}", "strict-serializable")
+    found = judged(
+        "".join(f"a: append x {k}; " for k in range(40)) + f"b: r x {read}", "strict-serializable"
+    )
     assert "19,21,20,22" in "\n".join(finding(found.violations[0]))
 
 
@@ -223,10 +273,14 @@ def test_a_later_append_of_the_reader_anywhere_in_the_list() -> None:
 def test_the_worked_example_of_the_cycle_search() -> None:
     skew = "a: r x null, r y null, w x 1; b: r x null, r y null, w y 1"
     assert judged(skew, "snapshot").verdict is Verdict.HOLDS
-    assert [violation.anomaly for violation in judged(skew, "serializable").violations] == ["G2-item"]
+    assert [violation.anomaly for violation in judged(skew, "serializable").violations] == [
+        "G2-item"
+    ]
 
 
 def test_the_worked_example_of_the_causal_sweep() -> None:
     text = "a: w x 1; a: w x 2; b: r x 2, w y 1; c: r y 1, r x 1"
     assert judged(text, "read-atomic").verdict is Verdict.HOLDS
-    assert [violation.anomaly for violation in judged(text, "causal").violations] == ["causality-violation"]
+    assert [violation.anomaly for violation in judged(text, "causal").violations] == [
+        "causality-violation"
+    ]

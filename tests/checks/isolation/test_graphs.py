@@ -35,14 +35,20 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     # more than one sweep has bits for
     random = np.random.default_rng(seed)
     n = 150
-    pairs, asked = (np.array([random.choice(n, 2, replace=False) for _ in range(size)]) for size in (250, 600))
+    pairs, asked = (
+        np.array([random.choice(n, 2, replace=False) for _ in range(size)]) for size in (250, 600)
+    )
 
     ours = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60))
     theirs = nx.DiGraph(pairs.tolist())
     through = np.flatnonzero(ours.scc_of_edge != NONE)
-    assert through.tolist() == [k for k, (tail, head) in enumerate(pairs) if nx.has_path(theirs, head, tail)]
+    assert through.tolist() == [
+        k for k, (tail, head) in enumerate(pairs) if nx.has_path(theirs, head, tail)
+    ]
     lengths = [len(cycle) for cycle in ours.cycles(through, np.ones(len(pairs), np.bool_), 10**6)]
-    assert lengths == [1 + nx.shortest_path_length(theirs, head, tail) for tail, head in pairs[through]]
+    assert lengths == [
+        1 + nx.shortest_path_length(theirs, head, tail) for tail, head in pairs[through]
+    ]
     assert ours.sorted(np.arange(n)) is None
 
     pairs.sort()
@@ -54,15 +60,22 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("level", ["strong-session-serializable", "strong-session-snapshot"])
-def test_the_skeleton_has_the_same_paths(level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_skeleton_has_the_same_paths(
+    level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(strong, "MIN_SHORTENED", 0)
     Workload(120, steps=4, keys=30, snapshots=True)(tmp_path / "h.parquet")
     versions = Versions(Execution(read_trace(tmp_path / "h.parquet")))
     whole = strong.dependencies(versions, versions.reads, LEVELS[level], Budget(60))
     first, head = whole.forward
-    skeleton = nx.DiGraph(zip(np.arange(len(whole.nodes)).repeat(np.diff(first)).tolist(), head.tolist(), strict=True))
+    skeleton = nx.DiGraph(
+        zip(np.arange(len(whole.nodes)).repeat(np.diff(first)).tolist(), head.tolist(), strict=True)
+    )
     assert len(head) < len(whole.tail)
-    assert all(nx.has_path(skeleton, *edge) for edge in zip(whole.tail.tolist(), whole.head.tolist(), strict=True))
+    assert all(
+        nx.has_path(skeleton, *edge)
+        for edge in zip(whole.tail.tolist(), whole.head.tolist(), strict=True)
+    )
 
 
 def test_compiled_sweeps_find_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

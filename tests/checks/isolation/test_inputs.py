@@ -1,4 +1,6 @@
-"""Histories as users have them: of stores that were not empty, in other formats, with plain operations."""
+"""Histories as users have them: of stores that were not empty, in other formats, with plain
+operations.
+"""
 
 from __future__ import annotations
 
@@ -41,18 +43,24 @@ def test_the_cases_of_hermitage(text: str, holds: str, fails: str) -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("balances", [(100, 100, 100), (0, 0, 0), (5, 6, 7)])
-def test_balances_that_return_to_their_first_values_are_no_violation(balances: tuple[int, ...]) -> None:
+def test_balances_that_return_to_their_first_values_are_no_violation(
+    balances: tuple[int, ...],
+) -> None:
     for seed in range(5):
         random = Random(seed)
         state = list(balances)
         txns = []
         for _ in range(12):
             x, y = random.sample(range(3), 2)
-            txns.append(f"a: r {x} {state[x]}, r {y} {state[y]}, w {x} {state[x] - 1}, w {y} {state[y] + 1}")
+            txns.append(
+                f"a: r {x} {state[x]}, r {y} {state[y]}, w {x} {state[x] - 1}, w {y} {state[y] + 1}"
+            )
             state[x], state[y] = state[x] - 1, state[y] + 1
         found = judged(";".join(txns), "strict-serializable")
         advised = found.tried[0].rpartition(" ")[2]
-        assert found.verdict is Verdict.UNKNOWN and judged(";".join(txns), "strict-serializable", advised)
+        assert found.verdict is Verdict.UNKNOWN and judged(
+            ";".join(txns), "strict-serializable", advised
+        )
         assert judged(";".join(txns), "strict-serializable", ANY)
 
 
@@ -62,7 +70,9 @@ def test_a_late_read_of_the_initial_value_is_stale() -> None:
     assert judged(text, "strict-serializable").violations[0].anomaly == "G-single-realtime"
 
 
-@pytest.mark.parametrize("text", ["a: r n 100, inc n 1; b: r n 101", 'a: scan {"min":1} ["x"], w x 0'])
+@pytest.mark.parametrize(
+    "text", ["a: r n 100, inc n 1; b: r n 101", 'a: scan {"min":1} ["x"], w x 0']
+)
 def test_an_initial_value_that_cannot_be_inferred_is_asked_for(text: str) -> None:
     assert "initial=" in judged(text, "serializable").reasons[0]
     assert judged(text, "serializable", "rw-register:initial=100")
@@ -79,7 +89,10 @@ def test_a_scan_must_find_rows_that_nobody_changes() -> None:
 
 def test_too_many_scans_are_set_aside(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rewriting, "MAX_READS", 20)
-    assert "exceed the limit" in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
+    assert (
+        "exceed the limit"
+        in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
+    )
 
 
 def test_scans_are_expanded_within_the_budget(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,8 +111,15 @@ def test_scans_are_expanded_within_the_budget(monkeypatch: pytest.MonkeyPatch) -
     ("invoke f=write key=x value=1; fail f=write key=x", Verdict.VIOLATED),
 ])  # fmt: skip
 def test_a_write_may_be_recorded_at_either_end(events: str, verdict: Verdict) -> None:
-    lines = [*(f"a {event}" for event in events.split("; ")), "b invoke f=txn", 'b ok f=txn txn=[["r","x",1]]']
-    assert judged(recording("\n".join(lines)), "serializable", "rw-register:initial=nil").verdict is verdict
+    lines = [
+        *(f"a {event}" for event in events.split("; ")),
+        "b invoke f=txn",
+        'b ok f=txn txn=[["r","x",1]]',
+    ]
+    assert (
+        judged(recording("\n".join(lines)), "serializable", "rw-register:initial=nil").verdict
+        is verdict
+    )
 
 
 @pytest.mark.parametrize(("txns", "verdict"), [
@@ -113,23 +133,35 @@ def test_a_write_may_be_recorded_at_either_end(events: str, verdict: Verdict) ->
     (['[7,["w",1,1,"v"]]', "[]"], Verdict.UNKNOWN),
 ])  # fmt: skip
 def test_steps_in_a_table(tmp_path: Path, txns: list[Any], verdict: Verdict) -> None:
-    pq.write_table(pa.table({"process": ["a", "b"], "kind": ["ok", "ok"], "txn": txns}), tmp_path / "h.parquet")
+    pq.write_table(
+        pa.table({"process": ["a", "b"], "kind": ["ok", "ok"], "txn": txns}), tmp_path / "h.parquet"
+    )
     assert analyze(tmp_path / "h.parquet", expect="serializable", complete=True).verdict is verdict
 
 
 @pytest.mark.parametrize("key", ["key=x", ""])
 def test_levels_judge_plain_operations_on_request(key: str) -> None:
-    lines = ["a invoke f=write value=1", "a ok f=write", "b invoke f=read", "b ok f=read value=null"]
+    lines = [
+        "a invoke f=write value=1",
+        "a ok f=write",
+        "b invoke f=read",
+        "b ok f=read value=null",
+    ]
     stale = recording("\n".join(f"{line} {key}" for line in lines))
     assert analyze(stale, expect="serializable") and judged(stale, "strict-serializable").violations
     assert vacuous(judged(stale, "strict-serializable", "kv:nil=any"))
-    assert not any(found.check.startswith("isolation") for found in analyze(stale, expect="causal").checks)
+    assert not any(
+        found.check.startswith("isolation") for found in analyze(stale, expect="causal").checks
+    )
 
 
 def test_a_cas_that_answers_false_is_no_write(tmp_path: Path) -> None:
     with Recorder(tmp_path / "c.jsonl", "c") as recorder:
         recorder.ok(recorder.invoke("cas", key="x", value=[5, 1]), False)
-    assert judged(tmp_path / "c.jsonl", "serializable", "rw-register:initial=0").verdict is Verdict.UNKNOWN
+    assert (
+        judged(tmp_path / "c.jsonl", "serializable", "rw-register:initial=0").verdict
+        is Verdict.UNKNOWN
+    )
 
 
 def test_a_model_of_single_operations_names_the_level_for_transactions() -> None:

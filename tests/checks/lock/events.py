@@ -26,7 +26,9 @@ def in_order(rows: list[Row]) -> list[Row]:
     return [{**row, "index": place} for place, row in enumerate(rows)]
 
 
-def trace(rows: list[Row], set_aside: SetAsides | None = None, complete: bool = True, **run: Any) -> Trace:
+def trace(
+    rows: list[Row], set_aside: SetAsides | None = None, complete: bool = True, **run: Any
+) -> Trace:
     """The rows as a trace."""
     builder = TraceBuilder((), Run(**run))
     for row in rows:

@@ -1,4 +1,6 @@
-"""Recordings of locks written by hand: what the checks say of single events, and when that they cannot know."""
+"""Recordings of locks written by hand: what the checks say of single events, and when that they
+cannot know.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +27,17 @@ def over(server: str, client: str, token: int, name: str = "expire", **more: Any
     return event(server, name, holder=client, token=token, **more)
 
 
-def hold(client: str, token: int, at: int, lease: int | None = None, name: str = "acquire", **more: Any) -> Row:
-    return event(client, name, token=token, time_ns=at * MS, lease_ns=None if lease is None else lease * MS, **more)
+def hold(
+    client: str, token: int, at: int, lease: int | None = None, name: str = "acquire", **more: Any
+) -> Row:
+    return event(
+        client,
+        name,
+        token=token,
+        time_ns=at * MS,
+        lease_ns=None if lease is None else lease * MS,
+        **more,
+    )
 
 
 def op(process: str, kind: str, f: str, number: int, **more: Any) -> Row:
@@ -46,7 +57,10 @@ TWO = [grant("s", "a", 1), grant("s", "b", 2), over("s", "a", 1)]
 def test_two_holders_at_once() -> None:
     found = check(TWO, "mutual-exclusion")
     (violation,) = found.violations
-    assert violation.summary == "The lock was granted to b while a still held it (a held it until s:2)."
+    assert (
+        violation.summary
+        == "The lock was granted to b while a still held it (a held it until s:2)."
+    )
     assert [e.event for e in violation.events] == ["s:0", "s:1"]
     assert found.examined == {"grants": 2}
 
@@ -64,7 +78,8 @@ def test_concurrent_grants_are_judged_by_a_clock_or_not_at_all() -> None:
 
 
 def test_a_holder_that_is_granted_the_lock_again() -> None:
-    # Whether the second grant takes the place of the first, or is counted beside it, nobody recorded.
+    # Whether the second grant takes the place of the first, or is counted beside it, nobody
+    # recorded.
     again = [grant("s", "a", 1), grant("s", "a", 2), over("s", "a", 2, "release")]
     for rows in (again, in_order(again)):
         assert check(rows, "mutual-exclusion").verdict is Verdict.HOLDS
@@ -120,7 +135,10 @@ def test_a_lease_ends_a_grant_that_nothing_else_ends() -> None:
     assert "a's lease had 1 ns left" in check(lost, "mutual-exclusion").violations[0].summary
     waited = [lost[0], grant("s", "b", 2, time_ns=101)]
     assert check(waited, "mutual-exclusion").verdict is Verdict.HOLDS
-    absolute = [event("s", "grant", holder="a", token=1, time_ns=5, expires_ns=100), grant("s", "b", 2, time_ns=99)]
+    absolute = [
+        event("s", "grant", holder="a", token=1, time_ns=5, expires_ns=100),
+        grant("s", "b", 2, time_ns=99),
+    ]
     assert check(absolute, "mutual-exclusion").verdict is Verdict.VIOLATED
     timeless = [grant("s", "a", 1, lease_ns=100), grant("s", "b", 2)]
     assert check(timeless, "mutual-exclusion").verdict is Verdict.UNKNOWN
@@ -147,9 +165,12 @@ def test_locks_do_not_concern_each_other() -> None:
 
 
 @pytest.mark.parametrize(
-    "more", [{"coverage": {"s": {"start": True, "end": False}}}, {"complete": False}, {"set_aside": ASIDE}]
+    "more",
+    [{"coverage": {"s": {"start": True, "end": False}}}, {"complete": False}, {"set_aside": ASIDE}],
 )
-def test_what_is_missing_behind_the_second_grant_or_is_one_event_explains_nothing(more: dict[str, Any]) -> None:
+def test_what_is_missing_behind_the_second_grant_or_is_one_event_explains_nothing(
+    more: dict[str, Any],
+) -> None:
     assert check(TWO, "mutual-exclusion", **more).verdict is Verdict.VIOLATED
 
 
@@ -179,8 +200,8 @@ def test_a_lease_on_true_time_with_clocks_that_drift() -> None:
     found = check(rows, "lease", bounds={"drift_ppm": 100_000})
     assert found.verdict is Verdict.UNKNOWN
     assert (
-        "(first: a:0): a may have released it before b:0, because not every process records lock.leave"
-        in found.reasons[0]
+        "(first: a:0): a may have released it before b:0, because not every process records "
+        "lock.leave" in found.reasons[0]
     )
     rows += [
         {**hold("a", 3, 900, 100), "true_time_ns": 900 * MS},
@@ -197,7 +218,10 @@ def test_a_lease_on_true_time_with_clocks_that_drift() -> None:
 
 def test_who_crashed_holds_nothing() -> None:
     crash = {"process": "a", "kind": "crash", "time_ns": 10 * MS}
-    assert check([hold("a", 1, 0, 100), crash, hold("b", 2, 60, 100)], "lease").verdict is Verdict.HOLDS
+    assert (
+        check([hold("a", 1, 0, 100), crash, hold("b", 2, 60, 100)], "lease").verdict
+        is Verdict.HOLDS
+    )
 
 
 def test_an_extension_after_the_expiry() -> None:
@@ -205,7 +229,9 @@ def test_an_extension_after_the_expiry() -> None:
     assert anomalies(check(rows, "lease")) == ["extended-after-expiry"]
     assert check([rows[0], rows[2], rows[1]], "lease").verdict is Verdict.HOLDS
     elsewhere = [*rows[:2], over("t", "a", 1, "extend")]
-    assert check(elsewhere, "lease").verdict is Verdict.HOLDS, "a server that does not know of the expiry"
+    assert check(elsewhere, "lease").verdict is Verdict.HOLDS, (
+        "a server that does not know of the expiry"
+    )
 
 
 def test_tokens_at_the_resource() -> None:
@@ -214,23 +240,33 @@ def test_tokens_at_the_resource() -> None:
     found = check(rows, "fencing")
     assert [v.facts for v in found.violations] == [{"lock": "x", "token": 1, "before": 2}]
     assert check(rows[:3], "fencing").verdict is Verdict.HOLDS
-    assert check(rows, "fencing", set_aside=ASIDE).verdict is Verdict.VIOLATED, "two events are enough"
+    assert check(rows, "fencing", set_aside=ASIDE).verdict is Verdict.VIOLATED, (
+        "two events are enough"
+    )
     assert check([event("r", "accept"), rows[0]], "fencing").verdict is Verdict.UNKNOWN
 
 
 def test_tokens_of_grants() -> None:
-    assert anomalies(check([grant("s", "a", 2), over("s", "a", 2), grant("s", "b", 1)], "fencing")) == [
-        "token-not-larger"
-    ]
-    assert anomalies(check([grant("s", "a", 2), over("s", "a", 2), grant("s", "b", 2)], "fencing")) == [
-        "token-given-twice"
-    ]
+    assert anomalies(
+        check([grant("s", "a", 2), over("s", "a", 2), grant("s", "b", 1)], "fencing")
+    ) == ["token-not-larger"]
+    assert anomalies(
+        check([grant("s", "a", 2), over("s", "a", 2), grant("s", "b", 2)], "fencing")
+    ) == ["token-given-twice"]
 
 
 def test_a_release_for_somebody_else() -> None:
-    rows = [grant("s", "a", 1), over("s", "a", 1), grant("s", "b", 2), over("s", "b", 2, "release", by="a")]
+    rows = [
+        grant("s", "a", 1),
+        over("s", "a", 1),
+        grant("s", "b", 2),
+        over("s", "b", 2, "release", by="a"),
+    ]
     found = check(rows, "owner-release")
-    assert found.violations[0].summary == "a released the lock while b held it. Only its holder may release a lock."
+    assert (
+        found.violations[0].summary
+        == "a released the lock while b held it. Only its holder may release a lock."
+    )
     stale = [*rows[:3], event("s", "release", token=2, by="a")]
     assert anomalies(check(stale, "owner-release")) == ["released-by-other"]
     late = [*rows[:3], over("s", "a", 1, "release")]
@@ -245,10 +281,15 @@ def test_operations_of_clients() -> None:
     assert anomalies(check(rows, "mutual-exclusion")) == ["held-by-two"]
     refused = [{**row, "value": "false"} if row["process"] == "b" else row for row in rows]
     assert check(refused, "mutual-exclusion").verdict is Verdict.HOLDS
-    unanswered = [{**row, "kind": "info"} if (row["process"], row["kind"]) == ("b", "ok") else row for row in rows]
+    unanswered = [
+        {**row, "kind": "info"} if (row["process"], row["kind"]) == ("b", "ok") else row
+        for row in rows
+    ]
     assert check(unanswered, "mutual-exclusion").verdict is Verdict.HOLDS
     overlapping = in_order([rows[0], rows[1], rows[4], rows[2], rows[3], rows[5]])
-    assert check(overlapping, "mutual-exclusion").verdict is Verdict.HOLDS, "it may have been released before"
+    assert check(overlapping, "mutual-exclusion").verdict is Verdict.HOLDS, (
+        "it may have been released before"
+    )
 
 
 def test_operations_that_release_what_another_client_has() -> None:
@@ -288,15 +329,23 @@ def test_pages_are_complete(name: str) -> None:
 
 
 def test_a_lock_that_seems_held_since_giving_back_is_not_recorded() -> None:
-    """Clients tell that they give it back, and no server that it frees it; or the other way round."""
+    """Clients tell that they give it back, and no server that it frees it; or the other way
+    round.
+    """
     rows = [grant("s", "a", 1), event("a", "leave", token=1), grant("s", "b", 2)]
     found = check(rows, "mutual-exclusion")
     assert found.verdict is Verdict.UNKNOWN
-    assert "a may have released it before s:1, because not every process records lock.release" in found.reasons[-1]
+    assert (
+        "a may have released it before s:1, because not every process records lock.release"
+        in found.reasons[-1]
+    )
     rows = [hold("a", 1, 0, 100), *over_at_server(20), hold("b", 2, 30, 100)]
     found = check(rows, "lease")
     assert found.verdict is Verdict.UNKNOWN
-    assert "a may have released it before b:0, because not every process records lock.leave" in found.reasons[-1]
+    assert (
+        "a may have released it before b:0, because not every process records lock.leave"
+        in found.reasons[-1]
+    )
 
 
 def over_at_server(at: int) -> list[Row]:
@@ -309,13 +358,18 @@ def test_events_that_do_not_say_which_lock_they_mean_among_those_that_do() -> No
     for name in ("mutual-exclusion", "owner-release", "fencing"):
         found = check(rows, name)
         assert found.verdict is Verdict.UNKNOWN
-        assert "some events name their lock (lock.name) and others do not, such as s:1" in found.reasons[0]
+        assert (
+            "some events name their lock (lock.name) and others do not, such as s:1"
+            in found.reasons[0]
+        )
     unnamed = check([grant("s", "a", 1), grant("s", "b", 2)], "mutual-exclusion")
     assert unnamed.rests_on[-1] == "one lock (assumed: lock.name is not recorded)"
 
 
 def test_grants_to_others_that_do_not_say_to_whom() -> None:
-    rows = [event("s", "grant", "send", token=t, message=t, peer=p) for t, p in ((1, "a"), (2, "b"))]
+    rows = [
+        event("s", "grant", "send", token=t, message=t, peer=p) for t, p in ((1, "a"), (2, "b"))
+    ]
     found = check(rows, "mutual-exclusion")
     assert found.verdict is Verdict.UNKNOWN
     assert "lock.holder is not recorded at s:0" in found.reasons[0]
@@ -328,8 +382,13 @@ def test_a_holder_that_falls_silent_may_have_crashed() -> None:
     a, b = ({"process": who, "kind": "internal", "name": "lock.grant"} for who in "ab")
     given = {**a, "name": "lock.release"}
     silent = check(in_order([a, given, a, b, {**b, "name": "lock.release"}]), "mutual-exclusion")
-    assert silent.verdict is Verdict.UNKNOWN and "a records nothing after its grant" in silent.reasons[0]
-    alive = in_order([a, given, a, b, {"process": "a", "kind": "internal"}, {**b, "name": "lock.release"}])
+    assert (
+        silent.verdict is Verdict.UNKNOWN
+        and "a records nothing after its grant" in silent.reasons[0]
+    )
+    alive = in_order(
+        [a, given, a, b, {"process": "a", "kind": "internal"}, {**b, "name": "lock.release"}]
+    )
     assert check(alive, "mutual-exclusion").verdict is Verdict.VIOLATED
 
 
@@ -377,7 +436,10 @@ def test_replicas_that_tell_the_same_grants_without_tokens() -> None:
     found = check(in_order([without(row) for row in behind]), "mutual-exclusion")
     assert found.verdict is Verdict.UNKNOWN
     assert "several processes record grants to b or a" in found.reasons[-1]
-    assert check(in_order([without(row) for row in together]), "owner-release").verdict is Verdict.HOLDS
+    assert (
+        check(in_order([without(row) for row in together]), "owner-release").verdict
+        is Verdict.HOLDS
+    )
 
 
 def released(server: str, client: str, token: int) -> Row:

@@ -12,7 +12,9 @@ SECOND = 10**9
 
 def verdict(a: str, b: str, **run: object) -> Verdict:
     """Judges two logs that are written as ``grant@0 keep@10``."""
-    steps = [(process, *step.split("@")) for process, log in (("a", a), ("b", b)) for step in log.split()]
+    steps = [
+        (process, *step.split("@")) for process, log in (("a", a), ("b", b)) for step in log.split()
+    ]
     rows = [event(process, name, time_ns=int(at) * SECOND) for process, name, at in steps]
     return check(rows, "mutual-exclusion", **run).verdict
 

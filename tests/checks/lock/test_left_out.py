@@ -1,4 +1,6 @@
-"""Correct runs of the lock service of which whole sorts of events are not recorded at some process break no rule."""
+"""Correct runs of the lock service of which whole sorts of events are not recorded at some process
+break no rule.
+"""
 
 from __future__ import annotations
 

@@ -19,15 +19,22 @@ MODES = {"s": {"mode": "shared"}, "x": {"mode": "exclusive"}, "i": {"mode": "IX"
 
 def served(steps: str) -> list[Row]:
     """``a+s a-``: a is granted the lock as a reader, and releases it without naming the mode."""
-    return [event("n", "grant" if s[1] == "+" else "release", holder=s[0], **MODES[s[2:]]) for s in steps.split()]
+    return [
+        event("n", "grant" if s[1] == "+" else "release", holder=s[0], **MODES[s[2:]])
+        for s in steps.split()
+    ]
 
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from("ssx")), min_size=1, max_size=9))
 @examples(25)
 def test_against_the_definition(turns: list[tuple[str, str]]) -> None:
     turns = turns + [turn for turn in sorted(set(turns)) if turns.count(turn) % 2]
-    rows = served(" ".join("+-"[turns[:k].count(turn) % 2].join(turn) for k, turn in enumerate(turns)))
-    assert str(check(rows, "mutual-exclusion").verdict) == ("violated" if writer_not_alone(rows) else "holds")
+    rows = served(
+        " ".join("+-"[turns[:k].count(turn) % 2].join(turn) for k, turn in enumerate(turns))
+    )
+    assert str(check(rows, "mutual-exclusion").verdict) == (
+        "violated" if writer_not_alone(rows) else "holds"
+    )
     assert str(check(rows, "owner-release").verdict) == "holds"
 
 
@@ -44,9 +51,15 @@ def test_modes_that_are_left_out_or_change(steps: str, expected: str) -> None:
 @pytest.mark.parametrize("name", ["fencing", "timestamp-order", "lease"])
 @pytest.mark.parametrize(("mode", "expected"), [("shared", "holds"), ("exclusive", "violated")])
 def test_readers_alarm_no_other_check(name: str, mode: str, expected: str) -> None:
-    rows = [event("w", what, holder="w", token=1, timestamp=1) for what in ("grant", "acquire", "leave", "release")]
+    rows = [
+        event("w", what, holder="w", token=1, timestamp=1)
+        for what in ("grant", "acquire", "leave", "release")
+    ]
     for what in ("grant", "acquire", "leave", "release"):
-        rows += [event(who, what, mode=mode, token=2, timestamp=time) for who, time in (("a", 3), ("b", 2))]
+        rows += [
+            event(who, what, mode=mode, token=2, timestamp=time)
+            for who, time in (("a", 3), ("b", 2))
+        ]
     assert str(check(in_order(rows), name).verdict) == expected
 
 
@@ -58,7 +71,12 @@ def test_holders_that_do_not_record_the_mode_of_their_grants() -> None:
 @pytest.mark.parametrize(("mode", "expected"), [("shared", "holds"), ("exclusive", "violated")])
 def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> None:
     halves = ({"kind": "invoke", "lock.mode": mode}, {"kind": "ok"})
-    rows = [{"process": who, "f": f, **half} for f in ("acquire", "release") for who in "ab" for half in halves]
+    rows = [
+        {"process": who, "f": f, **half}
+        for f in ("acquire", "release")
+        for who in "ab"
+        for half in halves
+    ]
     assert str(check(in_order(rows), "mutual-exclusion").verdict) == expected
 
 
@@ -74,6 +92,12 @@ def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> N
 )
 @pytest.mark.parametrize(("mode", "expected"), [("read", "exit 0"), ("write", "exit 1")])
 def test_drafts(line: str, mode: str, expected: str) -> None:
-    steps = [(who, verb, how) for verb in ("acquired", "released") for who, how in ((1, "read"), (2, mode))]
+    steps = [
+        (who, verb, how)
+        for verb in ("acquired", "released")
+        for who, how in ((1, "read"), (2, mode))
+    ]
     steps += [(1, "acquired", "write"), (1, "released", "write")]
-    assert expected in run(f"analyze {drafted('log', [line.format(iso(k), *step) for k, step in enumerate(steps)])}")
+    assert expected in run(
+        f"analyze {drafted('log', [line.format(iso(k), *step) for k, step in enumerate(steps)])}"
+    )

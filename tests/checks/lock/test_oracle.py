@@ -48,11 +48,15 @@ def causal(rows: list[Row]) -> tuple[list[Row], oracle.Pairs]:
     closure = happens_before(rows, message_edges(rows))
     mine = [i for i, row in enumerate(rows) if str(row.get("name")).startswith("lock.")]
     place = {i: k for k, i in enumerate(mine)}
-    return [rows[i] for i in mine], {(place[a], place[b]) for a, b in closure if a in place and b in place}
+    return [rows[i] for i in mine], {
+        (place[a], place[b]) for a, b in closure if a in place and b in place
+    }
 
 
 def once(rows: list[Row]) -> bool:
-    """Whether each grant is told at one place and in one piece: what a second telling means is decided elsewhere."""
+    """Whether each grant is told at one place and in one piece: what a second telling means is
+    decided elsewhere.
+    """
     keys = [(r["lock.holder"], r["lock.token"]) for r in rows if r["name"] == "lock.grant"]
     return len(keys) == len(set(keys))
 
@@ -96,7 +100,10 @@ def test_tokens_grow(rows: list[Row]) -> None:
 @examples(100)
 def test_accepted_tokens(writes: list[tuple[str, int]]) -> None:
     rows: list[Row] = with_seq(
-        [{"process": p, "kind": "internal", "name": "lock.accept", "lock.token": token} for p, token in writes]
+        [
+            {"process": p, "kind": "internal", "name": "lock.accept", "lock.token": token}
+            for p, token in writes
+        ]
     )
     found = str(check(rows, "fencing").verdict)
     if rows:
@@ -104,7 +111,10 @@ def test_accepted_tokens(writes: list[tuple[str, int]]) -> None:
 
 
 @given(
-    st.lists(st.tuples(st.integers(0, 2), st.integers(0, 8), st.integers(0, 6), st.integers(1, 6)), max_size=4),
+    st.lists(
+        st.tuples(st.integers(0, 2), st.integers(0, 8), st.integers(0, 6), st.integers(1, 6)),
+        max_size=4,
+    ),
     st.integers(0, 3),
 )
 @examples(100)
@@ -123,11 +133,22 @@ def test_leases(drawn: list[tuple[int, int, int, int]], skew: int) -> None:
         assert str(found.verdict) == oracle.leases(spans, skew)
 
 
-@given(st.lists(st.tuples(st.sampled_from(CLIENTS), st.sampled_from(["grant", "release", "expire"])), max_size=8))
+@given(
+    st.lists(
+        st.tuples(st.sampled_from(CLIENTS), st.sampled_from(["grant", "release", "expire"])),
+        max_size=8,
+    )
+)
 @examples(100)
 def test_owner_release(drawn: list[tuple[str, str]]) -> None:
     rows: list[Row] = [
-        {"process": "n1", "kind": "internal", "seq": i, "name": f"lock.{name}", "lock.holder": holder}
+        {
+            "process": "n1",
+            "kind": "internal",
+            "seq": i,
+            "name": f"lock.{name}",
+            "lock.holder": holder,
+        }
         for i, (holder, name) in enumerate(drawn)
     ]
     found = check(rows, "owner-release")
@@ -162,7 +183,9 @@ def test_timestamp_order(rows: list[Row], timed: bool) -> None:
     if timed:
         rows = [{**row, "index": i} for i, row in enumerate(rows)]
     events, order = causal(rows)
-    expected = oracle.order_of_timestamps(events, oracle.certain(events, order, "index" if timed else None))
+    expected = oracle.order_of_timestamps(
+        events, oracle.certain(events, order, "index" if timed else None)
+    )
     found = str(check(rows, "timestamp-order").verdict)
     if not events:
         assert found == "not-applicable"

@@ -1,4 +1,6 @@
-"""Two partitions, a producer, a group of two consumers and one of its own, driven by a seed; some of them go wrong."""
+"""Two partitions, a producer, a group of two consumers and one of its own, driven by a seed; some
+of them go wrong.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,9 @@ Row = dict[str, Any]
 GROUPS = {"c1": "g", "c2": "g", "c3": "h"}
 
 
-def row(process: str, name: str, partition: Any = "t/0", offset: int | None = None, record: Any = None) -> Row:
+def row(
+    process: str, name: str, partition: Any = "t/0", offset: int | None = None, record: Any = None
+) -> Row:
     """One event of a partition; names as in the vocabulary, or restart."""
     if name == "restart":
         return {"process": process, "kind": "restart", "name": "restart"}
@@ -25,10 +29,17 @@ def row(process: str, name: str, partition: Any = "t/0", offset: int | None = No
 
 
 def run(seed: int, mistakes: bool) -> list[Row]:
-    """Records are appended, and each group reads them; partitions change hands, and what was read may come again."""
+    """Records are appended, and each group reads them; partitions change hands, and what was read
+    may come again.
+    """
     draw = Random(seed)
-    logs: dict[str, list[int]] = {"t/0": [0], "t/1": [5]}  # offsets; some are left out, some never acknowledged
-    owner = {(group, name): f"c{1 + k}" if group == "g" else "c3" for group in "gh" for k, name in enumerate(logs)}
+    # offsets; some are left out, some never acknowledged
+    logs: dict[str, list[int]] = {"t/0": [0], "t/1": [5]}
+    owner = {
+        (group, name): f"c{1 + k}" if group == "g" else "c3"
+        for group in "gh"
+        for k, name in enumerate(logs)
+    }
     reached = dict.fromkeys(owner, 0)
     rows = [row(consumer, "assign", name) for (_, name), consumer in owner.items()]
     for _ in range(draw.randrange(50)):
@@ -39,7 +50,15 @@ def run(seed: int, mistakes: bool) -> list[Row]:
         consumer = owner[turn]
         if mistakes and draw.random() < 0.2:
             offset = draw.randrange(10)
-            rows.append(row(draw.choice(list(GROUPS)), "deliver", name, offset, offset + (draw.random() < 0.2)))
+            rows.append(
+                row(
+                    draw.choice(list(GROUPS)),
+                    "deliver",
+                    name,
+                    offset,
+                    offset + (draw.random() < 0.2),
+                )
+            )
         elif dice < 0.4:
             log.append(log[-1] + draw.choice((1, 1, 2)))
             rows += [row("w", "append", name, log[-1], log[-1])] * (draw.random() < 0.8)
@@ -51,7 +70,9 @@ def run(seed: int, mistakes: bool) -> list[Row]:
             elif again < 0.8:  # it gets all its partitions anew
                 rows.append(row(consumer, "restart"))
                 rows += [
-                    row(consumer, "assign", its) for (_, its), who in owner.items() if who == consumer and its != name
+                    row(consumer, "assign", its)
+                    for (_, its), who in owner.items()
+                    if who == consumer and its != name
                 ]
             rows.append(row(owner[turn], "assign", name))
             reached[turn] = draw.randint(0, reached[turn])

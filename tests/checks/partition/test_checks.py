@@ -8,7 +8,11 @@ from tests.checks.partition.runs import Row, check, row, trace
 from tracekit.results import Verdict
 from tracekit.trace.run import Run
 
-BEGUN = [row("w", "append", offset=2, record="b"), row("c1", "assign"), row("c1", "deliver", offset=1, record="a")]
+BEGUN = [
+    row("w", "append", offset=2, record="b"),
+    row("c1", "assign"),
+    row("c1", "deliver", offset=1, record="a"),
+]
 
 
 def verdict(rows: list[Row], name: str, indexed: bool = True) -> Verdict:
@@ -19,8 +23,9 @@ def test_a_record_that_another_consumer_got_is_not_lost() -> None:
     rows = [*BEGUN, row("c1", "deliver", offset=3)]
     (found,) = check(trace(rows), "durability").violations
     assert found.summary == (
-        "The record at offset 2 of t/0 is lost. It was acknowledged at w, but c1 jumped from offset 1 to 3, and "
-        "no consumer got it. Acknowledged records must be delivered."
+        "The record at offset 2 of t/0 is lost. It was acknowledged at w, "
+        "but c1 jumped from offset 1 to 3, and no consumer got it. "
+        "Acknowledged records must be delivered."
     )
     assert verdict([*rows, row("c3", "deliver", offset=2)], "durability") is Verdict.HOLDS
 
@@ -55,7 +60,11 @@ def test_an_overtaken_record_in_a_complete_recording_needs_no_assignment() -> No
 
     assert "--complete" in check(trace(got(2, 4, 3)), "order").reasons[0]
     assert if_complete(got(2, 4, 3)) is Verdict.VIOLATED
-    for rebalanced in (got(2, 3, 4, 3), got(4, 3), [*got(2), row("c2", "deliver", offset=3), *got(4, 3)]):
+    for rebalanced in (
+        got(2, 3, 4, 3),
+        got(4, 3),
+        [*got(2), row("c2", "deliver", offset=3), *got(4, 3)],
+    ):
         assert if_complete(rebalanced) is Verdict.UNKNOWN
 
 
@@ -76,13 +85,20 @@ def test_work_after_a_revocation() -> None:
     gone = [*BEGUN, row("c1", "revoke")]
     late = row("c1", "deliver", offset=2)
     assert verdict([*gone, row("c2", "assign"), late], "ownership") is Verdict.VIOLATED
-    assert verdict([*gone, row("c2", "assign"), late], "ownership", indexed=False) is Verdict.UNKNOWN
+    assert (
+        verdict([*gone, row("c2", "assign"), late], "ownership", indexed=False) is Verdict.UNKNOWN
+    )
     assert verdict([*gone, late, row("c2", "assign")], "ownership") is Verdict.UNKNOWN
     assert verdict([*gone, row("c3", "assign"), late], "ownership") is Verdict.UNKNOWN
-    assert verdict([*gone, row("c2", "assign"), row("c1", "assign"), late], "ownership") is Verdict.HOLDS
+    assert (
+        verdict([*gone, row("c2", "assign"), row("c1", "assign"), late], "ownership")
+        is Verdict.HOLDS
+    )
 
 
 def test_two_records_at_one_offset_need_no_order() -> None:
     rows = [*BEGUN, row("c3", "deliver", offset=2, record="x")]
     (found,) = check(trace(rows, indexed=False), "one-record").violations
-    assert found.summary.startswith("Two different records are at offset 2 of t/0: w recorded b, and c3 recorded x.")
+    assert found.summary.startswith(
+        "Two different records are at offset 2 of t/0: w recorded b, and c3 recorded x."
+    )

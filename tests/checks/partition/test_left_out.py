@@ -31,4 +31,6 @@ def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
     assert not violated(shorter(whole, draw, indexed), "partition")
     for field in ("name", "offset", "record", "group"):
         if f"partition.{field}" in whole.columns:
-            assert not violated(blank(whole, draw.choice(whole.processes), f"partition.{field}"), "partition")
+            assert not violated(
+                blank(whole, draw.choice(whole.processes), f"partition.{field}"), "partition"
+            )

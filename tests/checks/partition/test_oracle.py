@@ -15,11 +15,14 @@ RULES = ("one-record", "durability", "order", "ownership")
 @examples(100)
 @given(st.integers(0, 2**32), st.booleans())
 def test_definitions_where_processes_go_wrong(seed: int, indexed: bool) -> None:
-    """Without one recorder's order, nobody knows whether another consumer had a partition by then."""
+    """Without one recorder's order, nobody knows whether another consumer had a partition by
+    then.
+    """
     rows = run(seed, mistakes=True)
     recorded = trace(rows, indexed)
     found = {
-        name: check(recorded, name).violations_total for name in ("one-record", "durability", "order", "ownership")
+        name: check(recorded, name).violations_total
+        for name in ("one-record", "durability", "order", "ownership")
     }
     assert found == {
         "one-record": len(oracle.contradicted(rows)),
@@ -34,12 +37,21 @@ def test_definitions_where_processes_go_wrong(seed: int, indexed: bool) -> None:
 def test_the_strict_rules(seed: int) -> None:
     rows = run(seed, mistakes=True)
     recorded = trace(rows)
-    assert check(recorded, "contiguous").violations_total == len(oracle.not_next(rows)) + len(oracle.unread(rows))
+    assert check(recorded, "contiguous").violations_total == len(oracle.not_next(rows)) + len(
+        oracle.unread(rows)
+    )
     assert check(recorded, "producer").violations_total == len(oracle.stored_twice(rows))
 
 
 def test_the_runs_break_every_rule() -> None:
     """The comparison means nothing for a rule that they never break."""
     runs = [run(seed, mistakes=True) for seed in range(60)]
-    for rule in (oracle.contradicted, oracle.lost, oracle.back, oracle.late, oracle.not_next, oracle.stored_twice):
+    for rule in (
+        oracle.contradicted,
+        oracle.lost,
+        oracle.back,
+        oracle.late,
+        oracle.not_next,
+        oracle.stored_twice,
+    ):
         assert sum(bool(rule(rows)) for rows in runs) > 5, rule

@@ -1,4 +1,5 @@
-"""A few processes that run something like Paxos, driven by drawn numbers; drawn mistakes break its rules.
+"""A few processes that run something like Paxos, driven by drawn numbers; drawn mistakes break its
+rules.
 
 Independent instances, or instances that share their ballots and promises as the slots of a log do.
 """
@@ -23,7 +24,8 @@ STATE = ("paxos.promised", "paxos.accepted_ballot", "paxos.accepted_value")
 class Machine:
     """Takes steps (what, who, which, mistake) and records them.
 
-    together: promises and ballots are for all instances. Keys of its tables are (process, instance).
+    together: promises and ballots are for all instances. Keys of its tables are (process,
+        instance).
     """
 
     def __init__(self, processes: int, together: bool) -> None:
@@ -77,12 +79,20 @@ class Machine:
         wishes = {i: f"v{self.values}.{i}" for i in (1, 2)}
         for i in (1, 2) if self.together else (instance,):
             if not mistake or which != 1:
-                self.record(process, "internal", "submit", {"paxos.instance": i, "paxos.value": wishes[i]})
+                self.record(
+                    process, "internal", "submit", {"paxos.instance": i, "paxos.value": wishes[i]}
+                )
         n = len(self.names)
         place = self.names.index(process)
         self.highest = (self.highest // n + 1) * n + place
         ballot = which if mistake and which > 3 else self.highest
-        self.attempts[key] = {"ballot": ballot, "wishes": wishes, "promises": {}, "votes": {}, "proposed": {}}
+        self.attempts[key] = {
+            "ballot": ballot,
+            "wishes": wishes,
+            "promises": {},
+            "votes": {},
+            "proposed": {},
+        }
         fields = {"paxos.instance": key[1], "paxos.ballot": ballot}
         if ballot > self.promised.get(key, 0) or mistake:
             self.promised[key] = ballot
@@ -105,7 +115,13 @@ class Machine:
 
     def receive(self, process: str, message: Row, **state: Any) -> None:
         self.record(
-            process, "receive", message["name"], message["fields"], message=message["id"], peer=message["from"], **state
+            process,
+            "receive",
+            message["name"],
+            message["fields"],
+            message=message["id"],
+            peer=message["from"],
+            **state,
         )
 
     def on_prepare(self, process: str, message: Row, fields: Row, mistake: bool) -> None:
@@ -135,10 +151,16 @@ class Machine:
             found = [last[instance] for last in attempt["promises"].values() if instance in last]
             value = max(found)[1] if found and not mistake else attempt["wishes"][instance]
             attempt["proposed"][instance] = value
-            fields = {"paxos.instance": instance, "paxos.ballot": attempt["ballot"], "paxos.value": value}
+            fields = {
+                "paxos.instance": instance,
+                "paxos.ballot": attempt["ballot"],
+                "paxos.value": value,
+            }
             if attempt["ballot"] >= self.promised.get(key, 0):
                 self.accept(process, instance, attempt["ballot"], value)
-                self.record(process, "internal", "accepted", fields, **self.state(process, instance))
+                self.record(
+                    process, "internal", "accepted", fields, **self.state(process, instance)
+                )
                 attempt["votes"].setdefault(instance, set()).add(process)
             self.send(process, "accept", self.others(process), fields)
             self.learn_if_chosen(process, key, instance, mistake)
@@ -154,7 +176,10 @@ class Machine:
     def on_accept(self, process: str, message: Row, fields: Row, mistake: bool) -> None:
         instance = fields["paxos.instance"]
         ballot = fields["paxos.ballot"]
-        if ballot >= self.promised.get((process, None if self.together else instance), 0) or mistake:
+        if (
+            ballot >= self.promised.get((process, None if self.together else instance), 0)
+            or mistake
+        ):
             self.accept(process, instance, ballot, fields["paxos.value"])
             self.receive(process, message, **self.state(process, instance))
             self.send(process, "accepted", [message["from"]], fields)
@@ -166,7 +191,11 @@ class Machine:
         instance = fields["paxos.instance"]
         key = (process, None if self.together else instance)
         attempt = self.attempts.get(key)
-        if attempt and attempt["ballot"] == fields["paxos.ballot"] and instance in attempt["proposed"]:
+        if (
+            attempt
+            and attempt["ballot"] == fields["paxos.ballot"]
+            and instance in attempt["proposed"]
+        ):
             attempt["votes"].setdefault(instance, set()).add(message["from"])
             self.learn_if_chosen(process, key, instance, mistake)
 
@@ -207,6 +236,9 @@ def trace_of(rows: list[Row], **run: Any) -> Trace:
 
 
 STEPS = st.lists(
-    st.tuples(st.integers(0, 11), st.integers(0, 4), st.integers(0, 7), st.integers(0, MISTAKES - 1)), max_size=60
+    st.tuples(
+        st.integers(0, 11), st.integers(0, 4), st.integers(0, 7), st.integers(0, MISTAKES - 1)
+    ),
+    max_size=60,
 )
 PROCESSES = st.integers(1, 5)

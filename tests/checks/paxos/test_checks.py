@@ -1,4 +1,6 @@
-"""Paxos checks on runs written by hand: the smallest violations, gaps in recordings, and events that make no sense."""
+"""Paxos checks on runs written by hand: the smallest violations, gaps in recordings, and events
+that make no sense.
+"""
 
 from __future__ import annotations
 
@@ -41,12 +43,27 @@ TWO_LEARNED = [row("a", "learn", value="x"), row("b", "learn", value="y")]
 
 
 def accepts(process: str, ballot: int, value: str) -> Row:
-    return row(process, "accepted", "send", ballot=ballot, value=value, accepted_ballot=ballot, accepted_value=value)
+    return row(
+        process,
+        "accepted",
+        "send",
+        ballot=ballot,
+        value=value,
+        accepted_ballot=ballot,
+        accepted_value=value,
+    )
 
 
 def proposes(process: str, ballot: int, value: str) -> list[Row]:
     """It sends a request, having accepted the proposal itself."""
-    own = row(process, "accepted", ballot=ballot, value=value, accepted_ballot=ballot, accepted_value=value)
+    own = row(
+        process,
+        "accepted",
+        ballot=ballot,
+        value=value,
+        accepted_ballot=ballot,
+        accepted_value=value,
+    )
     return [own, row(process, "accept", "send", ballot=ballot, value=value, message=ballot)]
 
 
@@ -55,9 +72,14 @@ def promises(process: str, ballot: int, **fields: Any) -> Row:
 
 
 @pytest.mark.parametrize("answer", ["promise", "accepted"])
-@pytest.mark.parametrize("state", [{}, {"promised": 2}, {"accepted_ballot": 1, "accepted_value": "x"}])
+@pytest.mark.parametrize(
+    "state", [{}, {"promised": 2}, {"accepted_ballot": 1, "accepted_value": "x"}]
+)
 def test_an_answer_to_oneself_may_arrive_after_a_higher_promise(answer: str, state: Row) -> None:
-    sent, late = (row("a", answer, kind, ballot=1, value="x", message=1, peer="a") for kind in ("send", "receive"))
+    sent, late = (
+        row("a", answer, kind, ballot=1, value="x", message=1, peer="a")
+        for kind in ("send", "receive")
+    )
     rows = [sent, promises("a", 2), late | row("a", answer, "receive", **state)]
     for recorded in (rows, rows[1:]):
         assert not check(trace_of(recorded), "promise-monotonic").violations
@@ -66,7 +88,10 @@ def test_an_answer_to_oneself_may_arrive_after_a_higher_promise(answer: str, sta
 def test_two_values_learned() -> None:
     (found,) = check(trace_of(TWO_LEARNED), "agreement").violations
     assert found.anomaly == "two-values-chosen"
-    assert found.summary == "Two values were chosen: a learned x, and b learned y. Only one may ever be chosen."
+    assert (
+        found.summary
+        == "Two values were chosen: a learned x, and b learned y. Only one may ever be chosen."
+    )
     assert [event.event for event in found.events] == ["a:0", "b:0"]
 
 
@@ -74,19 +99,27 @@ def test_two_values_accepted_by_majorities_are_chosen_though_nobody_learned_them
     rows = [*ACCEPTORS, *(accepts(p, 1, "x") for p in "ab"), *(accepts(p, 2, "y") for p in "bc")]
     (found,) = check(trace_of(rows), "agreement").violations
     assert "x was accepted by a and b, a majority" in found.summary
-    assert check(trace_of(rows[3:]), "agreement").verdict is Verdict.NOT_APPLICABLE, "how many acceptors are there?"
+    assert check(trace_of(rows[3:]), "agreement").verdict is Verdict.NOT_APPLICABLE, (
+        "how many acceptors are there?"
+    )
     assert check(trace_of(rows[3:], n=3), "agreement").verdict is Verdict.VIOLATED
 
 
 def test_acceptances_under_different_ballots_choose_nothing() -> None:
-    rows = [*ACCEPTORS, accepts("a", 1, "x"), accepts("b", 2, "x"), accepts("c", 3, "y"), accepts("a", 3, "y")]
+    rows = [
+        *ACCEPTORS,
+        accepts("a", 1, "x"),
+        accepts("b", 2, "x"),
+        accepts("c", 3, "y"),
+        accepts("a", 3, "y"),
+    ]
     assert check(trace_of(rows), "agreement").verdict is Verdict.HOLDS
 
 
 def test_the_same_value_twice_is_no_conflict_and_instances_are_apart() -> None:
-    assert check(trace_of([row("a", "learn", value="x"), row("b", "learn", value="x")]), "agreement").examined == {
-        "instances": 1
-    }
+    assert check(
+        trace_of([row("a", "learn", value="x"), row("b", "learn", value="x")]), "agreement"
+    ).examined == {"instances": 1}
     rows = [{**r, "paxos.instance": i} for i, r in enumerate(TWO_LEARNED)]
     assert check(trace_of(rows), "agreement").verdict is Verdict.HOLDS
 
@@ -95,8 +128,12 @@ def test_a_value_that_nobody_put_forward() -> None:
     rows = [*ACCEPTORS, SUBMIT, row("a", "accept", "send", ballot=1, value="z", message=1)]
     (found,) = check(trace_of(rows), "validity").violations
     assert found.summary == "a used the value z, which nobody had submitted."
-    assert check(trace_of(rows[3:]), "validity").verdict is Verdict.UNKNOWN, "its beginning may be missing"
-    assert check(trace_of(rows[4:]), "validity").reasons == ("no submitted value is recorded (paxos.submit)",)
+    assert check(trace_of(rows[3:]), "validity").verdict is Verdict.UNKNOWN, (
+        "its beginning may be missing"
+    )
+    assert check(trace_of(rows[4:]), "validity").reasons == (
+        "no submitted value is recorded (paxos.submit)",
+    )
 
 
 def test_a_value_put_forward_for_another_instance_is_not_enough() -> None:
@@ -108,14 +145,17 @@ def test_a_value_put_forward_for_another_instance_is_not_enough() -> None:
 
 def test_a_promise_broken_and_a_promise_lowered() -> None:
     (broken,) = check(
-        trace_of([promises("a", 7), row("a", "restart", "restart"), accepts("a", 5, "x")]), "promise-monotonic"
+        trace_of([promises("a", 7), row("a", "restart", "restart"), accepts("a", 5, "x")]),
+        "promise-monotonic",
     ).violations
     assert broken.anomaly == "promise-broken"
     assert broken.summary == (
-        "a had promised ballot 7, and then accepted the proposal of ballot 5. A promise rules out all lower ballots. "
-        "It restarted in between (a:1)."
+        "a had promised ballot 7, and then accepted the proposal of ballot 5. "
+        "A promise rules out all lower ballots. It restarted in between (a:1)."
     )
-    (lowered,) = check(trace_of([promises("a", 7), promises("a", 5)]), "promise-monotonic").violations
+    (lowered,) = check(
+        trace_of([promises("a", 7), promises("a", 5)]), "promise-monotonic"
+    ).violations
     assert lowered.anomaly == "promise-lowered"
 
 
@@ -124,7 +164,11 @@ def test_a_promise_for_all_instances_binds_each() -> None:
     assert check(trace_of(rows), "promise-monotonic").violations_total == 1
     rows = [promises("a", 7, instance=1), {**accepts("a", 5, "x"), "paxos.instance": 3}]
     assert check(trace_of(rows), "promise-monotonic").verdict is Verdict.HOLDS
-    rows = [promises("a", 7, instance=1), promises("a", 5), {**accepts("a", 6, "x"), "paxos.instance": 3}]
+    rows = [
+        promises("a", 7, instance=1),
+        promises("a", 5),
+        {**accepts("a", 6, "x"), "paxos.instance": 3},
+    ]
     assert check(trace_of(rows), "promise-monotonic").violations_total == 1
 
 
@@ -144,9 +188,16 @@ def test_state_that_is_only_repeated_is_no_new_acceptance() -> None:
             [row("a", "accept", "send", ballot=4, value=v, message=i) for i, v in enumerate("xy")],
             "ballot-with-two-values",
         ),
-        ([row(p, "prepare", "send", ballot=4, message=i) for i, p in enumerate("ab")], "ballot-of-two-proposers"),
         (
-            [row("a", "start_ballot", ballot=4), row("a", "restart", "restart"), row("a", "start_ballot", ballot=4)],
+            [row(p, "prepare", "send", ballot=4, message=i) for i, p in enumerate("ab")],
+            "ballot-of-two-proposers",
+        ),
+        (
+            [
+                row("a", "start_ballot", ballot=4),
+                row("a", "restart", "restart"),
+                row("a", "start_ballot", ballot=4),
+            ],
             "ballot-begun-twice",
         ),
         (
@@ -172,7 +223,13 @@ def test_requests_sent_again_use_no_number_twice() -> None:
 
 
 def test_a_value_that_no_majority_leaves() -> None:
-    rows = [*ACCEPTORS, accepts("a", 1, "x"), accepts("b", 1, "x"), accepts("c", 0, "w"), *proposes("c", 3, "y")]
+    rows = [
+        *ACCEPTORS,
+        accepts("a", 1, "x"),
+        accepts("b", 1, "x"),
+        accepts("c", 0, "w"),
+        *proposes("c", 3, "y"),
+    ]
     (found,) = check(trace_of(rows), "value-choice").violations
     assert found.anomaly == "value-not-left-by-a-quorum"
     assert found.summary == (
@@ -210,7 +267,9 @@ def test_a_quorum_by_one_recorders_order() -> None:
     assert found.facts["needed"] == 2
     assert check(trace_of(early), "quorum").verdict is Verdict.UNKNOWN, "there is no order"
     early.remove(request)
-    assert check(trace_of(indexed(early)), "quorum").verdict is Verdict.UNKNOWN, "c may have proposed and accepted it"
+    assert check(trace_of(indexed(early)), "quorum").verdict is Verdict.UNKNOWN, (
+        "c may have proposed and accepted it"
+    )
 
 
 def test_a_request_before_the_promises_of_a_majority() -> None:
@@ -221,7 +280,9 @@ def test_a_request_before_the_promises_of_a_majority() -> None:
         row("a", "accept", "send", ballot=1, value="x", message=1),
         promises("b", 1),
     ]
-    assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.UNKNOWN, "the end of c may be missing"
+    assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.UNKNOWN, (
+        "the end of c may be missing"
+    )
     (found,) = check(trace_of(indexed([*rows, promises("c", 2)])), "quorum").violations
     assert found.anomaly == "proposed-without-quorum"
     assert found.facts["promised"] == ["a"]
@@ -236,11 +297,18 @@ def test_who_is_not_recorded_may_have_promised_and_accepted() -> None:
     assert check(trace_of(indexed(early), n=3), "value-choice").verdict is Verdict.VIOLATED
     for run in ({"n": 5}, {}):
         for name in ("quorum", "value-choice"):
-            assert check(trace_of(indexed(early), **run), name).verdict is Verdict.UNKNOWN, (run, name)
+            assert check(trace_of(indexed(early), **run), name).verdict is Verdict.UNKNOWN, (
+                run,
+                name,
+            )
 
 
 def test_an_acceptor_without_any_record_may_have_accepted() -> None:
-    rows = [row("a", "init", acceptors=["a", "b", "c"]), accepts("a", 1, "x"), row("a", "learn", value="x")]
+    rows = [
+        row("a", "init", acceptors=["a", "b", "c"]),
+        accepts("a", 1, "x"),
+        row("a", "learn", value="x"),
+    ]
     assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.UNKNOWN
 
 
@@ -254,7 +322,9 @@ def test_acceptors_that_change_are_not_followed() -> None:
 def test_an_event_without_what_it_needs_leaves_doubt(missing: str) -> None:
     rows = [{**r, "paxos.instance": 1} for r in indexed(CHOSEN)]
     rows[-1] = {k: v for k, v in rows[-1].items() if k != missing}
-    rows.insert(4, {**row("a", "accept", "send", ballot=1, value="x", instance=1, message=1), "index": 3})
+    rows.insert(
+        4, {**row("a", "accept", "send", ballot=1, value="x", instance=1, message=1), "index": 3}
+    )
     rows[4] = {k: v for k, v in rows[4].items() if k != missing}
     verdicts = {name: result.verdict for name, result in results(trace_of(rows)).items()}
     assert Verdict.UNKNOWN in verdicts.values()
@@ -264,12 +334,24 @@ def test_an_event_without_what_it_needs_leaves_doubt(missing: str) -> None:
 def test_what_was_set_aside_may_excuse_or_break_a_rule() -> None:
     for rows in (CHOSEN, TWO_LEARNED):
         trace = replace(
-            trace_of(indexed(rows)), set_aside=SetAsides.of([SetAside("x:3", "no integer", "", "paxos.instance")])
+            trace_of(indexed(rows)),
+            set_aside=SetAsides.of([SetAside("x:3", "no integer", "", "paxos.instance")]),
         )
         assert check(trace, "agreement").verdict is Verdict.UNKNOWN
 
 
-NAMES = ("init", "submit", "start_ballot", "prepare", "promise", "accept", "accepted", "learn", "restart", "odd")
+NAMES = (
+    "init",
+    "submit",
+    "start_ballot",
+    "prepare",
+    "promise",
+    "accept",
+    "accepted",
+    "learn",
+    "restart",
+    "odd",
+)
 KINDS = ("internal", "send", "receive", "restart", "crash", "fault", "invoke", "ok")
 EXTREMES = (-(2**63), -1, 0, 2**31, 2**62, 2**63 - 1)
 
@@ -286,7 +368,11 @@ def event(draw: random.Random) -> Row:
         for name in ("ballot", "promised", "accepted_ballot", "last_ballot")
     }
     maybe |= {"paxos.value": draw.choice("xyz"), "paxos.accepted_value": draw.choice("xyz")}
-    maybe |= {"paxos.instance": draw.randrange(3), "message": draw.randrange(8), "peer": draw.choice("abq")}
+    maybe |= {
+        "paxos.instance": draw.randrange(3),
+        "message": draw.randrange(8),
+        "peer": draw.choice("abq"),
+    }
     maybe["paxos.acceptors"] = [draw.choice(("a", "b", "", None)) for _ in range(draw.randrange(3))]
     return fields | {name: value for name, value in maybe.items() if draw.random() < 0.5}
 
@@ -305,7 +391,9 @@ def test_any_events(seed: int) -> None:
 
 
 @pytest.mark.sweep(quick=5)
-@pytest.mark.parametrize("name", ["paxos.value", "paxos.ballot", "paxos.promised", "paxos.instance", "paxos.acceptors"])
+@pytest.mark.parametrize(
+    "name", ["paxos.value", "paxos.ballot", "paxos.promised", "paxos.instance", "paxos.acceptors"]
+)
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"], [1, 2]])
 def test_columns_of_other_types(name: str, value: Any) -> None:
     rows = [{**r, name: value} for r in indexed(CHOSEN)]
@@ -316,7 +404,9 @@ def test_columns_of_other_types(name: str, value: Any) -> None:
 def test_instances_that_cannot_be_read_leave_everything_open() -> None:
     rows = [{**r, "paxos.instance": [i]} for i, r in enumerate(indexed(TWO_LEARNED))]
     for result in results(trace_of(rows)).values():
-        assert "paxos.instance is recorded as list<int64>, not as string or int64" in result.reasons[0]
+        assert (
+            "paxos.instance is recorded as list<int64>, not as string or int64" in result.reasons[0]
+        )
 
 
 def test_a_proposer_need_not_record_its_own_steps() -> None:
@@ -328,7 +418,9 @@ def test_a_proposer_need_not_record_its_own_steps() -> None:
     told = [*rows[:5], promises("a", 3), *rows[5:8], accepts("a", 3, "x"), *rows[8:]]
     assert check(trace_of(indexed(told)), "quorum").verdict is Verdict.HOLDS
     without_b = [step for step in rows if step not in (rows[5], rows[7])]
-    assert check(trace_of(indexed(without_b)), "quorum").violations_total == 2, "its own are not enough"
+    assert check(trace_of(indexed(without_b)), "quorum").violations_total == 2, (
+        "its own are not enough"
+    )
 
 
 IN_INSTANCE = [
@@ -349,7 +441,10 @@ def test_an_acceptance_that_cannot_be_read_may_be_the_one_that_leaves_the_value(
     nameless = {k: v for k, v in IN_INSTANCE[1].items() if k != "paxos.instance"}
     rows = [*ACCEPTORS, IN_INSTANCE[0], nameless, *IN_INSTANCE[2:]]
     assert check(trace_of(rows), "value-choice").verdict is Verdict.UNKNOWN
-    assert check(trace_of([*ACCEPTORS, IN_INSTANCE[0], *IN_INSTANCE[2:4]]), "value-choice").verdict is Verdict.UNKNOWN
+    assert (
+        check(trace_of([*ACCEPTORS, IN_INSTANCE[0], *IN_INSTANCE[2:4]]), "value-choice").verdict
+        is Verdict.UNKNOWN
+    )
     without = [*ACCEPTORS, IN_INSTANCE[0], *IN_INSTANCE[2:]]
     assert check(trace_of(without), "value-choice").verdict is Verdict.UNKNOWN
 
@@ -371,14 +466,25 @@ def test_what_a_proposer_knows_is_what_it_records_to_have_heard() -> None:
     (found,) = check(trace_of([*rows, heard, request]), "quorum").violations
     assert found.facts["promised"] == ["b"]
     # Its own log is enough, without the acceptors' and without ids of messages
-    alone = [{k: v for k, v in r.items() if k != "message"} for r in (*rows, heard, request) if r["process"] == "d"]
+    alone = [
+        {k: v for k, v in r.items() if k != "message"}
+        for r in (*rows, heard, request)
+        if r["process"] == "d"
+    ]
     assert check(trace_of(alone, n=5), "quorum").verdict is Verdict.VIOLATED
     since = [r for r in alone if r["name"] != "paxos.prepare"]
-    assert check(trace_of(since, n=5), "quorum").verdict is Verdict.UNKNOWN, "it may have heard more before"
+    assert check(trace_of(since, n=5), "quorum").verdict is Verdict.UNKNOWN, (
+        "it may have heard more before"
+    )
 
 
 def test_places_that_two_events_share_are_no_total_order() -> None:
-    rows = [*ACCEPTORS, promises("a", 1), promises("b", 1), row("a", "accept", "send", ballot=1, value="x")]
+    rows = [
+        *ACCEPTORS,
+        promises("a", 1),
+        promises("b", 1),
+        row("a", "accept", "send", ballot=1, value="x"),
+    ]
     assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.HOLDS
     shared = indexed(rows)
     shared[-2]["index"] = shared[-1]["index"]
@@ -386,7 +492,12 @@ def test_places_that_two_events_share_are_no_total_order() -> None:
 
 
 def test_without_a_declared_number_of_acceptors_nobody_knows_what_a_majority_is() -> None:
-    rows = [accepts("a", 1, "x"), accepts("b", 1, "x"), accepts("c", 0, "w"), *proposes("c", 2, "y")]
+    rows = [
+        accepts("a", 1, "x"),
+        accepts("b", 1, "x"),
+        accepts("c", 0, "w"),
+        *proposes("c", 2, "y"),
+    ]
     assert check(trace_of(rows, n=3), "value-choice").verdict is Verdict.VIOLATED
     found = check(trace_of(rows), "value-choice")
     assert found.verdict is Verdict.UNKNOWN
@@ -396,7 +507,10 @@ def test_without_a_declared_number_of_acceptors_nobody_knows_what_a_majority_is(
 @pytest.mark.parametrize(
     "rows",
     [
-        [row("a", "submit", value=17), row("b", "accepted", ballot=1, accepted_ballot=1, accepted_value=17.0)],
+        [
+            row("a", "submit", value=17),
+            row("b", "accepted", ballot=1, accepted_ballot=1, accepted_value=17.0),
+        ],
         [row("a", "submit", value=True), row("b", "learn", value=False)],
         [row("a", "init", acceptors=[1, 2, 3]), row("a", "learn", value="x")],
         [row("a", "init", acceptors="a b c"), row("a", "learn", value="x")],
@@ -409,8 +523,15 @@ def test_fields_of_other_types_leave_everything_open(rows: list[Row]) -> None:
 
 
 def test_a_method_tells_of_majorities_only_where_they_were_counted() -> None:
-    changing = [row("a", "init", acceptors=["a", "b"]), row("b", "init", acceptors=["a"]), accepts("a", 1, "x")]
-    assert check(trace_of([*changing, row("a", "learn", value="x")]), "agreement").method == "values learned"
+    changing = [
+        row("a", "init", acceptors=["a", "b"]),
+        row("b", "init", acceptors=["a"]),
+        accepts("a", 1, "x"),
+    ]
+    assert (
+        check(trace_of([*changing, row("a", "learn", value="x")]), "agreement").method
+        == "values learned"
+    )
 
 
 def test_a_value_learned_that_cannot_have_been_chosen_was_not_put_forward() -> None:

@@ -1,4 +1,6 @@
-"""Every Paxos check against its brute-force definition, on runs with and without mistakes and on nonsense."""
+"""Every Paxos check against its brute-force definition, on runs with and without mistakes and on
+nonsense.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +58,9 @@ def keys(breaches: set[Any]) -> set[tuple[str, ...]]:
 
 
 def compare(rows: list[Row], acceptors: list[str]) -> dict[str, CheckResult]:
-    """Every check finds only what breaks its definition, and all that nothing missing could explain."""
+    """Every check finds only what breaks its definition, and all that nothing missing could
+    explain.
+    """
     found_in = results(trace_of(rows))
     run = oracle.Run(rows, acceptors)
     for name, definition in oracle.RULES.items():
@@ -70,7 +74,9 @@ def compare(rows: list[Row], acceptors: list[str]) -> dict[str, CheckResult]:
         assert len(broken_in(result)) == result.violations_total
         if name == "paxos.value-choice":
             instances = {instance for instance, *_ in run.proposals}
-            assert bool(found) != all(evident.explainable(run, instance) for instance in instances), (name, result)
+            assert bool(found) != all(
+                evident.explainable(run, instance) for instance in instances
+            ), (name, result)
         else:
             assert keys(evident.LEAST.get(name, definition)(run)) <= found, (name, broken, result)
     return found_in
@@ -82,14 +88,19 @@ def acceptors_of(processes: int) -> list[str]:
 
 @examples(80)
 @given(STEPS, PROCESSES, st.booleans())
-@example([(0, 3, 0, 0), (0, 0, 7, 0), (2, 0, 1, 0), (2, 0, 4, 0)], 4, True)  # two proposers of one ballot
-def test_definitions_where_rules_are_broken(steps: list[Step], processes: int, together: bool) -> None:
+# two proposers of one ballot
+@example([(0, 3, 0, 0), (0, 0, 7, 0), (2, 0, 1, 0), (2, 0, 4, 0)], 4, True)
+def test_definitions_where_rules_are_broken(
+    steps: list[Step], processes: int, together: bool
+) -> None:
     compare(play(steps, processes, together, mistakes=True), acceptors_of(processes))
 
 
 @examples(60)
 @given(STEPS, PROCESSES, st.booleans())
-def test_definitions_where_only_messages_are_recorded(steps: list[Step], processes: int, together: bool) -> None:
+def test_definitions_where_only_messages_are_recorded(
+    steps: list[Step], processes: int, together: bool
+) -> None:
     compare(as_messages(play(steps, processes, together, mistakes=True)), acceptors_of(processes))
 
 
@@ -101,8 +112,13 @@ def test_silent_where_no_rule_is_broken(steps: list[Step], processes: int, toget
         for name, result in compare(told, acceptors_of(processes)).items():
             if name == "paxos.promise-monotonic" and "no promise of" in "".join(result.reasons):
                 continue  # it was never asked for one, or it did not record that
-            if name == "paxos.value-choice" and result.reasons and not oracle.Run(told, []).any_acceptances:
-                assert "no acceptance is recorded" in result.reasons[0]  # the run ended before anybody accepted
+            if (
+                name == "paxos.value-choice"
+                and result.reasons
+                and not oracle.Run(told, []).any_acceptances
+            ):
+                # the run ended before anybody accepted
+                assert "no acceptance is recorded" in result.reasons[0]
                 continue
             assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
 
@@ -119,13 +135,17 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
     init = {"kind": "internal", "name": "paxos.init", "paxos.acceptors": ["a", "b", "c"]}
     rows += [{"process": name, **init} for name in "abc"]
     if not single:  # everybody shows that it names instances
-        rows += [{"process": name, "kind": "internal", "name": "paxos.answer", "paxos.instance": 1} for name in "abcd"]
+        rows += [
+            {"process": name, "kind": "internal", "name": "paxos.answer", "paxos.instance": 1}
+            for name in "abcd"
+        ]
     for _ in range(draw(st.integers(0, 25))):
         name = draw(st.sampled_from(NAMES))
         kind = draw(st.sampled_from(["internal", "send", "receive"]))
         row: Row = {"name": f"paxos.{name}", "paxos.ballot": draw(st.integers(0, 4))}
         row["paxos.value"] = draw(st.sampled_from("xyz"))
-        phase_1 = name in ("start_ballot", "prepare", "promise")  # of one ballot it is about one instance, or about all
+        # of one ballot it is about one instance, or about all
+        phase_1 = name in ("start_ballot", "prepare", "promise")
         one = bool(row["paxos.ballot"] % 2) if phase_1 else name != "submit" or draw(st.booleans())
         if not single and one:
             row["paxos.instance"] = draw(st.integers(1, 2))
@@ -137,11 +157,19 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
         row |= {"process": draw(st.sampled_from("abcd")), "kind": kind}
         if kind == "send":
             row |= {"message": len(sent) + 1}
-            sent.append({k: v for k, v in row.items() if k not in ("process", "kind")} | {"peer": row["process"]})
-        own = kind != "receive"  # what an acceptor tells of itself does not contradict its state there
+            sent.append(
+                {k: v for k, v in row.items() if k not in ("process", "kind")}
+                | {"peer": row["process"]}
+            )
+        # what an acceptor tells of itself does not contradict its state there
+        own = kind != "receive"
         if draw(st.integers(0, 3)) == 0 and not (own and name == "promise"):
             row["paxos.promised"] = draw(st.integers(0, 4))
-        if draw(st.integers(0, 3)) == 0 and not (own and name == "accepted") and (single or "paxos.instance" in row):
+        if (
+            draw(st.integers(0, 3)) == 0
+            and not (own and name == "accepted")
+            and (single or "paxos.instance" in row)
+        ):
             row["paxos.accepted_ballot"] = draw(st.integers(0, 4))
             row["paxos.accepted_value"] = draw(st.sampled_from("xyz"))
         rows.append(row)
@@ -156,20 +184,34 @@ def test_definitions_on_nonsense(rows: list[Row]) -> None:
         return
     named = compare([{**row, "paxos.instance": 1} for row in rows], ["a", "b", "c"])
     for name, result in results(trace_of(rows)).items():  # the only instance may go without a name
-        assert (result.violations_total, result.verdict) == (named[name].violations_total, named[name].verdict)
+        assert (result.violations_total, result.verdict) == (
+            named[name].violations_total,
+            named[name].verdict,
+        )
 
 
 @pytest.mark.parametrize("earlier_use", ["paxos.accept", "paxos.accepted"])
-def test_a_log_that_continues_past_a_later_use_shows_that_a_value_was_never_submitted(earlier_use: str) -> None:
+def test_a_log_that_continues_past_a_later_use_shows_that_a_value_was_never_submitted(
+    earlier_use: str,
+) -> None:
     init = {"kind": "internal", "name": "paxos.init", "paxos.acceptors": ["a", "c"]}
     accept = {"name": "paxos.accept", "paxos.ballot": 0, "paxos.value": "z", "paxos.instance": 1}
     starts = [{"process": "a", **init}, {"process": "c", **init}]
     concurrent = {"process": "a", "kind": "internal", **accept, "name": earlier_use}
     proposer = [
-        {"process": "c", "kind": "internal", "name": "paxos.submit", "paxos.value": "x", "paxos.instance": 1},
+        {
+            "process": "c",
+            "kind": "internal",
+            "name": "paxos.submit",
+            "paxos.value": "x",
+            "paxos.instance": 1,
+        },
         {"process": "c", "kind": "send", "message": 1, **accept, "paxos.ballot": 1},
     ]
-    assert compare([*starts, concurrent, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.VIOLATED
+    assert (
+        compare([*starts, concurrent, *proposer], ["a", "c"])["paxos.validity"].verdict
+        is Verdict.VIOLATED
+    )
 
 
 @pytest.mark.parametrize("values", ["xy", "yx"])
@@ -177,7 +219,9 @@ def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(valu
     step = {"process": "a", "kind": "internal", "paxos.instance": 1}
     rows = [{**step, "name": "paxos.init", "paxos.acceptors": ["a"]}]
     for ballot, value in ((0, values[0]), (0, values[1]), (1, "x")):
-        rows.append({**step, "name": "paxos.accepted", "paxos.ballot": ballot, "paxos.value": value})
+        rows.append(
+            {**step, "name": "paxos.accepted", "paxos.ballot": ballot, "paxos.value": value}
+        )
     (found,) = compare(rows, ["a"])["paxos.value-choice"].violations
     assert "a had accepted y (ballot 0)" in found.summary
 
@@ -187,7 +231,8 @@ def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(valu
 @example(
     [(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 0), (0, 1, 2, 0), (2, 0, 0, 0)], 2, False
 )  # accepted after the proposal
-@example([(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 1), (2, 0, 0, 0), (0, 1, 2, 0)], 2, False)  # learned after chosen
+# learned after chosen
+@example([(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 1), (2, 0, 0, 0), (0, 1, 2, 0)], 2, False)
 def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, together: bool) -> None:
     trace = trace_of(play(steps, processes, together, mistakes=True))
     execution = Execution(trace)
@@ -197,7 +242,9 @@ def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, togethe
             assert rows
             assert all(row is not None for row in rows)
             for i, later in enumerate(rows):
-                assert not any(execution.happens_before.precedes(later, earlier) for earlier in rows[:i])
+                assert not any(
+                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                )
 
 
 @examples(30)
@@ -214,7 +261,11 @@ def test_names_and_the_order_of_rows_do_not_matter(
     new = {f"n{i}": f"p{9 - i}" for i in range(processes)}
     changed = [
         {k: new.get(v, v) if k in ("process", "peer") else v for k, v in row.items()}
-        | ({"paxos.acceptors": [new[a] for a in row["paxos.acceptors"]]} if "paxos.acceptors" in row else {})
+        | (
+            {"paxos.acceptors": [new[a] for a in row["paxos.acceptors"]]}
+            if "paxos.acceptors" in row
+            else {}
+        )
         for row in draw.sample(numbered, len(numbered))
     ]
     first = results(trace_of(rows))
@@ -230,10 +281,15 @@ def test_names_and_the_order_of_rows_do_not_matter(
 def test_numbers_mean_the_same_as_texts(steps: list[Step], processes: int, together: bool) -> None:
     rows = play(steps, processes, together, mistakes=True)
     values = {row["paxos.value"]: i for i, row in enumerate(rows) if "paxos.value" in row}
-    told = [{k: values[v] if k in ("paxos.value", "paxos.accepted_value") else v for k, v in r.items()} for r in rows]
+    told = [
+        {k: values[v] if k in ("paxos.value", "paxos.accepted_value") else v for k, v in r.items()}
+        for r in rows
+    ]
     first = results(trace_of(rows))
     second = results(trace_of(told))
-    assert {n: r.violations_total for n, r in first.items()} == {n: r.violations_total for n, r in second.items()}
+    assert {n: r.violations_total for n, r in first.items()} == {
+        n: r.violations_total for n, r in second.items()
+    }
 
 
 def test_compiled_kernels_say_the_same() -> None:

@@ -1,4 +1,6 @@
-"""Correct runs of Paxos of which whole sorts of events are not recorded at some process are never violated."""
+"""Correct runs of Paxos of which whole sorts of events are not recorded at some process are never
+violated.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,9 @@ MUTANTS = [
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(protocol: str, seed: int, nodes: int, drawn: int, indexed: bool) -> None:
+def test_sorts_of_events_left_out(
+    protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
+) -> None:
     trace = correct_run(protocol, seed, nodes)
     for left_out in selections(trace, Random(drawn), 4):
         assert not violated(without(trace, left_out, indexed), "paxos"), left_out
@@ -53,7 +57,9 @@ def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
 
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
-def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
+def test_single_events_left_out_break_what_the_pages_say(
+    protocol: str, seed: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, 3)
     mine = np.flatnonzero(trace.process == trace.process_code(draw.choice(["n1", "n2", "n3"])))
@@ -64,7 +70,9 @@ def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: in
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
-def test_a_beginning_or_an_end_left_out(protocol: str, seed: int, nodes: int, drawn: int, indexed: bool) -> None:
+def test_a_beginning_or_an_end_left_out(
+    protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, nodes)
     for _ in range(3):
@@ -75,7 +83,9 @@ def test_a_beginning_or_an_end_left_out(protocol: str, seed: int, nodes: int, dr
 @cache
 def faulty_run(protocol: str, mutant: str, seed: int, nodes: int) -> Trace:
     known = protocols()[protocol]
-    return known.simulate(Simulation(nodes, seed, known.networks[0], mutant=mutant, operations=12), None)
+    return known.simulate(
+        Simulation(nodes, seed, known.networks[0], mutant=mutant, operations=12), None
+    )
 
 
 def lessened(trace: Trace, draw: Random, indexed: bool) -> Trace:
@@ -85,12 +95,22 @@ def lessened(trace: Trace, draw: Random, indexed: bool) -> Trace:
         return without(trace, next(selections(trace, draw, 1)), indexed)
     if kind == 2:
         return shorter(trace, draw, indexed)
-    fields = sorted(name for name in trace.columns if name.startswith("paxos.") and name != "paxos.instance")
-    return blank(trace, trace.processes[draw.choice(np.unique(trace.process).tolist())], draw.choice(fields))
+    fields = sorted(
+        name for name in trace.columns if name.startswith("paxos.") and name != "paxos.instance"
+    )
+    return blank(
+        trace, trace.processes[draw.choice(np.unique(trace.process).tolist())], draw.choice(fields)
+    )
 
 
 @examples(60)
-@given(st.sampled_from(MUTANTS), st.integers(0, 12), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
+@given(
+    st.sampled_from(MUTANTS),
+    st.integers(0, 12),
+    st.sampled_from([3, 5]),
+    st.integers(0, 2**32),
+    st.booleans(),
+)
 def test_more_evidence_never_gives_a_weaker_answer(
     mutant: tuple[str, str], seed: int, nodes: int, drawn: int, indexed: bool
 ) -> None:
@@ -110,11 +130,17 @@ def test_more_evidence_never_gives_a_weaker_answer(
 
 def test_an_acceptor_that_records_no_promises_is_not_said_to_have_kept_them() -> None:
     trace = correct_run("paxos", 0, 3)
-    left_out = [p for p in parts(trace, False) if p[0] == "n1" and p[1] in ("paxos.promise", "paxos.prepare")]
+    left_out = [
+        p
+        for p in parts(trace, False)
+        if p[0] == "n1" and p[1] in ("paxos.promise", "paxos.prepare")
+    ]
     part = blank(without(trace, left_out, False), "n1", "paxos.promised")
     found = checks()["paxos.promise-monotonic"].run(Execution(part), Options())
     assert found.verdict is Verdict.UNKNOWN
-    assert found.reasons == ("no promise of n1 is recorded, so it is not known whether it broke one",)
+    assert found.reasons == (
+        "no promise of n1 is recorded, so it is not known whether it broke one",
+    )
 
 
 def test_without_acceptances_nothing_binds_a_proposal() -> None:
@@ -125,4 +151,6 @@ def test_without_acceptances_nothing_binds_a_proposal() -> None:
         part = blank(part, process, "paxos.accepted_ballot")
     found = checks()["paxos.value-choice"].run(Execution(part), Options())
     assert found.verdict is Verdict.UNKNOWN
-    assert found.reasons == ("no acceptance is recorded, so no proposal is known to be constrained",)
+    assert found.reasons == (
+        "no acceptance is recorded, so no proposal is known to be constrained",
+    )

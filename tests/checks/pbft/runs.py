@@ -1,4 +1,6 @@
-"""Four replicas that send and execute whatever a seed says; and recordings of the reference protocol."""
+"""Four replicas that send and execute whatever a seed says; and recordings of the reference
+protocol.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +20,18 @@ Row = dict[str, Any]
 REPLICAS = ("n1", "n2", "n3", "n4")
 
 
-def row(process: str, name: str, kind: str = "internal", peer: str | None = None, **fields: Any) -> Row:
+def row(
+    process: str, name: str, kind: str = "internal", peer: str | None = None, **fields: Any
+) -> Row:
     """One event of a replica or a client."""
     said = {f"pbft.{field}": value for field, value in fields.items() if value is not None}
-    return {"process": process, "kind": kind, "name": f"pbft.{name}", **said, **({"peer": peer} if peer else {})}
+    return {
+        "process": process,
+        "kind": kind,
+        "name": f"pbft.{name}",
+        **said,
+        **({"peer": peer} if peer else {}),
+    }
 
 
 def about(view: int, sequence: int, digest: str) -> Row:
@@ -32,14 +42,27 @@ def beginning() -> list[Row]:
     """A request in order, in which everybody shows what it records."""
     said = about(0, 9, "z")
     rows = [row(name, "init") for name in REPLICAS]
-    rows += [row(client, "request", "send", "n1", digest=client, client=client) for client in ("c1", "c2")]
+    rows += [
+        row(client, "request", "send", "n1", digest=client, client=client)
+        for client in ("c1", "c2")
+    ]
     rows += [row(name, "request", "receive", "c1", digest="c1", client="c1") for name in REPLICAS]
     rows += [row("n1", "pre_prepare", "receive", "n2", **about(1, 9, "z"))]
-    rows += [row("n1", "prepare", "send", "n2", **about(1, 9, "z")), row("n1", "pre_prepare", "send", "n2", **said)]
+    rows += [
+        row("n1", "prepare", "send", "n2", **about(1, 9, "z")),
+        row("n1", "pre_prepare", "send", "n2", **said),
+    ]
     rows += [row(name, "pre_prepare", "receive", "n1", **said) for name in REPLICAS[1:]]
     for phase, signers in (("prepare", REPLICAS[1:]), ("commit", REPLICAS)):
-        rows += [row(name, phase, "send", "n1" if name != "n1" else "n2", **said) for name in signers]
-        rows += [row(name, phase, "receive", other, **said) for name in REPLICAS for other in signers if other != name]
+        rows += [
+            row(name, phase, "send", "n1" if name != "n1" else "n2", **said) for name in signers
+        ]
+        rows += [
+            row(name, phase, "receive", other, **said)
+            for name in REPLICAS
+            for other in signers
+            if other != name
+        ]
     rows.append(row("c1", "request", "send", "n1", digest="z", client="c1"))
     return rows + [row(name, "execute", **said, client="c1") for name in REPLICAS]
 
@@ -48,7 +71,12 @@ def anything(seed: int) -> list[Row]:
     """n1 leads view 0, and n2 view 1; nobody keeps to any rule."""
     draw = Random(seed)
     rows = beginning()
-    liar: Row = {"process": "nemesis", "kind": "fault", "name": "fault.byzantine", "fault.process": "n4"}
+    liar: Row = {
+        "process": "nemesis",
+        "kind": "fault",
+        "name": "fault.byzantine",
+        "fault.process": "n4",
+    }
     rows += [liar] * draw.randrange(2)
     for _ in range(draw.randrange(60)):
         name, other = draw.sample(REPLICAS, 2)
@@ -66,15 +94,28 @@ def anything(seed: int) -> list[Row]:
             )
         elif dice < 0.65:
             kind = draw.choice(("send", "receive", "receive"))
-            rows.append(row(name, draw.choice(("prepare", "prepare", "commit")), kind, other, **said))
+            rows.append(
+                row(name, draw.choice(("prepare", "prepare", "commit")), kind, other, **said)
+            )
         elif dice < 0.75:
             rows.append(row(name, "execute", **said, client=draw.choice(("c1", "c2"))))
         elif dice < 0.8:
             client = draw.choice(("c1", "c2"))
             rows.append(row(client, "request", "send", other, digest=digest, client=client))
         elif dice < 0.9:
-            rows.append(row(name, "checkpoint", draw.choice(("send", "receive")), other, sequence=9, state=digest))
-            rows.append(row(name, "stable_checkpoint", sequence=9, state=digest, signers=signers(draw)))
+            rows.append(
+                row(
+                    name,
+                    "checkpoint",
+                    draw.choice(("send", "receive")),
+                    other,
+                    sequence=9,
+                    state=digest,
+                )
+            )
+            rows.append(
+                row(name, "stable_checkpoint", sequence=9, state=digest, signers=signers(draw))
+            )
         else:
             rows.append(new_view(draw, name, "n2" if name != "n2" else None))
     return rows
@@ -86,7 +127,10 @@ def signers(draw: Random) -> list[str]:
 
 def new_view(draw: Random, name: str, sender: str | None) -> Row:
     """View 1 with whatever in it."""
-    prepared = [(draw.randrange(1, 5), draw.randrange(2), draw.choice("ab")) for _ in range(draw.randrange(4))]
+    prepared = [
+        (draw.randrange(1, 5), draw.randrange(2), draw.choice("ab"))
+        for _ in range(draw.randrange(4))
+    ]
     new = {n: draw.choice("ab?") for n in range(2, 5) if draw.random() < 0.7}
     return row(
         name,
@@ -117,7 +161,9 @@ def check(trace: Trace, name: str) -> CheckResult:
 
 
 @cache
-def simulated(seed: int, nodes: int = 4, operations: int = 10, mutant: str | None = None, **settings: str) -> Trace:
+def simulated(
+    seed: int, nodes: int = 4, operations: int = 10, mutant: str | None = None, **settings: str
+) -> Trace:
     """A run of the reference protocol."""
     simulation = Simulation(nodes, seed, mutant=mutant, operations=operations, settings=settings)
     return protocols()["pbft"].simulate(simulation, None)

@@ -36,7 +36,8 @@ def test_fields_beginnings_and_ends_left_out(seed: int, drawn: int, indexed: boo
         process = draw.choice(REPLICAS)
         part = blank(without(trace, left_out, indexed), process, field)
         assert not violated(part, "pbft"), (field, process, left_out)
-    trace = replace(trace, run=replace(trace.run, coverage={}))  # what is cut off is not declared to be whole
+    # what is cut off is not declared to be whole
+    trace = replace(trace, run=replace(trace.run, coverage={}))
     for _ in range(3):
         trace = shorter(trace, draw, indexed)
         assert not len(trace) or not violated(trace, "pbft")

@@ -1,4 +1,6 @@
-"""The rules of PBFT against their brute-force definitions, on messages that keep to none of them."""
+"""The rules of PBFT against their brute-force definitions, on messages that keep to none of
+them.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,9 @@ from tests.strategies import examples
 @given(st.integers(0, 2**32))
 def test_definitions_where_replicas_go_wrong(seed: int) -> None:
     rows = anything(seed)
-    recorded = trace(rows, coverage={client: {"start": True, "end": True} for client in ("c1", "c2")})
+    recorded = trace(
+        rows, coverage={client: {"start": True, "end": True} for client in ("c1", "c2")}
+    )
     for name, definition in oracle.RULES.items():
         broken = definition(rows)
         assert check(recorded, name).violations_total == len(broken), (name, broken)

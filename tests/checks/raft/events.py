@@ -15,7 +15,9 @@ KINDS = {"restart": "restart", "crash": "crash"}
 
 
 class Events:
-    """Rows one by one: ``events("n1", "become_leader", term=2)``; fields of the domain go without their prefix."""
+    """Rows one by one: ``events("n1", "become_leader", term=2)``; fields of the domain go without
+    their prefix.
+    """
 
     def __init__(self, *processes: str, run: Run | None = None) -> None:
         self.builder = TraceBuilder(processes, run)
@@ -24,7 +26,11 @@ class Events:
             self(process, "init", term=0, role="follower", vote="", commit=0, log=[])
 
     def __call__(self, process: str, name: str, kind: str | None = None, **fields: Any) -> int:
-        row: dict[str, Any] = {"process": process, "kind": kind or KINDS.get(name, "internal"), "name": f"raft.{name}"}
+        row: dict[str, Any] = {
+            "process": process,
+            "kind": kind or KINDS.get(name, "internal"),
+            "name": f"raft.{name}",
+        }
         if "log" in fields:
             start = fields.pop("start", 1)
             entries = fields.pop("log")
@@ -37,8 +43,18 @@ class Events:
             row[key if key in ("message", "peer", "index", "message_") else f"raft.{key}"] = value
         return self.builder.add(row)
 
-    def message(self, sender: str, receiver: str, name: str, told: dict[str, Any] | None = None, **fields: Any) -> int:
-        """A message sent and received at once; `fields` are the receiver's state after it. Returns the receive."""
+    def message(
+        self,
+        sender: str,
+        receiver: str,
+        name: str,
+        told: dict[str, Any] | None = None,
+        **fields: Any,
+    ) -> int:
+        """A message sent and received at once; `fields` are the receiver's state after it.
+
+        Returns the receive.
+        """
         self.messages += 1
         told = told or {}
         self(sender, name, "send", message=self.messages, peer=receiver, **told)
@@ -48,8 +64,21 @@ class Events:
         """An election won with some votes."""
         self(leader, "become_candidate", term=term, role="candidate", vote=leader)
         for voter in voters:
-            self.message(leader, voter, "request_vote", {"message_term": term}, term=term, role="follower", vote=leader)
-            self.message(voter, leader, "request_vote_response", {"message_term": term, "message_reject": False})
+            self.message(
+                leader,
+                voter,
+                "request_vote",
+                {"message_term": term},
+                term=term,
+                role="follower",
+                vote=leader,
+            )
+            self.message(
+                voter,
+                leader,
+                "request_vote_response",
+                {"message_term": term, "message_reject": False},
+            )
         self(leader, "become_leader", role="leader")
 
     def trace(self) -> Trace:

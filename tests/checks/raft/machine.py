@@ -1,6 +1,8 @@
-"""A few processes that run something like Raft, driven by drawn numbers; drawn mistakes break its rules.
+"""A few processes that run something like Raft, driven by drawn numbers; drawn mistakes break its
+rules.
 
-Every event is recorded with the state after it, log change included, as `tracekit.vocabulary.raft` says.
+Every event is recorded with the state after it, log change included, as `tracekit.vocabulary.raft`
+says.
 """
 
 from __future__ import annotations
@@ -60,19 +62,31 @@ class Machine:
 
     def record(self, p: Process, name: str, kind: str = "internal", **fields: Any) -> None:
         """One row; sparse rows leave out what did not change."""
-        state = {"raft.term": p.term, "raft.role": p.role, "raft.vote": p.vote, "raft.commit": p.commit}
+        state = {
+            "raft.term": p.term,
+            "raft.role": p.role,
+            "raft.vote": p.vote,
+            "raft.commit": p.commit,
+        }
         state |= {"raft.voters": list(p.members[0]), "raft.voters_outgoing": list(p.members[1])}
         if self.sparse and kind != "restart":
             state = {k: v for k, v in state.items() if p.told.get(k) != v}
             if "raft.term" in state:
                 state["raft.vote"] = p.vote
             if "raft.voters" in state or "raft.voters_outgoing" in state:
-                state |= {"raft.voters": list(p.members[0]), "raft.voters_outgoing": list(p.members[1])}
+                state |= {
+                    "raft.voters": list(p.members[0]),
+                    "raft.voters_outgoing": list(p.members[1]),
+                }
         p.told.update(state)
         self.builder.add({"process": p.name, "kind": kind, "name": name, **state, **fields})
 
-    def change(self, p: Process, start: int, entries: list[Entry], late: bool = False) -> dict[str, Any]:
-        """Splices the log; the fields that record it. late: the process goes on with the configuration that it had."""
+    def change(
+        self, p: Process, start: int, entries: list[Entry], late: bool = False
+    ) -> dict[str, Any]:
+        """Splices the log; the fields that record it. late: the process goes on with the
+        configuration that it had.
+        """
         p.log[start - 1 :] = entries
         if not late:
             self.use_latest(p)
@@ -83,7 +97,9 @@ class Machine:
         }
         if any(d in self.configurations for _, d in entries):
             texts = [self.configurations.get(d, ((), ())) for _, d in entries]
-            fields["raft.entry_configurations"] = [" / ".join(" ".join(g) for g in t if g) for t in texts]
+            fields["raft.entry_configurations"] = [
+                " / ".join(" ".join(g) for g in t if g) for t in texts
+            ]
         return fields
 
     def use_latest(self, p: Process) -> None:
@@ -96,26 +112,39 @@ class Machine:
 
     def send(self, p: Process, to: str, name: str, **content: Any) -> None:
         self.messages += 1
-        message = {"id": self.messages, "from": p.name, "to": to, "name": name, "term": p.term, **content}
+        message = {
+            "id": self.messages,
+            "from": p.name,
+            "to": to,
+            "name": name,
+            "term": p.term,
+            **content,
+        }
         self.flying.append(message)
         self.record(p, name, "send", message=self.messages, peer=to, **_fields(message))
 
     def step(self, what: int, who: int, which: int, mistake: bool) -> None:
-        """What happens: mostly messages arrive, old ones now and then; leaders do most of the rest."""
+        """What happens: mostly messages arrive, old ones now and then; leaders do most of the
+        rest.
+        """
         p = self.processes[who % len(self.processes)]
         leaders = [q for q in self.processes if q.up and q.role == "leader"]
         leader = leaders[who % len(leaders)] if leaders else p
         if not p.up:
             self.restart(p, which, mistake)
         elif self.flying and (what < 6 or not leaders):
-            self.deliver(self.flying.pop(-1 if which > 9 else min(which // 4, len(self.flying) - 1)), mistake)
+            self.deliver(
+                self.flying.pop(-1 if which > 9 else min(which // 4, len(self.flying) - 1)), mistake
+            )
         elif not leaders or (what == 6 and which < 4):
             self.campaign(p)
         elif what < 9:
             self.commands += 1
             start = len(leader.log) + 1 - (mistake and which < 2 and bool(leader.log))
             digest = "x" if mistake and which < 4 else f"c{self.commands}"
-            self.record(leader, "raft.propose", **self.change(leader, start, [(leader.term, digest)]))
+            self.record(
+                leader, "raft.propose", **self.change(leader, start, [(leader.term, digest)])
+            )
         elif what < 12:
             self.replicate(leader, self.processes[which % len(self.processes)])
         elif what == 12:
@@ -140,11 +169,17 @@ class Machine:
         if 0 < index <= len(p.log):
             digest = "s?" if mistake and which >= 6 else f"s{index}"
             what: dict[str, Any] = {"index": index, "term": p.log[index - 1][0], "digest": digest}
-            self.record(p, "raft.take_snapshot", **{f"raft.snapshot_{key}": value for key, value in what.items()})
+            self.record(
+                p,
+                "raft.take_snapshot",
+                **{f"raft.snapshot_{key}": value for key, value in what.items()},
+            )
 
     def send_snapshot(self, p: Process, q: Process) -> None:
         if q is not p and 0 < p.applied <= len(p.log):
-            self.send(p, q.name, "raft.install_snapshot", index=p.applied, entries=p.log[: p.applied])
+            self.send(
+                p, q.name, "raft.install_snapshot", index=p.applied, entries=p.log[: p.applied]
+            )
 
     def on_install_snapshot(self, p: Process, m: dict[str, Any], mistake: bool) -> Any:
         index = m["index"]
@@ -161,7 +196,11 @@ class Machine:
         p.commit = index
         p.applied = index
         term = entries[-1][0]
-        snapshot = {"raft.snapshot_index": index, "raft.snapshot_term": term, "raft.snapshot_digest": f"s{index}"}
+        snapshot = {
+            "raft.snapshot_index": index,
+            "raft.snapshot_term": term,
+            "raft.snapshot_digest": f"s{index}",
+        }
         return snapshot | change, None
 
     def propose_members(self, p: Process, which: int, mistake: bool) -> None:
@@ -203,7 +242,13 @@ class Machine:
         before = p.log[previous - 1][0] if previous else 0
         if q is not p:
             self.send(
-                p, q.name, "raft.append_entries", index=previous, before=before, entries=list(entries), commit=p.commit
+                p,
+                q.name,
+                "raft.append_entries",
+                index=previous,
+                before=before,
+                entries=list(entries),
+                commit=p.commit,
             )
 
     def restart(self, p: Process, which: int, mistake: bool) -> None:
@@ -224,7 +269,8 @@ class Machine:
         allowed = [
             i
             for i in range(p.commit + 1, len(p.log) + 1)
-            if p.log[i - 1][0] == p.term and self.agree(p, {p.name} | {n for n, s in p.stored.items() if s >= i})
+            if p.log[i - 1][0] == p.term
+            and self.agree(p, {p.name} | {n for n, s in p.stored.items() if s >= i})
         ]
         goal = which % (len(p.log) + 1) if mistake else max(allowed, default=p.commit)
         if goal != p.commit:
@@ -252,7 +298,9 @@ class Machine:
             p.vote = ""
         answer = getattr(self, "on_" + m["name"].removeprefix("raft."))
         change, reply = answer(p, m, mistake)
-        self.record(p, m["name"], "receive", message=m["id"], peer=m["from"], **_fields(m), **change)
+        self.record(
+            p, m["name"], "receive", message=m["id"], peer=m["from"], **_fields(m), **change
+        )
         if reply:
             self.send(p, m["from"], m["name"] + "_response", **reply)
 
@@ -280,7 +328,11 @@ class Machine:
         p.role = "follower"
         change = {}
         end = m["index"] + len(m["entries"])
-        conflict = [i for i, e in enumerate(m["entries"], m["index"]) if i >= len(p.log) or p.log[i][0] != e[0]]
+        conflict = [
+            i
+            for i, e in enumerate(m["entries"], m["index"])
+            if i >= len(p.log) or p.log[i][0] != e[0]
+        ]
         if conflict or mistake:
             start = m["index"] if mistake else conflict[0]
             stored = [(t, "y" if mistake and m["id"] % 3 == 0 else d) for t, d in m["entries"]]
@@ -316,6 +368,9 @@ def play(steps: list[Step], processes: int, mistakes: bool, sparse: bool) -> Tra
 
 
 STEPS = st.lists(
-    st.tuples(st.integers(0, 19), st.integers(0, 3), st.integers(0, 11), st.integers(0, MISTAKES - 1)), max_size=90
+    st.tuples(
+        st.integers(0, 19), st.integers(0, 3), st.integers(0, 11), st.integers(0, MISTAKES - 1)
+    ),
+    max_size=90,
 )
 PROCESSES = st.integers(2, 4)

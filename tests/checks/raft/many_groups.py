@@ -1,6 +1,7 @@
 """Seeded runs of many Raft groups that reuse each other's names, terms, indexes and message ids.
 
-The groups of a run are recorded in the same way, so that they share batches, except that a few are damaged.
+The groups of a run are recorded in the same way, so that they share batches, except that a few are
+damaged.
 """
 
 from __future__ import annotations
@@ -27,7 +28,11 @@ FIELDS = (
 
 def rows_of(trace: Trace) -> list[Row]:
     return [
-        {"process": trace.processes[trace.process[row]], "kind": Kind(trace.kind[row]).label, **trace.fields(row)}
+        {
+            "process": trace.processes[trace.process[row]],
+            "kind": Kind(trace.kind[row]).label,
+            **trace.fields(row),
+        }
         for row in range(len(trace))
     ]
 
@@ -35,7 +40,12 @@ def rows_of(trace: Trace) -> list[Row]:
 def played(random: Random, steps: int, sparse: bool) -> list[Row]:
     """The rows of one group, which may make mistakes."""
     drawn = [
-        (random.randrange(20), random.randrange(4), random.randrange(12), random.randrange(MISTAKES))
+        (
+            random.randrange(20),
+            random.randrange(4),
+            random.randrange(12),
+            random.randrange(MISTAKES),
+        )
         for _ in range(steps)
     ]
     rows = rows_of(play(drawn, random.randint(2, 4), random.random() < 0.3, sparse))
@@ -47,7 +57,15 @@ def draw_damage(random: Random) -> Callable[[list[Row]], list[Row]]:
     field = random.choice(FIELDS)
     share = random.choice([0.03, 0.3, 1])
     server = f"n{random.randrange(3)}"
-    name = random.choice(["request_vote", "request_vote_response", "append_entries", "append_entries_response", "init"])
+    name = random.choice(
+        [
+            "request_vote",
+            "request_vote_response",
+            "append_entries",
+            "append_entries_response",
+            "init",
+        ]
+    )
     kinds = random.choice([("send",), ("receive",), ("send", "receive", "internal")])
     leader = random.choice(["n0", "n1", "none", "10.0.0.1"])
 
@@ -55,10 +73,19 @@ def draw_damage(random: Random) -> Callable[[list[Row]], list[Row]]:
         return lambda rows: [change(row) if random.random() < share else row for row in rows]
 
     def merely_counted(row: Row) -> Row:
-        return row | {"raft.apply_digest": str(row["raft.apply_index"])} if "raft.apply_index" in row else row
+        return (
+            row | {"raft.apply_digest": str(row["raft.apply_index"])}
+            if "raft.apply_index" in row
+            else row
+        )
 
     def killed(rows: list[Row]) -> list[Row]:
-        kill = {"process": "nemesis", "kind": "fault", "name": "fault.kill", "fault.process": server}
+        kill = {
+            "process": "nemesis",
+            "kind": "fault",
+            "name": "fault.kill",
+            "fault.process": server,
+        }
         return rows + [kill | {"time_ns": random.randrange(10 * len(rows))} for _ in range(2)]
 
     return random.choice([
@@ -89,7 +116,8 @@ def on_other_servers(rows: list[Row], shift: int) -> list[Row]:
             return value
         words = value.split(" ")
         return " ".join(
-            f"n{int(word[1:]) + shift}" if word[:1] == "n" and word[1:].isdigit() else word for word in words
+            f"n{int(word[1:]) + shift}" if word[:1] == "n" and word[1:].isdigit() else word
+            for word in words
         )
 
     return [{key: move(value) for key, value in row.items()} for row in rows]
@@ -118,6 +146,10 @@ def many_groups(seed: int) -> Trace:
         for damage in [*shared, *(draw_damage(random) for _ in range(random.choice([0, 0, 1])))]:
             rows = damage(rows) or rows
         groups.append(on_other_servers(rows, random.choice([0, 0, 1, 5])))
-    declared = random.choice([{}, {}, {"start": True, "end": True, "all": True}, {"start": False}, {"end": False}])
+    declared = random.choice(
+        [{}, {}, {"start": True, "end": True, "all": True}, {"start": False}, {"end": False}]
+    )
     coverage = {f"n{number}": declared for number in range(random.choice([1, 9])) if declared}
-    return replace(interleave(random, groups, Run(coverage=coverage)), complete=random.random() < 0.6)
+    return replace(
+        interleave(random, groups, Run(coverage=coverage)), complete=random.random() < 0.6
+    )

@@ -1,7 +1,7 @@
 """Recordings of real Raft libraries in the vocabulary: which of their fields mean what.
 
-The etcd recordings write a log change only when it reaches the disk, after rows that already show the commit index in
-memory; the checks notice that (`RaftLogs.lag`).
+The etcd recordings write a log change only when it reaches the disk, after rows that already show
+the commit index in memory; the checks notice that (`RaftLogs.lag`).
 """
 
 from __future__ import annotations
@@ -55,7 +55,11 @@ def etcd(path: Path) -> Trace:
             row |= {"raft.log_from": entries[0]["i"], "raft.entry_terms": [x["t"] for x in entries]}
             row["raft.entry_digests"] = [x["h"] for x in entries]
         if e["name"] == "apply":
-            row |= {"raft.apply_index": e["i"], "raft.apply_term": e["t"], "raft.apply_digest": e["h"]}
+            row |= {
+                "raft.apply_index": e["i"],
+                "raft.apply_term": e["t"],
+                "raft.apply_digest": e["h"],
+            }
         builder.add(row)
     return builder.build(path=str(path))
 

@@ -26,7 +26,11 @@ SAMPLES = Path(__file__).parents[3] / "sample_traces"
 def results(trace: Trace) -> dict[str, CheckResult]:
     execution = Execution(trace)
     chosen = {name: checks()[name] for name in (*RAFT, "timing.failover", "timing.leaders")}
-    return {name: check.run(execution, Options()) for name, check in chosen.items() if check.applies(execution)}
+    return {
+        name: check.run(execution, Options())
+        for name, check in chosen.items()
+        if check.applies(execution)
+    }
 
 
 def assert_same_as_alone(trace: Trace, monkeypatch: pytest.MonkeyPatch) -> dict[str, CheckResult]:
@@ -52,33 +56,51 @@ def healthy_group() -> list[Row]:
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(20))
-def test_damaged_groups_get_the_results_that_they_get_alone(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_damaged_groups_get_the_results_that_they_get_alone(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     assert_same_as_alone(many_groups(seed), monkeypatch)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", ["figure8", "forget-vote", "joint-one-majority", "old-snapshot", "vote-twice"])
-def test_a_mutant_is_caught_in_each_of_its_groups(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    "mutant", ["figure8", "forget-vote", "joint-one-majority", "old-snapshot", "vote-twice"]
+)
+def test_a_mutant_is_caught_in_each_of_its_groups(
+    mutant: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     trace = read_trace(SAMPLES / f"raft-{mutant}.parquet")
-    rows = [{key: value for key, value in row.items() if key not in ("vclock", "value")} for row in rows_of(trace)]
+    rows = [
+        {key: value for key, value in row.items() if key not in ("vclock", "value")}
+        for row in rows_of(trace)
+    ]
     groups = [rows[: len(rows) // 8], rows, on_other_servers(rows, 2)]
     together = assert_same_as_alone(interleave(Random(1), groups), monkeypatch)
-    accused = {violation.facts["group"] for result in together.values() for violation in result.violations}
+    accused = {
+        violation.facts["group"] for result in together.values() for violation in result.violations
+    }
     assert {"1", "2"} <= accused
 
 
 @pytest.mark.parametrize(("flaw", "most_views"), [("", 2), ("violation", 4), ("gap", 16)])
-def test_the_views_do_not_grow_with_the_groups(flaw: str, most_views: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_views_do_not_grow_with_the_groups(
+    flaw: str, most_views: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     rows = healthy_group()
     flawed = {
         "": rows,
-        "violation": [*rows, {"process": "n3", "kind": "internal", "name": "raft.become_leader", "raft.term": 2}],
+        "violation": [
+            *rows,
+            {"process": "n3", "kind": "internal", "name": "raft.become_leader", "raft.term": 2},
+        ],
         "gap": [*rows[:-8], *rows[-7:]],
     }
     trace = interleave(Random(1), [*[rows] * 25, flawed[flaw], *[rows] * 25])
     views = []
     build = Raft.__init__
-    monkeypatch.setattr(Raft, "__init__", lambda view, execution: views.append(build(view, execution)))
+    monkeypatch.setattr(
+        Raft, "__init__", lambda view, execution: views.append(build(view, execution))
+    )
     safety = results(trace)["raft.election-safety"]
     assert len(views) <= most_views + bool(flaw)
     assert safety.examined == {"elections": 102 + (flaw == "violation")}
@@ -86,19 +108,31 @@ def test_the_views_do_not_grow_with_the_groups(flaw: str, most_views: int, monke
 
 def test_a_vote_in_one_group_elects_nobody_in_another() -> None:
     rows = healthy_group()
-    without_votes = [row for row in rows if "request_vote" not in row["name"] or row["raft.message_term"] == 1]
-    (violation,) = results(interleave(Random(1), [rows, without_votes, rows]))["raft.leader-quorum"].violations
-    assert violation.summary.startswith("In group 1: n2 became leader of term 2 with votes only from n2")
+    without_votes = [
+        row for row in rows if "request_vote" not in row["name"] or row["raft.message_term"] == 1
+    ]
+    (violation,) = results(interleave(Random(1), [rows, without_votes, rows]))[
+        "raft.leader-quorum"
+    ].violations
+    assert violation.summary.startswith(
+        "In group 1: n2 became leader of term 2 with votes only from n2"
+    )
 
 
 def test_joint_consensus_in_one_group_leaves_the_voters_of_another_known() -> None:
     def configured(configuration: str, **more: list[str]) -> list[Row]:
         stated = {"raft.voters": ["n1", "n2", "n3"], **more}
         listed = {"raft.entry_configurations": [configuration]}
-        return [row | stated | (listed if row.get("raft.entry_terms") else {}) for row in healthy_group()]
+        return [
+            row | stated | (listed if row.get("raft.entry_terms") else {})
+            for row in healthy_group()
+        ]
 
     joint = configured("n1 n2 n3 / n1 n2 n3", **{"raft.voters_outgoing": ["n1", "n2", "n3"]})
-    assert results(interleave(Random(1), [joint, configured("")]))["raft.leader-quorum"].verdict is Verdict.HOLDS
+    assert (
+        results(interleave(Random(1), [joint, configured("")]))["raft.leader-quorum"].verdict
+        is Verdict.HOLDS
+    )
 
 
 def test_a_reign_names_rows_of_the_whole_run() -> None:

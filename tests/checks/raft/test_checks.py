@@ -1,4 +1,6 @@
-"""Each Raft check on events written by hand: what it must catch, what it must not, and what it must leave unknown."""
+"""Each Raft check on events written by hand: what it must catch, what it must not, and what it must
+leave unknown.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +60,9 @@ OWN_EVENTS = {
 @pytest.mark.parametrize("name", NAMES)
 def test_events_without_any_field_are_unknown(name: str) -> None:
     builder = TraceBuilder()
-    builder.add({"process": "a", "kind": "internal", "name": f"raft.{OWN_EVENTS.get(name, 'state')}"})
+    builder.add(
+        {"process": "a", "kind": "internal", "name": f"raft.{OWN_EVENTS.get(name, 'state')}"}
+    )
     execution = Execution(builder.build())
     result = checks()[name].run(execution, Options())
     assert result.verdict is Verdict.UNKNOWN
@@ -114,7 +118,9 @@ def test_figure_8() -> None:
     assert events.check("commit-quorum").verdict is Verdict.HOLDS
 
     events.elect("n5", 5, "n2", "n3", "n4")
-    assert "n5 led term 5 without entry 1" in events.check("commit-current-term").violations[0].damage
+    assert (
+        "n5 led term 5 without entry 1" in events.check("commit-current-term").violations[0].damage
+    )
     assert anomalies(events.check("leader-completeness")) == ["committed-entry-missing"]
 
 
@@ -145,7 +151,9 @@ def test_commit_without_quorum() -> None:
     events("n1", "append_entries", "send", message=900, peer="n3")
     assert events.check("commit-quorum").verdict is Verdict.VIOLATED, "n3 answered nothing"
     events("n3", "append_entries_response", "send", message=901, peer="n1")
-    assert events.check("commit-quorum").verdict is Verdict.UNKNOWN, "n3 answers what it does not record"
+    assert events.check("commit-quorum").verdict is Verdict.UNKNOWN, (
+        "n3 answers what it does not record"
+    )
     events.message("n1", "n3", "append_entries")
     result = events.check("commit-quorum")
     assert anomalies(result) == ["committed-without-quorum"]
@@ -201,7 +209,15 @@ def test_a_recorders_total_order_stands_in_for_messages(late: bool, verdict: Ver
     rows = [
         ("n1", {"raft.term": 1, "raft.role": "candidate", "raft.vote": "n1", "raft.commit": 0}),
         ("n2", {"raft.term": 1, "raft.role": "follower", "raft.vote": "n1"}),
-        ("n1", {"raft.role": "leader", "raft.log_from": 1, "raft.entry_terms": [1], "raft.entry_digests": ["a"]}),
+        (
+            "n1",
+            {
+                "raft.role": "leader",
+                "raft.log_from": 1,
+                "raft.entry_terms": [1],
+                "raft.entry_digests": ["a"],
+            },
+        ),
         ("n2", {"raft.log_from": 1, "raft.entry_terms": [1], "raft.entry_digests": ["a"]}),
         ("n1", {"raft.commit": 1}),
     ]
@@ -209,7 +225,9 @@ def test_a_recorders_total_order_stands_in_for_messages(late: bool, verdict: Ver
         rows[3], rows[4] = rows[4], rows[3]
     for index, (process, fields) in enumerate(rows):
         name = "raft.init" if index < 2 else "raft.state"
-        builder.add({"process": process, "kind": "internal", "name": name, "index": index, **fields})
+        builder.add(
+            {"process": process, "kind": "internal", "name": name, "index": index, **fields}
+        )
     execution = Execution(builder.build())
     assert checks()["raft.commit-quorum"].run(execution, Options()).verdict is verdict
     assert checks()["raft.leader-quorum"].run(execution, Options()).verdict is Verdict.HOLDS
@@ -235,7 +253,9 @@ def test_leader_without_quorum() -> None:
 def test_a_vote_for_another_does_not_count_for_oneself() -> None:
     events = Events("n1", "n2", "n3")
     events("n1", "state", term=1, vote="n2", role="candidate")
-    events.message("n3", "n1", "request_vote_response", {"message_term": 1, "message_reject": False})
+    events.message(
+        "n3", "n1", "request_vote_response", {"message_term": 1, "message_reject": False}
+    )
     events("n1", "become_leader", role="leader")
     assert events.check("leader-quorum").verdict is Verdict.VIOLATED
 
@@ -254,7 +274,9 @@ def test_vote_forgotten_at_restart() -> None:
 def test_two_votes_sent() -> None:
     events = Events("n1", "n2", "n3")
     for candidate in ("n1", "n2"):
-        events.message("n3", candidate, "request_vote_response", {"message_term": 2, "message_reject": False})
+        events.message(
+            "n3", candidate, "request_vote_response", {"message_term": 2, "message_reject": False}
+        )
     assert events.check("one-vote-per-term").verdict is Verdict.VIOLATED
 
 
@@ -273,7 +295,10 @@ def test_vote_for_a_stale_candidate() -> None:
     events("n3", "become_candidate", term=3, role="candidate", vote="n3", start=1, log=[A] * 5)
     events.message("n3", "n2", "request_vote", asked, term=3, vote="n3")
     result = events.check("vote-up-to-date")
-    assert "Its log ends with entry 2 of term 2, and n3's ends with entry 5 of term 1" in result.violations[0].summary
+    assert (
+        "Its log ends with entry 2 of term 2, and n3's ends with entry 5 of term 1"
+        in result.violations[0].summary
+    )
 
 
 def test_the_candidates_log_stands_in_for_its_request() -> None:
@@ -282,7 +307,9 @@ def test_the_candidates_log_stands_in_for_its_request() -> None:
     events("n1", "become_candidate", term=3, role="candidate", vote="n1", start=1, log=[A])
     events.message("n1", "n2", "request_vote", term=3, vote="n1")
     found = events.check("vote-up-to-date").violations[0]
-    assert "Its log ends with entry 2 of term 1, and n1's ends with entry 1 of term 1" in found.summary
+    assert (
+        "Its log ends with entry 2 of term 1, and n1's ends with entry 1 of term 1" in found.summary
+    )
 
 
 def test_vote_without_logs_is_unknown() -> None:
@@ -298,7 +325,10 @@ def test_a_term_goes_back() -> None:
     events = Events("n1")
     events("n1", "state", term=5)
     events("n1", "restart", term=4)
-    assert "went back from term 5 to term 4 at its restart" in events.check("term-monotonic").violations[0].summary
+    assert (
+        "went back from term 5 to term 4 at its restart"
+        in events.check("term-monotonic").violations[0].summary
+    )
 
 
 def test_the_commit_index_may_begin_anew_only_at_a_restart() -> None:
@@ -328,9 +358,14 @@ def test_giving_up_the_lead_and_the_log_in_one_event() -> None:
 
 @pytest.mark.parametrize(
     ("first", "second", "anomaly"),
-    [([A], [B], "same-entry-different-command"), ([A, (3, "x")], [C, (3, "x")], "same-entry-different-prefix")],
+    [
+        ([A], [B], "same-entry-different-command"),
+        ([A, (3, "x")], [C, (3, "x")], "same-entry-different-prefix"),
+    ],
 )
-def test_logs_that_do_not_match(first: list[tuple[int, str]], second: list[tuple[int, str]], anomaly: str) -> None:
+def test_logs_that_do_not_match(
+    first: list[tuple[int, str]], second: list[tuple[int, str]], anomaly: str
+) -> None:
     events = Events("n1", "n2")
     events("n1", "state", start=1, log=first)
     events("n2", "state", start=1, log=second)
@@ -375,7 +410,8 @@ def test_committed_entries_are_cut_off() -> None:
     events("n2", "append_entries", start=2, log=[B])
     result = events.check("commit-stability")
     assert result.violations[0].summary == (
-        "n2 removed entry 3 of term 1, which it knew to be committed (commit index 3). Committed entries never change."
+        "n2 removed entry 3 of term 1, which it knew to be committed (commit index 3). "
+        "Committed entries never change."
     )
 
 
@@ -387,7 +423,9 @@ def test_restart_loses_committed_entries() -> None:
 
 
 def test_a_log_recorded_only_when_it_reaches_the_disk() -> None:
-    """n2 takes an entry over and learns that it is committed; its row shows the commit index, a later one the log."""
+    """n2 takes an entry over and learns that it is committed; its row shows the commit index, a
+    later one the log.
+    """
     events = Events("n1", "n2", "n3")
     events.elect("n1", 2, "n3")
     events("n2", "state", start=1, log=[A], term=1)

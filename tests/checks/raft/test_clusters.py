@@ -1,4 +1,7 @@
-"""The signs of several clusters. Each has a bug within one cluster, and near misses that must not pass."""
+"""The signs of several clusters.
+
+Each has a bug within one cluster, and near misses that must not pass.
+"""
 
 from __future__ import annotations
 
@@ -17,18 +20,32 @@ from tracekit.trace.trace import Trace
 HOLDS = Verdict.HOLDS
 VIOLATED = Verdict.VIOLATED
 UNKNOWN = Verdict.UNKNOWN
-NAMES = {"wipe": "raft.bootstrap", "lead": "raft.become_leader", "is": "raft.state", "learn": "raft.learn_leader"}
+NAMES = {
+    "wipe": "raft.bootstrap",
+    "lead": "raft.become_leader",
+    "is": "raft.state",
+    "learn": "raft.learn_leader",
+}
 
 
 def run(text: str) -> Trace:
-    """Events such as ``7 a lead 2 members=a,b``: the second, the server, what it does, its term, and more fields."""
+    """Events such as ``7 a lead 2 members=a,b``: the second, the server, what it does, its term,
+    and more fields.
+    """
     builder = TraceBuilder()
     for event in text.split(";"):
         second, server, what, term, *more = event.split()
-        row = {"process": server, "kind": "internal", "name": NAMES[what], "time_ns": int(second) * 10**9}
+        row = {
+            "process": server,
+            "kind": "internal",
+            "name": NAMES[what],
+            "time_ns": int(second) * 10**9,
+        }
         row |= {"raft.term": int(term)} | ({} if what == "learn" else {"raft.role": "follower"})
         row |= {"raft.role": "leader"} if what == "lead" else {}
-        builder.add(row | {f"raft.{field}": value for field, value in (pair.split("=") for pair in more)})
+        builder.add(
+            row | {f"raft.{field}": value for field, value in (pair.split("=") for pair in more)}
+        )
     return builder.build()
 
 
@@ -92,7 +109,10 @@ def test_two_leaders_of_a_term_need_a_sign_of_two_clusters(name: str) -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_parts_agree_with_the_whole_run(name: str) -> None:
     text, expected = CASES[name]
-    assert result_of(in_parts(run(text), 2, horizon=2, check=(SAFETY,))).verdict in (expected, UNKNOWN)
+    assert result_of(in_parts(run(text), 2, horizon=2, check=(SAFETY,))).verdict in (
+        expected,
+        UNKNOWN,
+    )
 
 
 @pytest.mark.slow
@@ -101,23 +121,37 @@ def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, mon
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
     text, expected = CASES[name]
     write(run(text), tmp_path / "run.jsonl")
-    result, _ = follow(at_random_paces([tmp_path / "run.jsonl"], random.Random(1), 6), horizon=2, check=(SAFETY,))
+    result, _ = follow(
+        at_random_paces([tmp_path / "run.jsonl"], random.Random(1), 6), horizon=2, check=(SAFETY,)
+    )
     assert result[SAFETY].verdict in (expected, UNKNOWN)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("second_start", "expected"), [(0, UNKNOWN), (1, VIOLATED)])
-def test_parts_notice_a_fresh_start_in_the_middle_of_a_long_run(second_start: int, expected: Verdict) -> None:
+def test_parts_notice_a_fresh_start_in_the_middle_of_a_long_run(
+    second_start: int, expected: Verdict
+) -> None:
     builder = TraceBuilder()
     name = "raft.state-machine-safety"
     for life, start in enumerate((0, second_start)):
-        events = [{"name": "raft.state", "raft.term": term, "raft.role": "follower"} for term in (start, 1)]
+        events = [
+            {"name": "raft.state", "raft.term": term, "raft.role": "follower"}
+            for term in (start, 1)
+        ]
         for index in range(1, 4000):
-            entry = {"raft.apply_index": index, "raft.apply_term": 1, "raft.apply_digest": f"{life}-{index}"}
+            entry = {
+                "raft.apply_index": index,
+                "raft.apply_term": 1,
+                "raft.apply_digest": f"{life}-{index}",
+            }
             events.append({"name": "raft.apply", "raft.term": 1} | entry)
         for number, event in enumerate(events):
             for server in "abc":
-                builder.add({"process": server, "kind": "internal", "time_ns": life * 10**9 + number} | event)
+                builder.add(
+                    {"process": server, "kind": "internal", "time_ns": life * 10**9 + number}
+                    | event
+                )
     trace = builder.build()
     assert result_of(whole(trace, check=(name,)), name).verdict is expected
     assert result_of(in_parts(trace, 5000, horizon=500, check=(name,)), name).verdict is expected
@@ -142,7 +176,10 @@ def test_stragglers_of_an_earlier_cluster_are_no_certain_violation() -> None:
 
 
 def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
-    """Three clusters of the same servers, one after another. In the one numbered `buggy`, terms have two leaders."""
+    """Three clusters of the same servers, one after another.
+
+    In the one numbered `buggy`, terms have two leaders.
+    """
     servers = list("abcde"[: draw.choice([3, 5])])
     second = 0
     events = []
@@ -157,7 +194,8 @@ def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
             events.append(f"{second} {leader} lead {term}")
             second += draw.choice([0, 1, 3])
             events.append(
-                f"{second} {last} " + (f"lead {term}" if cluster == buggy else f"learn {term} leader={leader}")
+                f"{second} {last} "
+                + (f"lead {term}" if cluster == buggy else f"learn {term} leader={leader}")
             )
         second += draw.choice([1, 100])
     return run(";".join(events))
@@ -165,9 +203,14 @@ def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("start", "healthy"), [("wipe", HOLDS), ("is", UNKNOWN)])
-def test_random_restarts_neither_raise_an_alarm_nor_hide_a_second_leader(start: str, healthy: Verdict) -> None:
+def test_random_restarts_neither_raise_an_alarm_nor_hide_a_second_leader(
+    start: str, healthy: Verdict
+) -> None:
     for seed in range(30):
-        correct = whole(restarted_clusters(random.Random(seed), start, -1), check=("raft.term-monotonic", SAFETY))
+        correct = whole(
+            restarted_clusters(random.Random(seed), start, -1),
+            check=("raft.term-monotonic", SAFETY),
+        )
         assert correct.verdict is healthy
         buggy = whole(restarted_clusters(random.Random(seed), start, seed % 3), check=(SAFETY,))
         assert result_of(buggy).verdict is VIOLATED

@@ -1,4 +1,6 @@
-"""What a recording shows in another way than usual counts, and what it leaves out is held against nobody."""
+"""What a recording shows in another way than usual counts, and what it leaves out is held against
+nobody.
+"""
 
 from __future__ import annotations
 

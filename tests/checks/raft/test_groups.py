@@ -12,7 +12,11 @@ from tracekit.results import Verdict
 def three_groups() -> Events:
     """Every rule would be broken if these were one group."""
     events = Events()
-    for group, leader, other, term in ((10, "n1", "n2", 6), (20, "n2", "n1", 6), (30, "n1", "n2", 2)):
+    for group, leader, other, term in (
+        (10, "n1", "n2", 6),
+        (20, "n2", "n1", 6),
+        (30, "n1", "n2", 2),
+    ):
         for server in (leader, other):
             events(server, "init", term=0, role="follower", vote="", commit=0, log=[], group=group)
         events(leader, "become_candidate", term=term, vote=leader, group=group)
@@ -28,7 +32,11 @@ def three_groups() -> Events:
 
 
 def test_no_rule_compares_groups() -> None:
-    results = [result for result in analyze(three_groups().trace(), check="raft.*").checks if result.required]
+    results = [
+        result
+        for result in analyze(three_groups().trace(), check="raft.*").checks
+        if result.required
+    ]
     assert len(results) > 10
     assert {result.verdict for result in results} <= {Verdict.HOLDS, Verdict.NOT_APPLICABLE}
 

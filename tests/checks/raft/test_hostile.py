@@ -27,7 +27,9 @@ def event(draw: random.Random) -> dict[str, Any]:
     }
     for name in NUMBERS:
         if draw.random() < 0.4:
-            row[f"raft.{name}"] = draw.choice(EXTREMES) if draw.random() < 0.1 else draw.randrange(5)
+            row[f"raft.{name}"] = (
+                draw.choice(EXTREMES) if draw.random() < 0.1 else draw.randrange(5)
+            )
     maybe = {
         "raft.role": draw.choice(("leader", "follower", "candidate", "learner", "king")),
         "raft.vote": draw.choice(("a", "b", "", "nobody we know")),

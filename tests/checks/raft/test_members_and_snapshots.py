@@ -1,4 +1,6 @@
-"""Configurations and snapshots by hand: the smallest breaches, what excuses them, and what nobody can say."""
+"""Configurations and snapshots by hand: the smallest breaches, what excuses them, and what nobody
+can say.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,9 @@ def led(*processes: str, **run: Any) -> Events:
     return events
 
 
-def configure(events: Events, index: int, text: str, used: bool = True, process: str = "n1", **more: Any) -> None:
+def configure(
+    events: Events, index: int, text: str, used: bool = True, process: str = "n1", **more: Any
+) -> None:
     """A process appends a configuration, and uses it unless told otherwise."""
     voters, _, outgoing = text.partition("/")
     now = {"voters": voters.split(), "voters_outgoing": outgoing.split()} if used else {}
@@ -102,7 +106,9 @@ class TestUse:
             events.message("n2", "n1", "append_entries_response")
             events("n1", "commit", commit=2)
             verdict = events.check("configuration-in-use").verdict
-            assert verdict is (Verdict.HOLDS if used else Verdict.UNKNOWN), "it may be used once it is applied"
+            assert verdict is (Verdict.HOLDS if used else Verdict.UNKNOWN), (
+                "it may be used once it is applied"
+            )
             events("n1", "state", effective="append")
             assert anomalies(events.check("configuration-in-use")) == broken
 
@@ -113,7 +119,9 @@ class TestUse:
         events.elect("n2", 2, "n3")
         assert anomalies(events.check("configuration-in-use")) == ["wrong-configuration-in-use"]
 
-    @pytest.mark.parametrize(("used", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])
+    @pytest.mark.parametrize(
+        ("used", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)]
+    )
     def test_where_configurations_are_used_once_applied(self, used: bool, verdict: Verdict) -> None:
         events = led()
         events("n1", "state", effective="apply")
@@ -135,7 +143,9 @@ class TestUse:
     def test_learners_hold_no_copies_that_count(self) -> None:
         events = led("n1", "n2", "n3", "n4")
         events("n1", "propose", start=2, log=[(1, "c")])
-        events.message("n1", "n4", "append_entries", start=1, log=[(1, "no-op"), (1, "c")], role="learner")
+        events.message(
+            "n1", "n4", "append_entries", start=1, log=[(1, "no-op"), (1, "c")], role="learner"
+        )
         events.message("n4", "n1", "append_entries_response")
         events("n1", "commit", commit=2)
         for name in ("n2", "n3"):
@@ -146,7 +156,15 @@ class TestUse:
 class TestSnapshots:
     def install(self, events: Events, index: int, term: int = 1) -> None:
         snapshot = {"snapshot_index": index, "snapshot_term": term}
-        events.message("n1", "n3", "install_snapshot", {"message_index": index}, term=1, commit=index, **snapshot)
+        events.message(
+            "n1",
+            "n3",
+            "install_snapshot",
+            {"message_index": index},
+            term=1,
+            commit=index,
+            **snapshot,
+        )
 
     def test_a_snapshot_stands_for_the_entries_that_it_includes(self) -> None:
         events = led()
@@ -157,8 +175,16 @@ class TestSnapshots:
         events.message("n3", "n1", "append_entries_response")
         events("n1", "commit", commit=2)
         events.elect("n3", 2, "n2")
-        names = ("commit-quorum", "leader-completeness", "log-matching", "snapshot-safety", "commit-stability")
-        assert {name: events.check(name).verdict for name in names} == dict.fromkeys(names, Verdict.HOLDS)
+        names = (
+            "commit-quorum",
+            "leader-completeness",
+            "log-matching",
+            "snapshot-safety",
+            "commit-stability",
+        )
+        assert {name: events.check(name).verdict for name in names} == dict.fromkeys(
+            names, Verdict.HOLDS
+        )
         assert not events.check("commit-quorum").reasons
 
     def test_of_an_entry_that_nobody_recorded_nothing_is_claimed(self) -> None:
@@ -178,8 +204,16 @@ class TestSnapshots:
         events = led()
         events("n1", "propose", start=2, log=[(1, "c")], commit=2)
         for index in (1, 2):
-            events("n1", "apply", apply_index=index, apply_term=1, apply_digest="no-op" if index == 1 else "c")
-        events.message("n2", "n1", "install_snapshot", snapshot_index=1, snapshot_term=1, start=2, log=[])
+            events(
+                "n1",
+                "apply",
+                apply_index=index,
+                apply_term=1,
+                apply_digest="no-op" if index == 1 else "c",
+            )
+        events.message(
+            "n2", "n1", "install_snapshot", snapshot_index=1, snapshot_term=1, start=2, log=[]
+        )
         assert anomalies(events.check("snapshot-safety")) == ["snapshot-goes-back"]
         assert events.check("commit-stability").verdict is Verdict.VIOLATED
 
@@ -191,11 +225,16 @@ class TestSnapshots:
         assert not anomalies(events.check("snapshot-safety"))
 
     @pytest.mark.parametrize(
-        ("coverage", "proven"), [({}, True), ({"n1": {"end": False}}, True), ({"n1": {"start": False}}, False)]
+        ("coverage", "proven"),
+        [({}, True), ({"n1": {"end": False}}, True), ({"n1": {"start": False}}, False)],
     )
-    def test_what_nobody_is_known_to_have_committed(self, coverage: dict[str, Any], proven: bool) -> None:
+    def test_what_nobody_is_known_to_have_committed(
+        self, coverage: dict[str, Any], proven: bool
+    ) -> None:
         events = Events("n1", "n2", run=Run(n=2, coverage=coverage))
-        events.message("n1", "n2", "install_snapshot", {"commit": 0}, snapshot_index=3, snapshot_term=1)
+        events.message(
+            "n1", "n2", "install_snapshot", {"commit": 0}, snapshot_index=3, snapshot_term=1
+        )
         result = events.check("snapshot-safety")
         assert result.verdict is (Verdict.VIOLATED if proven else Verdict.UNKNOWN)
         assert anomalies(result) == (["snapshot-of-uncommitted"] if proven else [])
@@ -204,7 +243,9 @@ class TestSnapshots:
         events = Events("n1", "n2", "n3")
         events("n1", "state", term=1, start=1, log=[(1, "a"), (1, "b")], commit=2)
         events("n2", "state", term=1, start=1, log=[(1, "x"), (1, "b")])
-        events.message("n1", "n3", "install_snapshot", snapshot_index=2, snapshot_term=1, commit=2, term=1)
+        events.message(
+            "n1", "n3", "install_snapshot", snapshot_index=2, snapshot_term=1, commit=2, term=1
+        )
         events("n3", "become_leader", term=2, role="leader")
         assert events.check("log-matching").verdict is Verdict.VIOLATED
         assert not anomalies(events.check("leader-completeness"))

@@ -15,7 +15,10 @@ SAMPLES = sorted((Path(__file__).parents[3] / "sample_traces").glob("raft*.parqu
 
 
 def findings(path: Path) -> list[Any]:
-    return [(c.check, c.verdict, c.examined, c.reasons, c.violations) for c in analyze(path, check="raft.*").checks]
+    return [
+        (c.check, c.verdict, c.examined, c.reasons, c.violations)
+        for c in analyze(path, check="raft.*").checks
+    ]
 
 
 @pytest.mark.sweep(quick=5)
@@ -27,7 +30,9 @@ def test_wide_integers_give_the_same_results(path: Path, monkeypatch: pytest.Mon
 
 
 @pytest.mark.parametrize("field", ["raft.term", "raft.entry_terms"])
-@pytest.mark.parametrize(("value", "kind"), [(7, np.int32), (2**31, np.int64), (-(2**40), np.int64)])
+@pytest.mark.parametrize(
+    ("value", "kind"), [(7, np.int32), (2**31, np.int64), (-(2**40), np.int64)]
+)
 def test_one_large_number_makes_all_arrays_wide(field: str, value: int, kind: type[Any]) -> None:
     builder = TraceBuilder()
     recorded = [value] if field == "raft.entry_terms" else value

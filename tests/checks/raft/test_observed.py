@@ -1,4 +1,6 @@
-"""Verdicts on servers that call `Recorder.raft_state` after each handler, and are killed at the end."""
+"""Verdicts on servers that call `Recorder.raft_state` after each handler, and are killed at the
+end.
+"""
 
 from __future__ import annotations
 
@@ -34,10 +36,14 @@ class Observed(Machine):
     def record(self, p: Process, name: str, kind: str = "internal", **fields: Any) -> None:
         super().record(p, name, kind, **fields)
         if self.compacts:
-            self.compacted[p.name] = max(self.compacted[p.name], fields.get("raft.snapshot_index", 0))
+            self.compacted[p.name] = max(
+                self.compacted[p.name], fields.get("raft.snapshot_index", 0)
+            )
         if name in ("raft.init", "raft.restart"):
             path = self.folder / f"{p.name}.jsonl"
-            self.recorders[p.name] = Recorder(path, p.name, Run(protocol="raft", n=3), time_ns=self.clock.__next__)
+            self.recorders[p.name] = Recorder(
+                path, p.name, Run(protocol="raft", n=3), time_ns=self.clock.__next__
+            )
             self.observe(p)
         elif kind == "crash":
             self.recorders[p.name].close(complete=False)
@@ -62,7 +68,11 @@ class Observed(Machine):
         draw = random.Random(seed)
         actions = 18 if self.compacts else 16
         for _ in range(900):
-            action = draw.choice([0, draw.randrange(actions)]) if self.flying else draw.randrange(actions)
+            action = (
+                draw.choice([0, draw.randrange(actions)])
+                if self.flying
+                else draw.randrange(actions)
+            )
             self.step(action, draw.randrange(3), draw.randrange(12), draw.random() < mistakes)
             for process in self.processes:
                 if process.up:
@@ -78,7 +88,13 @@ class Observed(Machine):
 def test_a_correct_raft_passes(tmp_path: Path, seed: int, messages: bool, compacts: bool) -> None:
     result = Observed(tmp_path, messages, compacts).play(seed)
     assert result.verdict is Verdict.HOLDS
-    for rule in ("commit-quorum", "leader-quorum", "vote-up-to-date", "leader-completeness", "log-matching"):
+    for rule in (
+        "commit-quorum",
+        "leader-quorum",
+        "vote-up-to-date",
+        "leader-completeness",
+        "log-matching",
+    ):
         assert result[f"raft.{rule}"].verdict is Verdict.HOLDS
 
 
@@ -108,7 +124,10 @@ def test_servers_messages_need_not_test_the_clients_clock(tmp_path: Path) -> Non
 
 
 def test_quorums_follow_the_voters(tmp_path: Path) -> None:
-    with Recorder(tmp_path / "n1.jsonl", "n1", Run(protocol="raft")) as n1, Recorder(tmp_path / "n2.jsonl", "n2") as n2:
+    with (
+        Recorder(tmp_path / "n1.jsonl", "n1", Run(protocol="raft")) as n1,
+        Recorder(tmp_path / "n2.jsonl", "n2") as n2,
+    ):
         n1.raft_state(term=0, vote=None, role="follower", commit=0, log=[], voters=["n1"])
         n2.raft_state(term=0, vote=None, role="follower", commit=0, log=[], voters=["n1"])
         n1.raft_state(term=1, vote="n1", role="leader", commit=1, log=[(1, "x")], voters=["n1"])
@@ -154,10 +173,15 @@ STEPS: dict[str, tuple[str, dict[str, Any]]] = {
         ("campaign lead leave", "leader-quorum", Verdict.VIOLATED),
     ],
 )
-def test_a_late_state_neither_passes_nor_blames(tmp_path: Path, steps: str, rule: str, verdict: Verdict) -> None:
+def test_a_late_state_neither_passes_nor_blames(
+    tmp_path: Path, steps: str, rule: str, verdict: Verdict
+) -> None:
     clock = itertools.count(1)
     run = Run(protocol="raft", n=2)
-    recorders = {name: Recorder(tmp_path / f"{name}.jsonl", name, run, time_ns=clock.__next__) for name in ("n1", "n2")}
+    recorders = {
+        name: Recorder(tmp_path / f"{name}.jsonl", name, run, time_ns=clock.__next__)
+        for name in ("n1", "n2")
+    }
     states: dict[str, dict[str, Any]] = {}
     for name, recorder in recorders.items():
         states[name] = {"term": 0, "vote": None, "role": "follower", "commit": 0, "log": []}

@@ -42,7 +42,9 @@ def open_questions(run: oracle.Run) -> frozenset[str]:
     questions = LOGS if lost or run.exceeds_logs() else frozenset()
     if oracle.leader_append_only(run):  # followers acknowledged what the leader had then
         questions |= {"raft.commit-quorum"}
-    return questions | ({"raft.configuration-change", "raft.snapshot-safety"} if run.commits_silently() else set())
+    return questions | (
+        {"raft.configuration-change", "raft.snapshot-safety"} if run.commits_silently() else set()
+    )
 
 
 def compare(trace: Trace) -> dict[str, CheckResult]:
@@ -80,9 +82,13 @@ def test_definitions_where_rows_record_only_what_changed(steps: list[Step], proc
 
 @examples(100)
 @given(STEPS, PROCESSES)
-def test_committed_entries_stand_for_applications_that_were_not_recorded(steps: list[Step], processes: int) -> None:
+def test_committed_entries_stand_for_applications_that_were_not_recorded(
+    steps: list[Step], processes: int
+) -> None:
     trace = play(steps, processes, mistakes=True, sparse=False)
-    rest = {name: column for name, column in trace.columns.items() if not name.startswith("raft.apply")}
+    rest = {
+        name: column for name, column in trace.columns.items() if not name.startswith("raft.apply")
+    }
     compare(replace(trace, columns=rest))
 
 
@@ -103,9 +109,13 @@ def test_a_witness_is_in_causal_order(steps: list[Step], processes: int) -> None
             rows = [trace.find(event.event) for event in violation.events]
             assert all(row is not None for row in rows)
             for i, later in enumerate(rows):
-                assert not any(execution.happens_before.precedes(later, earlier) for earlier in rows[:i])
+                assert not any(
+                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                )
             for edge in violation.edges:
-                assert execution.happens_before.precedes(trace.find(edge.start), trace.find(edge.end))
+                assert execution.happens_before.precedes(
+                    trace.find(edge.start), trace.find(edge.end)
+                )
 
 
 @examples(40)

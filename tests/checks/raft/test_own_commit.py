@@ -19,5 +19,8 @@ RUN = """
 
 @pytest.mark.parametrize(("commit", "anomalies"), [(2, ["committed-without-quorum"]), (1, [])])
 def test_only_an_entry_of_its_own_term_is_its_own_commit(commit, anomalies):
-    result = analyze(recording(RUN.format(commit=commit)), check=["raft.commit-quorum", "raft.commit-current-term"])
+    result = analyze(
+        recording(RUN.format(commit=commit)),
+        check=["raft.commit-quorum", "raft.commit-current-term"],
+    )
     assert [violation.anomaly for violation in result.violations] == anomalies

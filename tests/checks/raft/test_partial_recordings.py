@@ -32,8 +32,14 @@ def test_a_leader_that_saw_a_later_term_does_not_lead_it() -> None:
 
 def test_a_recorder_of_elections_only_leaves_out_who_stepped_down() -> None:
     builder = TraceBuilder(("n1", "n2"))
-    for process, name, term in (("n1", "become_leader", 1), ("n1", "state", 2), ("n2", "become_leader", 2)):
-        builder.add({"process": process, "kind": "internal", "name": f"raft.{name}", "raft.term": term})
+    for process, name, term in (
+        ("n1", "become_leader", 1),
+        ("n1", "state", 2),
+        ("n2", "become_leader", 2),
+    ):
+        builder.add(
+            {"process": process, "kind": "internal", "name": f"raft.{name}", "raft.term": term}
+        )
     assert check(builder.build(), "election-safety").verdict is Verdict.HOLDS
 
 
@@ -67,11 +73,15 @@ def without_a_vote(coverage: dict[str, Any]) -> Trace:
     ("coverage", "verdict"),
     [({}, Verdict.VIOLATED), ({"n2": {"start": False, "end": True}}, Verdict.UNKNOWN)],
 )
-def test_a_voter_whose_recording_began_late_may_have_voted(coverage: dict[str, Any], verdict: Verdict) -> None:
+def test_a_voter_whose_recording_began_late_may_have_voted(
+    coverage: dict[str, Any], verdict: Verdict
+) -> None:
     assert check(without_a_vote(coverage), "leader-quorum").verdict is verdict
 
 
-@pytest.mark.parametrize("aside", [SetAside("x:3", "no kind"), SetAside("x:3", "no integer", "", "raft.vote")])
+@pytest.mark.parametrize(
+    "aside", [SetAside("x:3", "no kind"), SetAside("x:3", "no integer", "", "raft.vote")]
+)
 def test_what_was_set_aside_may_excuse_or_break_a_rule(aside: SetAside) -> None:
     trace = replace(without_a_vote({}), set_aside=SetAsides.of([aside]))
     found = check(trace, "leader-quorum")
@@ -80,7 +90,9 @@ def test_what_was_set_aside_may_excuse_or_break_a_rule(aside: SetAside) -> None:
     assert check(trace, "election-safety").verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.parametrize("aside", [SetAside("x:3", "not a history line"), SetAside("x:3", "bad", "", "value")])
+@pytest.mark.parametrize(
+    "aside", [SetAside("x:3", "not a history line"), SetAside("x:3", "bad", "", "value")]
+)
 def test_what_was_set_aside_elsewhere_changes_nothing(aside: SetAside) -> None:
     trace = replace(without_a_vote({}), set_aside=SetAsides.of([aside]))
     assert check(trace, "leader-quorum").verdict is Verdict.VIOLATED
@@ -108,11 +120,18 @@ def test_a_vote_recorded_without_its_term_is_one_in_the_term_of_the_request() ->
     assert events.check("one-vote-per-term").verdict is Verdict.HOLDS
     events.message("n1", "n2", "request_vote", ASKED | {"message_term": 2}, vote="n1")
     found = events.check("one-vote-per-term")
-    assert found.violations[0].summary == "n2 voted for n3 and n1 in term 2. A server may vote only once per term."
+    assert (
+        found.violations[0].summary
+        == "n2 voted for n3 and n1 in term 2. A server may vote only once per term."
+    )
 
 
-def test_what_is_committed_by_a_process_whose_term_is_not_recorded_was_not_so_in_an_earlier_term() -> None:
-    """A follower that takes over a term from AppendEntries changes nothing else: recorders of roles leave it out."""
+def test_what_is_committed_by_a_process_whose_term_is_not_recorded_was_not_so_in_an_earlier_term() -> (
+    None
+):
+    """A follower that takes over a term from AppendEntries changes nothing else: recorders of roles
+    leave it out.
+    """
     events = Events("n1", "n2", "n3")
     events.elect("n1", 1, "n2")
     events("n1", "propose", log=[(1, "a")])
@@ -162,7 +181,9 @@ def test_a_role_that_is_none_is_not_the_one_before() -> None:
     events("n1", "append_entries", log=[], start=2)
     found = events.check("leader-append-only")
     assert found.verdict is Verdict.UNKNOWN
-    assert "raft.role is 'StateFollower' at n1:6, which is not one of follower, " in found.reasons[-1]
+    assert (
+        "raft.role is 'StateFollower' at n1:6, which is not one of follower, " in found.reasons[-1]
+    )
     assert events.check("term-monotonic").verdict is Verdict.HOLDS
     events = Events("n1")
     events("n1", "state", role="Leader", term=1)
@@ -183,7 +204,10 @@ SHRINKS = {"entry_configurations": ["n1 n2 n3 / n1 n2 n3 n4 n5"]}
 
 @pytest.mark.parametrize(
     ("fields", "missing"),
-    [(SHRINKS, "raft.voters is not"), (SHRINKS | {"voters": ["n1", "n2", "n3"]}, "raft.voters_outgoing is not")],
+    [
+        (SHRINKS, "raft.voters is not"),
+        (SHRINKS | {"voters": ["n1", "n2", "n3"]}, "raft.voters_outgoing is not"),
+    ],
 )
 def test_logs_that_change_who_votes_leave_quorums_open_where_it_is_not_recorded_who_does(
     fields: dict[str, Any], missing: str
@@ -207,7 +231,9 @@ def test_a_voter_that_applies_what_its_recorded_log_lacks_may_have_stored_it_in_
     events("n1", "append_entries", "send", message=900, peer="n3", **ASKED)
     events("n3", "append_entries_response", "send", message=901, peer="n1", **GRANTED)
     events("n1", "commit", commit=1)
-    assert events.check("commit-quorum").verdict is Verdict.UNKNOWN, "n3 records no receipt of entries"
+    assert events.check("commit-quorum").verdict is Verdict.UNKNOWN, (
+        "n3 records no receipt of entries"
+    )
     events.message("n1", "n3", "append_entries")
     assert events.check("commit-quorum").verdict is Verdict.VIOLATED
     events("n2", "apply", apply_index=1, apply_term=1)
@@ -217,7 +243,9 @@ def test_a_voter_that_applies_what_its_recorded_log_lacks_may_have_stored_it_in_
 def test_a_field_that_is_spelled_another_way_is_named() -> None:
     builder = TraceBuilder(("n1",))
     builder.add({"process": "n1", "kind": "internal", "name": "raft.become_leader", "raft.Term": 1})
-    assert check(builder.build(), "term-monotonic").reasons == ("raft.term is not recorded (did you mean raft.Term?)",)
+    assert check(builder.build(), "term-monotonic").reasons == (
+        "raft.term is not recorded (did you mean raft.Term?)",
+    )
 
 
 def test_indexes_from_zero_are_named() -> None:

@@ -1,4 +1,6 @@
-"""Elections in runs that record no vote messages, so that only the servers' states show the votes."""
+"""Elections in runs that record no vote messages, so that only the servers' states show the
+votes.
+"""
 
 from __future__ import annotations
 
@@ -31,8 +33,14 @@ LEAD = "a raft.become_leader raft.role=leader"
 SEEN_LEADING = "a raft.state raft.role=leader"
 VOTE = "b raft.state raft.term=1 raft.vote=a"
 NO_VOTE = 'b raft.state raft.term=1 raft.vote=""'
-HEARTBEAT = ["a send raft.append_entries message=1 peer=b", "b receive raft.append_entries message=1 peer=a"]
-FOR_ANOTHER = ["b raft.state raft.term=1 raft.vote=c", "c raft.become_candidate raft.term=1 raft.vote=c"]
+HEARTBEAT = [
+    "a send raft.append_entries message=1 peer=b",
+    "b receive raft.append_entries message=1 peer=a",
+]
+FOR_ANOTHER = [
+    "b raft.state raft.term=1 raft.vote=c",
+    "c raft.become_candidate raft.term=1 raft.vote=c",
+]
 
 
 def judge(trace: Trace) -> CheckResult:
@@ -40,7 +48,10 @@ def judge(trace: Trace) -> CheckResult:
 
 
 def run(lines: list[str], clock: str = "") -> Trace:
-    stamps = (f"{line} {clock}={number}" if clock else line for number, line in enumerate([*START, CAMPAIGN, *lines]))
+    stamps = (
+        f"{line} {clock}={number}" if clock else line
+        for number, line in enumerate([*START, CAMPAIGN, *lines])
+    )
     return recording("\n".join(stamps))
 
 
@@ -68,7 +79,9 @@ def run(lines: list[str], clock: str = "") -> Trace:
         ([*FOR_ANOTHER, LEAD], "", VIOLATED),
     ],
 )
-def test_a_vote_counts_unless_it_is_recorded_after_the_election(lines: list[str], clock: str, verdict: Verdict) -> None:
+def test_a_vote_counts_unless_it_is_recorded_after_the_election(
+    lines: list[str], clock: str, verdict: Verdict
+) -> None:
     assert judge(run(lines, clock)).verdict is verdict
 
 
@@ -85,14 +98,26 @@ def test_a_pass_says_that_the_votes_are_taken_as_received() -> None:
 
 
 def test_the_winner_may_show_its_own_vote_late() -> None:
-    lines = [*START, "a raft.become_candidate raft.term=1", VOTE, LEAD, "a raft.state raft.term=1 raft.vote=a"]
+    lines = [
+        *START,
+        "a raft.become_candidate raft.term=1",
+        VOTE,
+        LEAD,
+        "a raft.state raft.term=1 raft.vote=a",
+    ]
     assert judge(recording("\n".join(lines))).verdict is HOLDS
 
 
 def test_a_server_may_have_voted_after_its_last_line() -> None:
     trace = run([LEAD, *HEARTBEAT])
-    assert judge(replace(trace, run=replace(trace.run, coverage={"c": {"end": False}}))).verdict is UNKNOWN
-    assert judge(replace(trace, run=replace(trace.run, coverage={"b": {"end": False}}))).verdict is VIOLATED
+    assert (
+        judge(replace(trace, run=replace(trace.run, coverage={"c": {"end": False}}))).verdict
+        is UNKNOWN
+    )
+    assert (
+        judge(replace(trace, run=replace(trace.run, coverage={"b": {"end": False}}))).verdict
+        is VIOLATED
+    )
 
 
 def without_vote_messages(trace: Trace, indexed: bool) -> Trace:
@@ -100,8 +125,12 @@ def without_vote_messages(trace: Trace, indexed: bool) -> Trace:
     is_message = trace.named("raft.request_vote", "raft.request_vote_response")
     has_state = trace.columns["raft.vote"].present | trace.columns["raft.term"].present
     renamed = replace(trace, kind=np.where(is_message, np.int8(Kind.INTERNAL), trace.kind))
-    names = np.where(is_message, "raft.state", np.array(trace.columns["name"].to_arrow().to_pylist(), object))
-    renamed = replace(renamed, columns={**trace.columns, "name": from_arrow(pa.array(names.tolist()))})
+    names = np.where(
+        is_message, "raft.state", np.array(trace.columns["name"].to_arrow().to_pylist(), object)
+    )
+    renamed = replace(
+        renamed, columns={**trace.columns, "name": from_arrow(pa.array(names.tolist()))}
+    )
     return only(renamed, np.flatnonzero(~is_message | has_state), indexed)
 
 

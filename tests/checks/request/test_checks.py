@@ -1,4 +1,6 @@
-"""What is said of requests: by definition on small ones, and in words on those that an operator would ask about."""
+"""What is said of requests: by definition on small ones, and in words on those that an operator
+would ask about.
+"""
 
 from __future__ import annotations
 
@@ -38,19 +40,31 @@ def test_the_critical_path(request: tuple[dict[int, tuple[int, int]], dict[int, 
     spans, parent = request
     children = {p: [c for c, q in parent.items() if q == p] for p in spans}
     shares = critical_path({s: Timed(*times) for s, times in spans.items()}, children, [0])
-    assert {s: share.own for s, share in shares.items() if share.own} == dict(oracle.own_times(spans, parent, 0))
+    assert {s: share.own for s, share in shares.items() if share.own} == dict(
+        oracle.own_times(spans, parent, 0)
+    )
     assert sum(share.own for share in shares.values()) == spans[0][1]
 
 
 def test_a_server_with_another_clock_lies_within_its_call() -> None:
-    spans = {0: Timed(0, 100), 1: Timed(10, 90), 2: Timed(1010, 1070, serves_call=True), 3: Timed(1020, 1060)}
+    spans = {
+        0: Timed(0, 100),
+        1: Timed(10, 90),
+        2: Timed(1010, 1070, serves_call=True),
+        3: Timed(1020, 1060),
+    }
     shares = critical_path(spans, {0: [1], 1: [2], 2: [3]}, [0])
     assert [shares[s].own for s in range(4)] == [20, 20, 20, 40]
     assert (shares[3].start, shares[3].end) == (30, 70)
 
 
 @examples(200)
-@given(st.lists(st.tuples(st.integers(0, 1), st.integers(0, 6), st.integers(0, 4), st.booleans()), max_size=7))
+@given(
+    st.lists(
+        st.tuples(st.integers(0, 1), st.integers(0, 6), st.integers(0, 4), st.booleans()),
+        max_size=7,
+    )
+)
 def test_retries(drawn: list[tuple[int, int, int, bool]]) -> None:
     calls = [(group, start, start + took, failed) for group, start, took, failed in drawn]
     columns = [np.array([call[k] for call in calls], np.int64) for k in range(4)]
@@ -66,7 +80,9 @@ def measured(folder: Path, spans: list[dict[str, Any]]) -> dict[str, CheckResult
         {c.check.partition(".")[2]: c for c in analyze(t).checks if c.check.startswith("request.")}
         for t in (trace, read_parquet(folder / "run.parquet"))
     )
-    assert {name: c.facts for name, c in found.items()} == {name: c.facts for name, c in again.items()}
+    assert {name: c.facts for name, c in found.items()} == {
+        name: c.facts for name, c in again.items()
+    }
     return found
 
 
@@ -83,18 +99,41 @@ def test_what_an_operator_asks(tmp_path: Path) -> None:
     told = "1 of 3 requests failed (first: shop:0): 1 × bank s3: boom, 1 × bank s5: boom"
     assert found["failures"].remark == told
     assert found["retries"].facts["retries"] == 1 and found["retries"].facts["fan_out"] == 2
-    assert found["parents"].remark == "1 span names a parent that is not recorded: 1 × bank (caller: till)"
+    assert (
+        found["parents"].remark
+        == "1 span names a parent that is not recorded: 1 × bank (caller: till)"
+    )
     assert found["clocks"].remark == "" and found["repeated"].remark == ""
     assert found["time"].facts["slowest"] == "shop:0"
     text = render(analyze(trace_of(tmp_path, SHOP)), width=80)
-    assert "shop s1 (5 spans) failed after 100 ms." in text and "    shop pay " in text and "█  " in text
+    assert (
+        "shop s1 (5 spans) failed after 100 ms." in text
+        and "    shop pay " in text
+        and "█  " in text
+    )
 
 
 def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
     def ask(id: int, text: str, trace: int = 1, **more: Any) -> dict[str, Any]:
-        return span(id, "client", id, id + 1, 1, name="SELECT", trace=trace, **{"db.query.text": text}, **more)
+        return span(
+            id,
+            "client",
+            id,
+            id + 1,
+            1,
+            name="SELECT",
+            trace=trace,
+            **{"db.query.text": text},
+            **more,
+        )
 
-    asked = [span(1, "server", 0, 50), ask(2, "a"), ask(3, "b"), ask(4, "c", failed=True), ask(5, "c")]
+    asked = [
+        span(1, "server", 0, 50),
+        ask(2, "a"),
+        ask(3, "b"),
+        ask(4, "c", failed=True),
+        ask(5, "c"),
+    ]
     assert measured(tmp_path, asked)["repeated"].facts == {"repeated": 0}
     assert measured(tmp_path, [*asked, ask(6, "a")])["repeated"].facts == {
         "repeated": 1,
@@ -107,18 +146,29 @@ def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
 def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
     early = [span(1, "client", 50, 90, service="a"), span(2, "server", 20, 40, 1, "b")]
     (remark,) = [c.remark for name, c in measured(tmp_path, early).items() if name == "clocks"]
-    assert remark == "1 call was received before being sent, which shows clock skew: at b from a (up to 30 ms early)"
+    assert remark == (
+        "1 call was received before being sent, which shows clock skew: "
+        "at b from a (up to 30 ms early)"
+    )
 
 
 def test_spans_without_ends_or_times(tmp_path: Path) -> None:
-    assert measured(tmp_path, [span(1, "server", 5, 0)])["time"].remark == "1 request, none of which finished"
+    assert (
+        measured(tmp_path, [span(1, "server", 5, 0)])["time"].remark
+        == "1 request, none of which finished"
+    )
 
 
 def test_work_that_outlasts_its_request_is_not_part_of_its_duration(tmp_path: Path) -> None:
     chain = [span(k, "internal", k, k + 1, k - 1) for k in range(1, 20)]
-    trace = trace_of(tmp_path, [*chain, span(20, "internal", 20, 101, 19), span(21, "internal", 200, 200, trace=2)])
+    trace = trace_of(
+        tmp_path,
+        [*chain, span(20, "internal", 20, 101, 19), span(21, "internal", 200, 200, trace=2)],
+    )
     (check,) = (check for check in analyze(trace).checks if check.check == "request.time")
-    assert check.remark.endswith("took 1 ms and started work that finished after 100 ms, 81 ms of it in a s20")
+    assert check.remark.endswith(
+        "took 1 ms and started work that finished after 100 ms, 81 ms of it in a s20"
+    )
     assert check.facts["p99_ns"] == 10**6
 
 
@@ -136,7 +186,10 @@ def test_a_timeout_shows_what_the_server_was_doing(tmp_path: Path) -> None:
 
 
 def test_a_call_of_another_url_is_no_retry(tmp_path: Path) -> None:
-    calls = [span(k, "client", k, k + 1, 1, name="GET", failed=True, **{"url.full": u}) for k, u in enumerate("xyx", 2)]
+    calls = [
+        span(k, "client", k, k + 1, 1, name="GET", failed=True, **{"url.full": u})
+        for k, u in enumerate("xyx", 2)
+    ]
     assert measured(tmp_path, [span(1, "server", 0, 9), *calls])["retries"].facts["retries"] == 1
 
 

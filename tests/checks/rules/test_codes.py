@@ -1,4 +1,6 @@
-"""Every reason and assumption that a family of checks gives has a code, also when the recording is damaged."""
+"""Every reason and assumption that a family of checks gives has a code, also when the recording is
+damaged.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +24,17 @@ WITH_EXAMPLE = [
 
 
 def damaged(trace: Trace, keep_fields: bool) -> Iterator[Trace]:
-    """The trace itself, then without each of its domain fields, then without its first or last event.
+    """The trace itself, then without each of its domain fields, then without its first or last
+    event.
 
     keep_fields: for checks of an expression, where a missing field is the user's error.
     """
     yield trace
     for name in (name for name in trace.columns if "." in name and not keep_fields):
-        yield replace(trace, columns={other: column for other, column in trace.columns.items() if other != name})
+        yield replace(
+            trace,
+            columns={other: column for other, column in trace.columns.items() if other != name},
+        )
     rows = np.arange(len(trace))
     for kept in (rows[1:], rows[:-1]):
         yield replace(trace.select(kept), complete=False)
@@ -47,4 +53,6 @@ def test_reasons_and_assumptions_have_codes(name: str) -> None:
         for reason in result.reasons:
             assert isinstance(reason, Statement) and isinstance(reason.code, Why), reason
         for assumption in (*result.rests_on, *result.broken_assumptions):
-            assert isinstance(assumption, Statement) and isinstance(assumption.code, Assumed), assumption
+            assert isinstance(assumption, Statement) and isinstance(assumption.code, Assumed), (
+                assumption
+            )

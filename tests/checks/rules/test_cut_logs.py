@@ -1,6 +1,8 @@
-"""Correct runs break no rule where several logs begin late or end early at once, and nobody says so.
+"""Correct runs break no rule where several logs begin late or end early at once, and nobody says
+so.
 
-Leases are not among them: a holder whose lock.leave is missing is taken to keep its lease, as their page says.
+Leases are not among them: a holder whose lock.leave is missing is taken to keep its lease, as their
+page says.
 """
 
 from __future__ import annotations
@@ -39,4 +41,6 @@ def test_several_logs_cut(protocol: str, seed: int, drawn: int, indexed: bool) -
         start, end = (draw.choice([None, draw.randrange(len(rows))]) for _ in range(2))
         kept[rows[start:end]] = True
     undeclared = replace(whole, run=replace(whole.run, coverage={}, quiescent=None))
-    assert not kept.any() or not violated(only(undeclared, np.flatnonzero(kept), indexed), FAMILIES[protocol])
+    assert not kept.any() or not violated(
+        only(undeclared, np.flatnonzero(kept), indexed), FAMILIES[protocol]
+    )

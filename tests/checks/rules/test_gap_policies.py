@@ -40,13 +40,30 @@ def run(
 ) -> Execution:
     trace = recording(events)
     declared = replace(trace.run, coverage=coverage or {}, n=n)
-    return Execution(replace(trace, run=declared, complete=complete, set_aside=SetAsides.of(filter(None, [skipped]))))
+    return Execution(
+        replace(
+            trace, run=declared, complete=complete, set_aside=SetAsides.of(filter(None, [skipped]))
+        )
+    )
 
 
 def test_coverage_is_declared_present_declared_missing_or_undeclared() -> None:
-    gaps = Gaps(run(coverage={"a": WHOLE, "b": {"start": False}, "c": {"start": True, "end": False}, "d": {}}))
+    gaps = Gaps(
+        run(
+            coverage={
+                "a": WHOLE,
+                "b": {"start": False},
+                "c": {"start": True, "end": False},
+                "d": {},
+            }
+        )
+    )
     assert (gaps.late_starts, gaps.early_ends, gaps.partial) == (("b",), ("c",), {"b", "c"})
-    assert (gaps.declared_starts, gaps.declared_ends, gaps.declared_whole) == ({"a", "c"}, {"a"}, {"a"})
+    assert (gaps.declared_starts, gaps.declared_ends, gaps.declared_whole) == (
+        {"a", "c"},
+        {"a"},
+        {"a"},
+    )
 
 
 def test_a_process_without_events_is_absent_unless_it_is_declared_idle() -> None:
@@ -63,7 +80,9 @@ def test_a_process_without_events_is_absent_unless_it_is_declared_idle() -> None
         ("a tick\n b receive m message=1\n a send m message=1", False, True),
     ],
 )
-def test_only_an_unmarked_file_of_concatenated_logs_counts_as_cut(events: str, complete: bool, cut: bool) -> None:
+def test_only_an_unmarked_file_of_concatenated_logs_counts_as_cut(
+    events: str, complete: bool, cut: bool
+) -> None:
     execution = run(events, complete=complete)
     assert (Gaps(execution).cut_file is not None) == cut
     assert (visible_gap(execution, None) is not None) == cut
@@ -149,7 +168,9 @@ def test_signs_of_missing_events(execution: Execution) -> None:
 
 
 def test_requests_from_unrecorded_clients_are_not_a_gap() -> None:
-    assert visible_gap(run("a receive request message=1\n a send reply message=2", n=1), None) is None
+    assert (
+        visible_gap(run("a receive request message=1\n a send reply message=2", n=1), None) is None
+    )
 
 
 def test_a_receipt_can_precede_a_late_start_but_not_an_early_end() -> None:

@@ -15,14 +15,28 @@ Row = dict[str, Any]
 
 
 def grant(client: str, token: int) -> Row:
-    return {"process": "s", "kind": "internal", "name": "lock.grant", "lock.holder": client, "lock.token": token}
+    return {
+        "process": "s",
+        "kind": "internal",
+        "name": "lock.grant",
+        "lock.holder": client,
+        "lock.token": token,
+    }
 
 
 def operations(*calls: tuple[str, str, int]) -> list[Row]:
     """Calls one after the other: client, f, value."""
     return [
-        {"process": c, "kind": kind, "f": f, "value": None if (kind, f) == ("invoke", "read") else str(v), "index": i}
-        for i, (c, f, v, kind) in enumerate((*call, kind) for call in calls for kind in ("invoke", "ok"))
+        {
+            "process": c,
+            "kind": kind,
+            "f": f,
+            "value": None if (kind, f) == ("invoke", "read") else str(v),
+            "index": i,
+        }
+        for i, (c, f, v, kind) in enumerate(
+            (*call, kind) for call in calls for kind in ("invoke", "ok")
+        )
     ]
 
 
@@ -33,7 +47,9 @@ BACK = operations(("c1", "write", 1), ("c1", "write", 2), ("c2", "read", 2), ("c
 
 
 def judged(rows: list[Row], name: str, skip: int, start: int = 0) -> CheckResult:
-    """skip: from this row on, its process's places are two further. start: the first place of each process."""
+    """skip: from this row on, its process's places are two further. start: the first place of each
+    process.
+    """
     builder = TraceBuilder()
     places = dict.fromkeys({row["process"] for row in rows}, start)
     for number, row in enumerate(rows):
@@ -58,7 +74,9 @@ def judged(rows: list[Row], name: str, skip: int, start: int = 0) -> CheckResult
 )
 def test_what_was_not_recorded_may_explain_it(rows: list[Row], name: str, skip: int) -> None:
     assert judged(rows, name, len(rows)).verdict is Verdict.VIOLATED
-    assert judged(rows, name, len(rows), start=1).verdict is Verdict.VIOLATED, "places may count from 1"
+    assert judged(rows, name, len(rows), start=1).verdict is Verdict.VIOLATED, (
+        "places may count from 1"
+    )
     assert judged(rows, name, len(rows), start=2).verdict is Verdict.UNKNOWN
     found = judged(rows, name, skip)
     assert found.verdict is Verdict.UNKNOWN

@@ -36,8 +36,14 @@ FAMILIES = {
 def concatenated(trace: Trace, marked: bool = False) -> Trace:
     """Each process's log, one after another and without a shared clock."""
     logs = trace.select(np.argsort(trace.process, kind="stable"))
-    columns = {name: column for name, column in logs.columns.items() if name not in ("index", "true_time_ns")}
-    return replace(logs, columns=columns, complete=marked, run=replace(logs.run, coverage={}, quiescent=None))
+    columns = {
+        name: column
+        for name, column in logs.columns.items()
+        if name not in ("index", "true_time_ns")
+    }
+    return replace(
+        logs, columns=columns, complete=marked, run=replace(logs.run, coverage={}, quiescent=None)
+    )
 
 
 def killed(whole: Trace, draw: Random, indexed: bool) -> Trace:
@@ -50,7 +56,9 @@ def killed(whole: Trace, draw: Random, indexed: bool) -> Trace:
 
 
 def in_some_style(whole: Trace, draw: Random) -> Trace:
-    """The killed run as separate logs or as a followed run, with or without `seq` and one sort of event."""
+    """The killed run as separate logs or as a followed run, with or without `seq` and one sort of
+    event.
+    """
     is_followed = draw.random() < 0.4
     cut = killed(whole, draw, indexed=is_followed and draw.random() < 0.5)
     if is_followed:
@@ -59,7 +67,9 @@ def in_some_style(whole: Trace, draw: Random) -> Trace:
     else:
         cut = concatenated(cut)
     if draw.random() < 0.3:
-        unlogged = cut.named(draw.choice(sorted(cut.names))) & cut.is_kind(draw.choice([Kind.SEND, Kind.RECEIVE]))
+        unlogged = cut.named(draw.choice(sorted(cut.names))) & cut.is_kind(
+            draw.choice([Kind.SEND, Kind.RECEIVE])
+        )
         cut = only(cut, np.flatnonzero(~unlogged), indexed="index" in cut)
     return replace(cut, numbered=draw.random() < 0.5)
 
@@ -67,7 +77,9 @@ def in_some_style(whole: Trace, draw: Random) -> Trace:
 @pytest.mark.parametrize("protocol", FAMILIES)
 @examples(30)
 @given(st.integers(0, 9), st.integers(0, 2**32))
-def test_correct_runs_break_no_rule_wherever_their_logs_end(protocol: str, seed: int, drawn: int) -> None:
+def test_correct_runs_break_no_rule_wherever_their_logs_end(
+    protocol: str, seed: int, drawn: int
+) -> None:
     cut = in_some_style(correct_run(protocol, seed, 4), Random(drawn))
     assert not violated(cut, FAMILIES[protocol])
 
@@ -92,7 +104,10 @@ def test_a_mutant_is_caught_without_end_marks(protocol: str, name: str) -> None:
     known = protocols()[protocol]
     check = next(mutant.caught_by for mutant in known.mutants if mutant.name == name)
     for seed in range(8):
-        run = known.simulate(Simulation(known.default_nodes, seed, known.networks[0], mutant=name, operations=30), None)
+        run = known.simulate(
+            Simulation(known.default_nodes, seed, known.networks[0], mutant=name, operations=30),
+            None,
+        )
         if check in violated(concatenated(run, marked=True), FAMILIES[protocol]):
             assert check in violated(concatenated(run), FAMILIES[protocol])
             return
@@ -126,6 +141,9 @@ def test_a_missing_send_may_have_followed_the_last_line(
 
 def test_a_missing_send_that_was_answered_did_not_follow_the_last_line() -> None:
     sender = "a send m peer=b message=1\n a receive reply peer=b message=3"
-    receiver = "b receive m peer=a message=1\n b receive m peer=a message=2\n b send reply peer=a message=3"
+    receiver = (
+        "b receive m peer=a message=1\n b receive m peer=a message=2\n"
+        " b send reply peer=a message=3"
+    )
     timeline = timeline_of(f"{sender}\n{receiver}")
     assert not timeline.assumed_whole.intact[timeline.codes["a"]]

@@ -36,7 +36,9 @@ class Acts(Facts):
 
 
 def acts(timeline: Timeline, name: str) -> Acts:
-    at = np.flatnonzero(timeline.named(name) & (timeline.process != timeline.codes["c"] if name == "vote" else True))
+    at = np.flatnonzero(
+        timeline.named(name) & (timeline.process != timeline.codes["c"] if name == "vote" else True)
+    )
     return Acts(at, timeline.process[at], np.ones_like(at))
 
 
@@ -55,10 +57,14 @@ def test_the_past_of_the_leader() -> None:
         (WITHOUT_INDEX, [NO, NO], [MAYBE, MAYBE]),
     ],
 )
-def test_who_voted_before_the_leader_led(events: str, recorded: list[int], allowing_for_gaps: list[int]) -> None:
+def test_who_voted_before_the_leader_led(
+    events: str, recorded: list[int], allowing_for_gaps: list[int]
+) -> None:
     timeline = Timeline(Execution(recording(events)))
     past = Past(timeline, timeline.process, {"ask": "vote"})
     lead = acts(timeline, "lead")
-    voted = past.who_did(lead, acts(timeline, "vote"), "process", "term")[0, [timeline.codes[name] for name in "ab"]]
+    voted = past.who_did(lead, acts(timeline, "vote"), "process", "term")[
+        0, [timeline.codes[name] for name in "ab"]
+    ]
     assert voted.tolist() == recorded
     assert past.assuming_whole(voted, lead.at).tolist() == allowing_for_gaps

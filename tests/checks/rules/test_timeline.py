@@ -1,4 +1,6 @@
-"""What a recording shows of its processes: with whom they talk, and whose silence means something."""
+"""What a recording shows of its processes: with whom they talk, and whose silence means
+something.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,9 @@ def test_the_other_end_of_a_message_names_its_peer() -> None:
         b receive all    message=2
         c receive all    message=2
     """)
-    peers = {read.event(at): read.names[code] if code >= 0 else None for at, code in enumerate(read.peer)}
+    peers = {
+        read.event(at): read.names[code] if code >= 0 else None for at, code in enumerate(read.peer)
+    }
     assert peers == {"a:0": "b", "b:0": "a", "a:1": None, "b:1": "a", "c:0": "a"}
 
 
@@ -35,7 +39,9 @@ def test_the_other_end_of_a_message_names_its_peer() -> None:
         ("a", [True] * 2),
     ],
 )
-def test_who_lacks_a_message_that_somebody_received_lacks_more(sends: str, covered: list[bool]) -> None:
+def test_who_lacks_a_message_that_somebody_received_lacks_more(
+    sends: str, covered: list[bool]
+) -> None:
     read = timeline(f"{sends}\n b receive hello message=2 peer=a")
     assert read.assumed_whole.processes.tolist() == covered
 
@@ -46,7 +52,8 @@ def test_who_lacks_a_message_that_somebody_received_lacks_more(sends: str, cover
         ("a send ask message=1 peer=b\n b receive ask message=1 peer=a\n c", [True, True, True]),
         ("a send ask message=1 peer=b\n b\n c", [True, False, True]),  # it may have arrived
         ("a send ask message=1\n b\n c", [False, False, False]),  # nobody knows to whom
-        ("a\n b receive ask message=1 peer=a\n c", [False, True, False]),  # who else was sent one, a does not record
+        # who else was sent one, a does not record
+        ("a\n b receive ask message=1 peer=a\n c", [False, True, False]),
         ("a\n b\n c", [True, True, True]),
     ],
 )
@@ -55,7 +62,9 @@ def test_whose_silence_says_that_no_message_arrived(events: str, records: list[b
 
 
 def test_the_total_order_decides_where_a_process_records_no_answers() -> None:
-    """b records that it received an answer, a does not; so only for a, what came before it by index was known to it."""
+    """b records that it received an answer, a does not; so only for a, what came before it by index
+    was known to it.
+    """
     read = timeline("""
         a send ask        index=0 message=1 peer=b
         b receive ask     index=1 message=1 peer=a

@@ -1,4 +1,6 @@
-"""Checks of replicated machines on runs written by hand: smallest violations, gaps in recordings, nonsense."""
+"""Checks of replicated machines on runs written by hand: smallest violations, gaps in recordings,
+nonsense.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,9 @@ Row = dict[str, Any]
 
 
 def row(process: str, name: str, kind: str = "internal", **fields: Any) -> Row:
-    return {"process": process, "kind": kind, "name": name} | {f"smr.{k}": v for k, v in fields.items()}
+    return {"process": process, "kind": kind, "name": name} | {
+        f"smr.{k}": v for k, v in fields.items()
+    }
 
 
 def apply(process: str, index: int, command: str = "", **fields: Any) -> Row:
@@ -34,13 +38,16 @@ def check(trace: Trace, name: str) -> CheckResult:
 
 
 def test_two_commands_at_one_index() -> None:
-    (found,) = check(trace_of([apply("a", 1, "x"), apply("b", 1, "y")]), "slot-agreement").violations
-    assert (
-        found.summary
-        == "a and b applied different commands at index 1: x and y. All replicas must apply the same command there."
+    (found,) = check(
+        trace_of([apply("a", 1, "x"), apply("b", 1, "y")]), "slot-agreement"
+    ).violations
+    assert found.summary == (
+        "a and b applied different commands at index 1: x and y. "
+        "All replicas must apply the same command there."
     )
     (again,) = check(
-        trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]), "slot-agreement"
+        trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]),
+        "slot-agreement",
     ).violations
     assert "at two different times" in again.summary
     liar = trace_of([apply("a", 1, "x"), apply("b", 1, "y"), apply("c", 1, "x")], byzantine=("b",))
@@ -71,9 +78,14 @@ def test_a_restart_goes_on_from_the_state_that_it_recovered() -> None:
     found = check(trace_of(unsaid), "prefix")
     assert found.verdict is Verdict.HOLDS
     assert found.rests_on == (
-        "a restarted replica resumes from the state just before the next command that it applies (assumed)",
+        (
+            "a restarted replica resumes from the state just before the next command that it "
+            "applies (assumed)"
+        ),
     )
-    assert check(trace_of([*rows[:4], apply("a", 1)]), "prefix").verdict is Verdict.HOLDS, "the restart is not recorded"
+    assert check(trace_of([*rows[:4], apply("a", 1)]), "prefix").verdict is Verdict.HOLDS, (
+        "the restart is not recorded"
+    )
 
 
 def test_a_state_taken_over_is_where_the_copy_goes_on() -> None:
@@ -82,7 +94,9 @@ def test_a_state_taken_over_is_where_the_copy_goes_on() -> None:
 
 
 def test_states_that_differ() -> None:
-    rows = [apply(p, i, state=f"{i}" if p == "a" or i < 2 else "other") for p in "ab" for i in (1, 2, 3)]
+    rows = [
+        apply(p, i, state=f"{i}" if p == "a" or i < 2 else "other") for p in "ab" for i in (1, 2, 3)
+    ]
     found = check(trace_of(rows), "state")
     assert found.violations_total == 2
     assert found.violations[0].summary == (
@@ -94,8 +108,9 @@ def test_states_that_differ() -> None:
 def test_a_request_that_was_chosen_twice() -> None:
     rows = [apply("a", 1, request="r"), apply("a", 2, request="r")]
     (found,) = check(trace_of(rows), "exactly-once").violations
-    assert (
-        found.summary == "a executed request r again, as command 2, although its state already included it (command 1)."
+    assert found.summary == (
+        "a executed request r again, as command 2, although its state already included it "
+        "(command 1)."
     )
     known = [rows[0], apply("a", 2, request="r", executed=False)]
     assert check(trace_of(known), "exactly-once").verdict is Verdict.HOLDS
@@ -114,7 +129,9 @@ def test_nothing_is_judged_without_its_field() -> None:
     found = results(trace_of([apply("a", 1), apply("a", 2), apply("b", 1)]))
     assert found["smr.exactly-once"].reasons == ("smr.request is not recorded",)
     assert found["smr.slot-agreement"].verdict is Verdict.HOLDS
-    lost = results(trace_of([row("a", "raft.apply", command="x"), apply("a", 2, request="r", state="s")]))
+    lost = results(
+        trace_of([row("a", "raft.apply", command="x"), apply("a", 2, request="r", state="s")])
+    )
     for name in ("smr.slot-agreement", "smr.prefix", "smr.exactly-once"):
         assert "the index of 1 command applied is not recorded" in lost[name].reasons[0]
     for name, result in results(trace_of([row("a", "smr.client_request", "send")])).items():
@@ -153,16 +170,27 @@ def test_any_events(seed: int) -> None:
             }
             kind = draw.choice(("internal", "restart", "crash", "fault", "send"))
             fields = {name: value for name, value in maybe.items() if draw.random() < 0.6}
-            builder.add({"process": draw.choice(("a", "b", "nemesis")), "kind": kind, "name": "smr.apply", **fields})
+            builder.add(
+                {
+                    "process": draw.choice(("a", "b", "nemesis")),
+                    "kind": kind,
+                    "name": "smr.apply",
+                    **fields,
+                }
+            )
         for result in results(builder.build()).values():
             result.to_json()
 
 
 @pytest.mark.sweep(quick=5)
-@pytest.mark.parametrize("name", ["smr.index", "smr.command", "smr.request", "smr.state", "smr.executed"])
+@pytest.mark.parametrize(
+    "name", ["smr.index", "smr.command", "smr.request", "smr.state", "smr.executed"]
+)
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"]])
 def test_columns_of_other_types(name: str, value: Any) -> None:
-    rows = [{**apply("a", i, request="r", state=f"{i}", executed=True), name: value} for i in (1, 2)]
+    rows = [
+        {**apply("a", i, request="r", state=f"{i}", executed=True), name: value} for i in (1, 2)
+    ]
     found = results(trace_of(rows))
     assert set(found) == set(SMR)
     for result in found.values():
@@ -174,7 +202,10 @@ def test_states_of_which_the_index_is_not_known_are_not_passed_over() -> None:
     found = check(trace_of(rows), "state")
     assert found.verdict is Verdict.UNKNOWN
     assert found.reasons == ("the index of 1 state is not recorded (smr.index)",)
-    assert check(trace_of([row("a", "smr.checkpoint", state="s", index=-1)]), "state").verdict is Verdict.UNKNOWN
+    assert (
+        check(trace_of([row("a", "smr.checkpoint", state="s", index=-1)]), "state").verdict
+        is Verdict.UNKNOWN
+    )
 
 
 def test_first_commands_alone_are_told_not_to_suffice() -> None:
@@ -192,16 +223,29 @@ def test_machines_are_judged_each_for_itself() -> None:
         for m in "xy"
     ]
     rows += [row("a", "raft.crash", "crash"), row("a", "raft.restart", "restart")]
-    rows += [apply("a", i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}") for m in "yx" for i in (1, 2)]
+    rows += [
+        apply("a", i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}")
+        for m in "yx"
+        for i in (1, 2)
+    ]
     for name in ("slot-agreement", "prefix", "state", "exactly-once"):
         assert check(trace_of(rows), name).verdict is Verdict.HOLDS, name
     (found,) = check(
-        trace_of([*rows, apply("b", 3, "k", machine="x"), apply("a", 3, "l", machine="x")]), "slot-agreement"
+        trace_of([*rows, apply("b", 3, "k", machine="x"), apply("a", 3, "l", machine="x")]),
+        "slot-agreement",
     ).violations
     assert "applied different commands at index 3 of machine x: k and l" in found.summary
     assert check(trace_of([*rows, apply("b", 4, machine="x")]), "prefix").violations_total == 1
-    assert check(trace_of([*rows, apply("b", 3, machine="x", request="x1")]), "exactly-once").violations_total == 1
-    assert check(trace_of([*rows, apply("b", 2, machine="y", state="z")]), "state").violations_total == 1
+    assert (
+        check(
+            trace_of([*rows, apply("b", 3, machine="x", request="x1")]), "exactly-once"
+        ).violations_total
+        == 1
+    )
+    assert (
+        check(trace_of([*rows, apply("b", 2, machine="y", state="z")]), "state").violations_total
+        == 1
+    )
 
 
 def test_of_which_machine_an_event_is_must_be_said_everywhere_or_nowhere() -> None:
@@ -211,10 +255,13 @@ def test_of_which_machine_an_event_is_must_be_said_everywhere_or_nowhere() -> No
 
 
 def test_machines_apart_are_the_same_as_one_at_a_time(search: Search) -> None:
-    """Two histories in one trace, as two machines of the same processes, have the violations of both."""
+    """Two histories in one trace, as two machines of the same processes, have the violations of
+    both.
+    """
     for seed in search.trials(60):
         one, other = (copies(s, mistakes=True) for s in (seed, seed + 1000))
-        # What a restart begins with is said by the machine's own event; the process's is one for both.
+        # What a restart begins with is said by the machine's own event; the process's is one for
+        # both.
         merged = [r | {"smr.machine": m} for rows, m in ((one, "x"), (other, "y")) for r in rows]
         for name, found in results(trace_of(merged)).items():
             alone = [results(trace_of(rows))[name].violations_total for rows in (one, other)]

@@ -1,4 +1,6 @@
-"""Every check of replicated machines against its brute-force definition, on histories with mistakes and on nonsense."""
+"""Every check of replicated machines against its brute-force definition, on histories with mistakes
+and on nonsense.
+"""
 
 from __future__ import annotations
 
@@ -31,10 +33,15 @@ def results(trace: Trace) -> dict[str, CheckResult]:
 
 
 def copies(seed: int, mistakes: bool) -> list[Row]:
-    """Three copies apply one log, with restarts, checkpoints and states taken over; some go wrong."""
+    """Three copies apply one log, with restarts, checkpoints and states taken over; some go
+    wrong.
+    """
     draw = random.Random(seed)
     requests = [draw.choice(["r1", "r2", "r3", "r4", f"s{i}"]) for i in range(draw.randrange(1, 9))]
-    log = [(f"do {request}", request) if draw.random() < 0.9 else ("no-op", None) for request in requests]
+    log = [
+        (f"do {request}", request) if draw.random() < 0.9 else ("no-op", None)
+        for request in requests
+    ]
     states: dict[str, tuple[int, tuple[str, ...]]] = dict.fromkeys("abc", (0, ()))
     rows: list[Row] = []
 
@@ -42,7 +49,8 @@ def copies(seed: int, mistakes: bool) -> list[Row]:
         index, done = states[process]
         told = {"smr.index": index, "smr.state": " ".join(done), **fields}
         rows.append(
-            {"process": process, "kind": kind, "name": f"smr.{name}"} | {k: v for k, v in told.items() if v is not None}
+            {"process": process, "kind": kind, "name": f"smr.{name}"}
+            | {k: v for k, v in told.items() if v is not None}
         )
 
     for name in states:
@@ -55,16 +63,26 @@ def copies(seed: int, mistakes: bool) -> list[Row]:
         if dice < 0.75 and index < len(log):
             at = index if not wrong else draw.randrange(len(log))
             command, request = log[at] if not wrong or draw.random() < 0.7 else ("do x", "x")
-            executed = request is not None and (request not in done or (wrong and draw.random() < 0.5))
+            executed = request is not None and (
+                request not in done or (wrong and draw.random() < 0.5)
+            )
             if executed:
                 done = (*done, str(request))
             states[process] = (at + 1, done)
             flag = None if request is None or (executed and draw.random() < 0.5) else executed
-            tell(process, "apply", **{"smr.command": command, "smr.request": request, "smr.executed": flag})
+            tell(
+                process,
+                "apply",
+                **{"smr.command": command, "smr.request": request, "smr.executed": flag},
+            )
         elif dice < 0.85:
             back = draw.choice([(0, ()), states[process]])
             states[process] = back
-            hidden = {"smr.index": None, "smr.state": None} if draw.random() < 0.3 and back[0] == 0 else {}
+            hidden = (
+                {"smr.index": None, "smr.state": None}
+                if draw.random() < 0.3 and back[0] == 0
+                else {}
+            )
             tell(process, "restart", "restart", **hidden)
             if wrong:
                 states[process] = (draw.randrange(index + 1), back[1])
@@ -139,7 +157,9 @@ def test_names_and_the_order_of_rows_do_not_matter(seed: int, draw: random.Rando
     for row in rows:
         numbered.append({**row, "seq": counts[row["process"]]})
         counts[row["process"]] += 1
-    changed = [{**row, "process": f"p{row['process']}"} for row in draw.sample(numbered, len(numbered))]
+    changed = [
+        {**row, "process": f"p{row['process']}"} for row in draw.sample(numbered, len(numbered))
+    ]
     first = results(trace_of(rows))
     second = results(trace_of(changed))
     for name in SMR:

@@ -1,4 +1,6 @@
-"""Small executions of a bank with snapshots: right ones, and ones in which anything may go wrong at any step."""
+"""Small executions of a bank with snapshots: right ones, and ones in which anything may go wrong at
+any step.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +59,9 @@ class Bank:
         self.send(p, q, "bank.transfer", **{"snapshot.item": item, "snapshot.value": 1}, **fields)
 
     def take(self, fifo: bool) -> Row | None:
-        """The next message that arrives, with its row; None: nothing is on its way, or it was lost."""
+        """The next message that arrives, with its row; None: nothing is on its way, or it was
+        lost.
+        """
         ways = [ends for ends, way in self.ways.items() if way]
         if not ways:
             return None
@@ -66,11 +70,19 @@ class Bank:
         sent = way.pop(0 if fifo and not self.wrong() else self.random.randrange(len(way)))
         if self.wrong() and self.wrong():
             return None
-        kept = {k: v for k, v in sent.items() if k not in ("process", "seq", "kind", "peer", "name")}
+        kept = {
+            k: v for k, v in sent.items() if k not in ("process", "seq", "kind", "peer", "name")
+        }
         return self.row(q, "receive", sent["name"], peer=p, **kept)
 
     def record(self, p: str, id: int, **more: Any) -> None:
-        self.row(p, "internal", "snapshot.record", **{"snapshot.id": id, "snapshot.value": self.balance[p]}, **more)
+        self.row(
+            p,
+            "internal",
+            "snapshot.record",
+            **{"snapshot.id": id, "snapshot.value": self.balance[p]},
+            **more,
+        )
 
     def state(self, q: str, p: str, id: int, items: list[str]) -> None:
         items = list(items)
@@ -81,7 +93,11 @@ class Bank:
         if self.wrong():
             items.append(f"m{self.random.randint(1, self.messages + 1)}")
         for _ in range(0 if self.wrong() and self.wrong() else 2 if self.wrong() else 1):
-            fields = {"snapshot.channel_from": p, "snapshot.messages": items, "snapshot.value": len(items)}
+            fields = {
+                "snapshot.channel_from": p,
+                "snapshot.messages": items,
+                "snapshot.value": len(items),
+            }
             self.row(q, "internal", "snapshot.channel_state", **{"snapshot.id": id}, **fields)
 
 
@@ -196,7 +212,9 @@ class Colored(Bank):
                         self.state(q, p, id, self.came.get((q, id, p), []))
 
 
-def execution(kind: type[Marked] | type[Colored], seed: int) -> tuple[list[Row], tuple[str, ...], bool]:
+def execution(
+    kind: type[Marked] | type[Colored], seed: int
+) -> tuple[list[Row], tuple[str, ...], bool]:
     """Rows in an order in which they happened, all processes, and whether the run came to rest."""
     random = Random(seed)
     bank = kind(random, random.choice((0.0, 0.05, 0.25)), random.random() < 0.7)

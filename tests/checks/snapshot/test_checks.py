@@ -1,4 +1,6 @@
-"""Snapshots written by hand: what the checks say of single events, and when they say that they cannot know."""
+"""Snapshots written by hand: what the checks say of single events, and when they say that they
+cannot know.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +61,9 @@ def right() -> list[Row]:
     ]  # fmt: skip
 
 
-def judge(rows: list[Row], name: str = NAMES[0], set_aside: SetAsides | None = None, **run: Any) -> CheckResult:
+def judge(
+    rows: list[Row], name: str = NAMES[0], set_aside: SetAsides | None = None, **run: Any
+) -> CheckResult:
     builder = TraceBuilder(("a", "b"), Run(**run))
     for row in rows:
         builder.add(row)
@@ -114,8 +118,12 @@ def test_a_lost_channel_state_shows_the_message_and_what_is_missing() -> None:
 
 def earlier() -> list[Row]:
     """The start of both, and a whole snapshot in which each records whatever it does."""
-    kept = [{**row, "message": row["message"] + 100} if "message" in row else row for row in right()]
-    kept = [{**row, "snapshot.messages": [107]} if row.get("snapshot.messages") else row for row in kept]
+    kept = [
+        {**row, "message": row["message"] + 100} if "message" in row else row for row in right()
+    ]
+    kept = [
+        {**row, "snapshot.messages": [107]} if row.get("snapshot.messages") else row for row in kept
+    ]
     starts = [event(p, "internal", "init", outgoing=[q]) for p, q in ("ab", "ba")]
     return [*starts, *({**row, "snapshot.id": 0} if "snapshot.id" in row else row for row in kept)]
 
@@ -126,11 +134,15 @@ def test_what_never_comes_counts_only_where_the_run_came_to_rest() -> None:
     assert (unfinished.verdict, unfinished.facts["unfinished"]) == (Verdict.HOLDS, 1)
     assert codes(judge(rows, quiescent=True)) == ["channel-not-recorded"]
     under_way = [*rows, send("b", "a", 9)]
-    assert judge(under_way, quiescent=True).verdict is Verdict.HOLDS, "this run did not come to rest"
+    assert judge(under_way, quiescent=True).verdict is Verdict.HOLDS, (
+        "this run did not come to rest"
+    )
 
 
 def test_what_a_process_never_records_says_nothing() -> None:
-    """Each event is missing from a whole run, once where the process records others like it, and once where not."""
+    """Each event is missing from a whole run, once where the process records others like it, and
+    once where not.
+    """
     for missing, anomaly in (
         ({"name": "snapshot.channel_state", "process": "b"}, "channel-not-recorded"),
         ({"name": "snapshot.record", "process": "b"}, "marker-before-recording"),
@@ -164,7 +176,16 @@ def test_the_inconsistent_cut_is_told_first_and_then_its_cause() -> None:
 def test_several_initiators_are_allowed() -> None:
     go = marker("a", "b", 1)
     come = marker("b", "a", 2)
-    rows = [record("a"), record("b"), go[0], come[0], go[1], state("b", "a", []), come[1], state("a", "b", [])]
+    rows = [
+        record("a"),
+        record("b"),
+        go[0],
+        come[0],
+        go[1],
+        state("b", "a", []),
+        come[1],
+        state("a", "b", []),
+    ]
     assert judge(rows).verdict is Verdict.HOLDS
 
 
@@ -172,9 +193,20 @@ def test_several_initiators_are_allowed() -> None:
     ("change", "words"),
     [
         (lambda rows: without(rows, message=7, kind="send"), "without a recorded send"),
-        (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.id"} for r in rows], "snapshot.id"),
-        (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.channel_from"} for r in rows], "channel_from"),
-        (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.messages"} for r in rows], "snapshot.messages"),
+        (
+            lambda rows: [{k: v for k, v in r.items() if k != "snapshot.id"} for r in rows],
+            "snapshot.id",
+        ),
+        (
+            lambda rows: [
+                {k: v for k, v in r.items() if k != "snapshot.channel_from"} for r in rows
+            ],
+            "channel_from",
+        ),
+        (
+            lambda rows: [{k: v for k, v in r.items() if k != "snapshot.messages"} for r in rows],
+            "snapshot.messages",
+        ),
         (lambda rows: [*rows, send("a", "b", 7)], "without a recorded send"),
         (
             lambda rows: [{k: v for k, v in r.items() if (k, v) != ("message", 7)} for r in rows],
@@ -242,12 +274,18 @@ def colored() -> list[Row]:
 def test_lai_yang() -> None:
     rows = colored()
     assert judge(rows, NAMES[1]).verdict is Verdict.HOLDS
-    late = [record("a", before_receive=False) if r == record("a", before_receive=True) else r for r in rows]
+    late = [
+        record("a", before_receive=False) if r == record("a", before_receive=True) else r
+        for r in rows
+    ]
     assert codes(judge(late, NAMES[1])) == ["inconsistent-cut", "red-message-taken-white"]
     silent = [record("a") if r == record("a", before_receive=True) else r for r in rows]
     assert "snapshot.before_receive" in judge(silent, NAMES[1]).reasons[0]
     rows[6] = state("a", "b", [8])
-    assert codes(judge(rows, NAMES[1])) == ["message-missing-in-channel", "phantom-message-in-channel"]
+    assert codes(judge(rows, NAMES[1])) == [
+        "message-missing-in-channel",
+        "phantom-message-in-channel",
+    ]
     rows[2]["snapshot.color"] = 0
     assert codes(judge(rows, NAMES[1]))[:2] == ["inconsistent-cut", "white-after-recording"]
 

@@ -1,4 +1,6 @@
-"""snapshot.consistent on written logs: when it is required, and what incomplete or unusual logs decide."""
+"""snapshot.consistent on written logs: when it is required, and what incomplete or unusual logs
+decide.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,17 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import Script, follow
-from tests.checks.snapshot.test_checks import Row, codes, event, marker, record, right, send, take, without
+from tests.checks.snapshot.test_checks import (
+    Row,
+    codes,
+    event,
+    marker,
+    record,
+    right,
+    send,
+    take,
+    without,
+)
 from tests.report.ci.conftest import analyze
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
@@ -39,17 +51,25 @@ def judge(rows: list[Row], name: str = NAME, **run: Any) -> CheckResult:
 
 
 def results(id: int | str, total: int | None = None, **amounts: int) -> list[Row]:
-    """A snapshot. `a` names the state of a, `ab` the channel from a to b, and `_b` all channels to b."""
+    """A snapshot.
+
+    `a` names the state of a, `ab` the channel from a to b, and `_b` all channels to b.
+    """
     rows = []
     for name, value in amounts.items():
         fields: Row = {"id": id, "value": value} | ({} if total is None else {"total": total})
         fields |= {"channel_from": name[0]} if len(name) == 2 and name[0] != "_" else {}
-        rows.append(event(name[-1], "internal", "record" if len(name) == 1 else "channel_state", **fields))
+        rows.append(
+            event(name[-1], "internal", "record" if len(name) == 1 else "channel_state", **fields)
+        )
     return rows
 
 
 def vectors(id: int, **clocks: list[int]) -> list[Row]:
-    return [{**event(name, "internal", "record", id=id), "vclock": clock} for name, clock in clocks.items()]
+    return [
+        {**event(name, "internal", "record", id=id), "vclock": clock}
+        for name, clock in clocks.items()
+    ]
 
 
 def required(rows: list[Row], *asked: str, **run: Any) -> set[str]:
@@ -59,7 +79,9 @@ def required(rows: list[Row], *asked: str, **run: Any) -> set[str]:
 
 def test_it_is_required_only_where_no_other_check_applies_or_by_its_full_name() -> None:
     plain = results(1, 9, a=4, b=5, ab=0, ba=0)
-    assert required(plain) == required(plain, NAME) == required(plain, claims=("defaults",)) == {NAME}
+    assert (
+        required(plain) == required(plain, NAME) == required(plain, claims=("defaults",)) == {NAME}
+    )
     for glob in ("snapshot.*", "snapshot", "*"):
         assert NAME not in required(right(), glob) | required(right(), claims=(glob,))
     assert required(right()) == {MARKERS}
@@ -74,12 +96,17 @@ def test_it_does_not_meet_a_glob_or_claim_that_asks_for_markers(wish: str, total
     asked = tracekit.analyze(built(rows), checks=[wish, "channel.delivery"])
     claimed = tracekit.analyze(built(rows, claims=(wish, "channel.delivery")))
     for result in (asked, claimed):
-        assert {check.check: check.verdict for check in result.required} == {wish: UNKNOWN, "channel.delivery": HOLDS}
+        assert {check.check: check.verdict for check in result.required} == {
+            wish: UNKNOWN,
+            "channel.delivery": HOLDS,
+        }
         assert f"use --check {NAME}" in result[wish].tried
 
 
 @pytest.mark.slow
-def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     rows = [event("a", "internal", "init", total=11), *right()]
     write_parquet(built(rows), tmp_path / "run.parquet")
     assert codes(judge(rows)) == ["total-not-conserved"]
@@ -98,7 +125,12 @@ def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(tmp_path: Path, mon
         results(1, a=4, b=5, ab=0, ba=1),
         results(1, a=4, b=5) + results(2, a=4, b=1),
     ],
-    ids=["bare states", "no receipts", "one snapshot without a total", "neither channels nor a total"],
+    ids=[
+        "bare states",
+        "no receipts",
+        "one snapshot without a total",
+        "neither channels nor a total",
+    ],
 )
 def test_a_log_with_neither_a_cut_nor_a_total_is_not_applicable(rows: list[Row]) -> None:
     assert judge(rows).verdict is Verdict.NOT_APPLICABLE
@@ -115,38 +147,74 @@ DECLARED = [event(p, "internal", "init", outgoing=[q]) for p, q in ("ab", "bc", 
 @pytest.mark.parametrize(
     ("rows", "verdict", "words"),
     [
-        (FULL + results(2, a=4, b=3, ab=1, ba=0), VIOLATED, "Snapshot 2 adds up to 8, but the system always holds 9"),
+        (
+            FULL + results(2, a=4, b=3, ab=1, ba=0),
+            VIOLATED,
+            "Snapshot 2 adds up to 8, but the system always holds 9",
+        ),
         (FULL + results(2, a=4, b=3, ba=0), UNKNOWN, "no state for the channel from a to b"),
         (FULL + results(2, a=4, b=5, ba=0), UNKNOWN, "no state for the channel from a to b"),
         (FULL + results(2, a=4, b=6), VIOLATED, "adds up to 10"),
         (FULL + results(2, a=4, ab=0, ba=0), UNKNOWN, "the state of b in snapshot 2 is not logged"),
-        (FULL + results(2, a=4) + results(3, a=4, b=5, ab=0, ba=0), UNKNOWN, "the state of b in snapshot 2"),
+        (
+            FULL + results(2, a=4) + results(3, a=4, b=5, ab=0, ba=0),
+            UNKNOWN,
+            "the state of b in snapshot 2",
+        ),
         (FULL + results(2, a=4), HOLDS, ""),
         (results(1, 9, a=4, ba=0), UNKNOWN, "the state of b in snapshot 1"),
         (results(1, 9, a=4, b=3), UNKNOWN, "the states of the channels are not logged"),
         (results(1, 9, a=4, b=5), HOLDS, ""),
-        (results(1, 9, a=4, b=3, ab=2) + results(2, a=4, b=4, ba=1) + results(3, a=4, b=5), HOLDS, ""),
-        (results(1, 9, a=4, b=3, ab=2) + results(2, a=4, b=4), UNKNOWN, "adds up to 8 instead of 9"),
+        (
+            results(1, 9, a=4, b=3, ab=2) + results(2, a=4, b=4, ba=1) + results(3, a=4, b=5),
+            HOLDS,
+            "",
+        ),
+        (
+            results(1, 9, a=4, b=3, ab=2) + results(2, a=4, b=4),
+            UNKNOWN,
+            "adds up to 8 instead of 9",
+        ),
         (results(1, 9, **RING), UNKNOWN, "declare snapshot.outgoing"),
         (DECLARED + results(1, 9, **RING), VIOLATED, "adds up to 8"),
         (results(1, 9, a=-2, b=11, ab=0, ba=0), HOLDS, ""),
         (results(1, 9, a=4, b=7, ab=-2, ba=0) + results(2, a=4, b=7), UNKNOWN, "adds up to 11"),
         (results("x", a=4, b=3, _a=0, _b=2) + results("y", a=4, b=5, _a=0, _b=0), HOLDS, ""),
-        (results("x", a=4, b=3, _a=0, _b=2) + results("y", a=4, b=3, _a=0, _b=0), VIOLATED, "but snapshot x adds"),
-        (results("x", a=4, b=3, _a=0, _b=2) + results("y", a=4, b=3, _a=0), UNKNOWN, "for the channels to b"),
-        ([send("a", "c", 1, value=1), *results(1, 9, a=4, b=4, ab=0, ba=0)], UNKNOWN, "c exchanges messages"),
+        (
+            results("x", a=4, b=3, _a=0, _b=2) + results("y", a=4, b=3, _a=0, _b=0),
+            VIOLATED,
+            "but snapshot x adds",
+        ),
+        (
+            results("x", a=4, b=3, _a=0, _b=2) + results("y", a=4, b=3, _a=0),
+            UNKNOWN,
+            "for the channels to b",
+        ),
+        (
+            [send("a", "c", 1, value=1), *results(1, 9, a=4, b=4, ab=0, ba=0)],
+            UNKNOWN,
+            "c exchanges messages",
+        ),
         (FULL + results(2, 8, a=4, b=4, ab=0, ba=0), UNKNOWN, "snapshot.total differs"),
         (FULL + results(1, a=5, b=4, ab=0, ba=0), HOLDS, ""),
         (FULL + results(1, a=5, b=3, ab=0, ba=0), VIOLATED, "adds up to 8"),
         (FULL + results(1, a=4), UNKNOWN, "logged more often than others"),
         (FULL + results(1, a=5), VIOLATED, "a recorded its state 2 times"),
-        (FULL + results(2, a=4, b=5, ab=0, ba=0) + results(1, a=5), UNKNOWN, "logged more often than others"),
+        (
+            FULL + results(2, a=4, b=5, ab=0, ba=0) + results(1, a=5),
+            UNKNOWN,
+            "logged more often than others",
+        ),
     ],
 )
-def test_sums_decide_only_what_no_missing_line_could_change(rows: list[Row], verdict: Verdict, words: str) -> None:
+def test_sums_decide_only_what_no_missing_line_could_change(
+    rows: list[Row], verdict: Verdict, words: str
+) -> None:
     result = judge(rows)
     assert result.verdict is verdict, result.reasons
-    assert words in " ".join([*result.reasons, *(violation.summary for violation in result.violations)])
+    assert words in " ".join(
+        [*result.reasons, *(violation.summary for violation in result.violations)]
+    )
 
 
 def test_without_a_total_the_odd_snapshot_is_blamed() -> None:
@@ -164,7 +232,9 @@ def test_the_vectors_of_states_show_an_inconsistent_cut() -> None:
 
 @pytest.mark.parametrize("complete", [False, True])
 @pytest.mark.parametrize(("seen_of_a", "exit_code"), [(9, 0), (10, 1)])
-def test_vectors_that_only_states_have_are_judged_as_cuts(seen_of_a: int, exit_code: int, complete: bool) -> None:
+def test_vectors_that_only_states_have_are_judged_as_cuts(
+    seen_of_a: int, exit_code: int, complete: bool
+) -> None:
     trace = built(vectors(1, a=[3, 0], b=[3, 2]) + vectors(2, a=[9, 4], b=[seen_of_a, 7]))
     result = tracekit.analyze(trace, complete=complete)
     assert [check.check for check in result.required] == [NAME]
@@ -175,11 +245,17 @@ def test_vector_clocks_stay_required_if_they_are_asked_for_or_stamp_events() -> 
     states = vectors(1, a=[3, 0], b=[3, 2])
     assert tracekit.analyze(built(states), checks=["clock.*"])["clock.vector"].required
     assert tracekit.analyze(built(states, claims=("clock.*",)))["clock.vector"].required
-    assert tracekit.analyze(built([*states, {**send("a", "b", 1), "vclock": [1, 0]}])).exit_code == 1
+    assert (
+        tracekit.analyze(built([*states, {**send("a", "b", 1), "vclock": [1, 0]}])).exit_code == 1
+    )
 
 
 def test_clocks_that_seem_to_count_markers_raise_no_alarm() -> None:
-    rows = [row for id in (1, 2, 3) for row in vectors(id, a=[3 * id, 3 * id - 3], b=[3 * id + 1, 3 * id - 1])]
+    rows = [
+        row
+        for id in (1, 2, 3)
+        for row in vectors(id, a=[3 * id, 3 * id - 3], b=[3 * id + 1, 3 * id - 1])
+    ]
     result = judge(rows)
     assert result.verdict is UNKNOWN and "may count markers" in result.reasons[0]
     assert judge(rows + vectors(4, a=[20, 9], b=[10, 20])).verdict is VIOLATED
@@ -222,7 +298,12 @@ def test_a_collector_may_log_what_others_recorded(name: str) -> None:
 
 
 def test_the_position_of_a_report_is_no_cut() -> None:
-    rows = [record("a"), send("a", "b", 1), take("b", "a", 1), {**record("b"), "snapshot.process": "b"}]
+    rows = [
+        record("a"),
+        send("a", "b", 1),
+        take("b", "a", 1),
+        {**record("b"), "snapshot.process": "b"},
+    ]
     assert "b does not log when it recorded its state" in judge(rows).reasons[0]
 
 
@@ -234,7 +315,9 @@ def test_markers_without_channel_states_are_still_judged(quiescent: bool) -> Non
 
     rows = without(right(), name="snapshot.channel_state")
     assert verdict(rows) is HOLDS
-    assert "channel states are not logged, so they were not checked" in judge(rows, MARKERS).rests_on
+    assert (
+        "channel states are not logged, so they were not checked" in judge(rows, MARKERS).rests_on
+    )
     assert verdict([event("a", "internal", "init", total=10), *rows]) is HOLDS
     assert verdict([event("a", "internal", "init", total=8), *rows]) == ["total-not-conserved"]
     assert verdict(rows[:-1]) is UNKNOWN
@@ -248,7 +331,9 @@ def test_markers_without_channel_states_are_still_judged(quiescent: bool) -> Non
 def test_a_followed_run_drops_the_check_when_markers_appear() -> None:
     lines = (json.dumps(row).replace("[7]", '["7"]') for row in right())
     result, screen = follow({"run": Script(f"{line}\n".encode() for line in lines)})
-    assert {check.check: check.verdict for check in result.checks if "snapshot" in check.check} == {MARKERS: HOLDS}
+    assert {check.check: check.verdict for check in result.checks if "snapshot" in check.check} == {
+        MARKERS: HOLDS
+    }
     assert not screen.violations
 
 
@@ -274,9 +359,13 @@ name = { constant = "snapshot.channel_state" }
 
 
 @pytest.mark.parametrize(("arriving", "verdict"), [(2, HOLDS), (1, VIOLATED)])
-def test_a_mapping_numbers_the_reports_about_each_process(arriving: int, verdict: Verdict, tmp_path: Path) -> None:
+def test_a_mapping_numbers_the_reports_about_each_process(
+    arriving: int, verdict: Verdict, tmp_path: Path
+) -> None:
     (tmp_path / "map.toml").write_text(REPORTS)
-    (tmp_path / "run.csv").write_text(f"bank,balance,arriving\na,4,0\nb,5,0\nb,3,{arriving}\na,4,0\n")
+    (tmp_path / "run.csv").write_text(
+        f"bank,balance,arriving\na,4,0\nb,5,0\nb,3,{arriving}\na,4,0\n"
+    )
     trace = tracekit.read_trace(tmp_path / "run.csv", str(tmp_path / "map.toml"))
     result = tracekit.analyze(trace)[NAME]
     assert result.verdict is verdict

@@ -1,4 +1,6 @@
-"""snapshot.consistent on generated runs: against the definition, on mutants without markers, and on damaged logs."""
+"""snapshot.consistent on generated runs: against the definition, on mutants without markers, and on
+damaged logs.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +34,10 @@ SEEDS = st.integers(0, 2**32)
 
 
 class AnyAlgorithm(Bank):
-    """Processes record at random moments, but before a message from beyond the cut. Messages overtake each other."""
+    """Processes record at random moments, but before a message from beyond the cut.
+
+    Messages overtake each other.
+    """
 
     def __init__(self, seed: int, rate: float) -> None:
         super().__init__(Random(seed), rate, True)
@@ -48,7 +53,11 @@ class AnyAlgorithm(Bank):
         for p in self.names:
             self.record_up_to(p, max(IDS))
         for (id, p, q), amount in self.in_flight.items():
-            fields = {"snapshot.id": id, "snapshot.channel_from": p, "snapshot.value": 0 if self.wrong() else amount}
+            fields = {
+                "snapshot.id": id,
+                "snapshot.channel_from": p,
+                "snapshot.value": 0 if self.wrong() else amount,
+            }
             self.row(q, "internal", "snapshot.channel_state", **fields)
 
     def pay(self, ends: tuple[str, str] | None = None) -> None:
@@ -98,7 +107,11 @@ def stamped(bank: Bank) -> list[Row]:
 
 def log(rows: list[Row], names: tuple[str, ...], *left_out: str) -> Trace:
     """A recording of some rows without some fields. Nothing shows that other rows are missing."""
-    return trace([{k: v for k, v in row.items() if k not in ("seq", *left_out)} for row in rows], names, False)
+    return trace(
+        [{k: v for k, v in row.items() if k not in ("seq", *left_out)} for row in rows],
+        names,
+        False,
+    )
 
 
 def judge(recording: Trace) -> CheckResult:
@@ -126,7 +139,9 @@ def test_every_sort_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate
     ):
         result = judge(recording)
         assert blamed(result) == inconsistent
-        assert result.verdict is (Verdict.VIOLATED if inconsistent else Verdict.HOLDS), result.reasons
+        assert result.verdict is (Verdict.VIOLATED if inconsistent else Verdict.HOLDS), (
+            result.reasons
+        )
     of_states = judge(log(states, bank.names, "snapshot.value"))
     assert bool(of_states) == (not inconsistent)
     assert blamed(of_states) == inconsistent or "may count markers" in of_states.reasons[0]
@@ -143,12 +158,16 @@ def test_results_alone_show_the_sums_of_the_definition(seed: int, rate: float) -
     assert blamed(result) == wrong
     assert result.verdict is (Verdict.VIOLATED if wrong else Verdict.HOLDS)
     undeclared = judge(log(rows, bank.names, "snapshot.total", "snapshot.outgoing"))
-    assert undeclared.verdict is (Verdict.VIOLATED if len(set(sums.values())) > 1 else Verdict.HOLDS)
+    assert undeclared.verdict is (
+        Verdict.VIOLATED if len(set(sums.values())) > 1 else Verdict.HOLDS
+    )
 
 
 @examples(100)
 @given(SEEDS, st.booleans(), st.booleans(), st.sampled_from([0.05, 0.2, 0.5]))
-def test_lost_lines_raise_no_alarm(seed: int, has_total: bool, has_messages: bool, loss: float) -> None:
+def test_lost_lines_raise_no_alarm(
+    seed: int, has_total: bool, has_messages: bool, loss: float
+) -> None:
     bank = AnyAlgorithm(seed, 0)
     draw = Random(seed)
     rows = bank.rows if has_messages else results_of(bank.rows)
@@ -159,7 +178,9 @@ def test_lost_lines_raise_no_alarm(seed: int, has_total: bool, has_messages: boo
 
 @examples(20)
 @given(SEEDS, st.sampled_from([-1, 1]), st.booleans())
-def test_a_wrong_amount_does_not_pass_because_a_line_is_lost(seed: int, error: int, has_total: bool) -> None:
+def test_a_wrong_amount_does_not_pass_because_a_line_is_lost(
+    seed: int, error: int, has_total: bool
+) -> None:
     bank = AnyAlgorithm(seed, 0)
     rows = results_of(bank.rows)
     wrong = Random(seed).choice([row for row in rows if row["name"] in PARTS])
@@ -172,25 +193,40 @@ def test_a_wrong_amount_does_not_pass_because_a_line_is_lost(seed: int, error: i
 
 def without_algorithm(run: Trace, *columns: str) -> Trace:
     """A reference run without its markers, counts, colors and claims."""
-    control = [part for part in parts(run, False) if part[1] in ("snapshot.marker", "snapshot.count")]
+    control = [
+        part for part in parts(run, False) if part[1] in ("snapshot.marker", "snapshot.count")
+    ]
     run = without(run, control, False)
-    kept = {name: column for name, column in run.columns.items() if name not in ("snapshot.color", *columns)}
+    kept = {
+        name: column
+        for name, column in run.columns.items()
+        if name not in ("snapshot.color", *columns)
+    }
     return replace(run, columns=kept, run=replace(run.run, claims=None))
 
 
 def simulated(protocol: str, mutant: str | None, seed: int) -> Trace:
     known = protocols()[protocol]
-    return known.simulate(Simulation(3, seed, known.networks[0], mutant=mutant, operations=60), None)
+    return known.simulate(
+        Simulation(3, seed, known.networks[0], mutant=mutant, operations=60), None
+    )
 
 
-MUTANTS = [(name, mutant.name) for name in ("chandy-lamport", "lai-yang") for mutant in protocols()[name].mutants]
+MUTANTS = [
+    (name, mutant.name)
+    for name in ("chandy-lamport", "lai-yang")
+    for mutant in protocols()[name].mutants
+]
 
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("protocol", "mutant"), MUTANTS)
 def test_mutants_are_caught_without_their_markers_and_colors(protocol: str, mutant: str) -> None:
-    verdicts = {judge(without_algorithm(simulated(protocol, mutant, seed))).verdict for seed in range(4)}
-    if mutant == "marker-not-forwarded":  # Its snapshots never finish, and what they did record is right.
+    verdicts = {
+        judge(without_algorithm(simulated(protocol, mutant, seed))).verdict for seed in range(4)
+    }
+    # Its snapshots never finish, and what they did record is right.
+    if mutant == "marker-not-forwarded":
         assert verdicts - {Verdict.HOLDS} == {Verdict.UNKNOWN}
     else:
         assert Verdict.VIOLATED in verdicts
@@ -199,21 +235,29 @@ def test_mutants_are_caught_without_their_markers_and_colors(protocol: str, muta
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("protocol", ["chandy-lamport", "lai-yang"])
 @pytest.mark.parametrize("seed", range(3))
-def test_correct_runs_hold_with_and_without_their_markers_and_colors(protocol: str, seed: int) -> None:
+def test_correct_runs_hold_with_and_without_their_markers_and_colors(
+    protocol: str, seed: int
+) -> None:
     run = simulated(protocol, None, seed)
     assert judge(run).verdict is Verdict.HOLDS
-    results = {check.check: check for check in analyze(without_algorithm(run, "vclock", "lamport")).required}
+    results = {
+        check.check: check
+        for check in analyze(without_algorithm(run, "vclock", "lamport")).required
+    }
     assert results[NAME].verdict is Verdict.HOLDS
     assert results[NAME].examined["cuts"] == results[NAME].examined["totals"] > 0
 
 
 @examples(25)
 @given(st.sampled_from(["chandy-lamport", "lai-yang"]), st.integers(0, 15), SEEDS, st.booleans())
-def test_sorts_of_events_left_out_raise_no_alarm(protocol: str, seed: int, drawn: int, has_ids: bool) -> None:
+def test_sorts_of_events_left_out_raise_no_alarm(
+    protocol: str, seed: int, drawn: int, has_ids: bool
+) -> None:
     run = without_algorithm(correct_run(protocol, seed, 3), *(() if has_ids else ("message",)))
     for left_out in selections(run, Random(drawn), 4):
         rest = without(run, left_out, False)
-        if rest.names > {"snapshot.record"}:  # Bare states need not show that their clocks count markers.
+        # Bare states need not show that their clocks count markers.
+        if rest.names > {"snapshot.record"}:
             assert not judge(rest).violations, left_out
 
 
@@ -232,25 +276,35 @@ def test_a_split_run_gets_the_same_verdict() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_split", [False, True])
-def test_a_followed_run_gets_the_same_verdict_and_no_early_alarm(is_split: bool, tmp_path: Path) -> None:
+def test_a_followed_run_gets_the_same_verdict_and_no_early_alarm(
+    is_split: bool, tmp_path: Path
+) -> None:
     for seed in range(6):
         bank = AnyAlgorithm(seed, 0.3 if seed > 3 else 0)
-        results = sorted((row for row in bank.rows if row["name"] in PARTS), key=lambda row: row["snapshot.id"])
+        results = sorted(
+            (row for row in bank.rows if row["name"] in PARTS), key=lambda row: row["snapshot.id"]
+        )
         with_total = [{**row, "snapshot.total": 10 * len(bank.names)} for row in results]
         for rows in (bank.rows, results, with_total):
             write_parquet(log(rows, bank.names), tmp_path / f"{seed}.parquet")
-            counts, wrong = following.compare(tmp_path / f"{seed}.parquet", seed, 10, is_split, rounds=8)
+            counts, wrong = following.compare(
+                tmp_path / f"{seed}.parquet", seed, 10, is_split, rounds=8
+            )
             assert not wrong
             assert not counts["unknown"], counts
 
 
 def without_channel_states(mutant: str | None, seed: int) -> Trace:
     run = simulated("chandy-lamport", mutant, seed)
-    return without(run, [part for part in parts(run, False) if part[1] == "snapshot.channel_state"], False)
+    return without(
+        run, [part for part in parts(run, False) if part[1] == "snapshot.channel_state"], False
+    )
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("mutant", [None, *(mutant for protocol, mutant in MUTANTS if protocol == "chandy-lamport")])
+@pytest.mark.parametrize(
+    "mutant", [None, *(mutant for protocol, mutant in MUTANTS if protocol == "chandy-lamport")]
+)
 def test_markers_without_channel_states_get_one_verdict_whole_split_or_followed(
     mutant: str | None, tmp_path: Path
 ) -> None:
@@ -262,5 +316,6 @@ def test_markers_without_channel_states_get_one_verdict_whole_split_or_followed(
         verdicts |= {pair.whole.verdict for pair in pairs}
     write_parquet(run, tmp_path / "run.parquet")
     assert not following.compare(tmp_path / "run.parquet", 0, 100, True, rounds=8)[1]
-    is_visible = mutant not in (None, "lost-channel-state")  # That mutant errs only in the states of channels.
+    # That mutant errs only in the states of channels.
+    is_visible = mutant not in (None, "lost-channel-state")
     assert verdicts == {Verdict.VIOLATED if is_visible else Verdict.HOLDS}

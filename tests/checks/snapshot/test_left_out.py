@@ -1,5 +1,6 @@
-"""Correct snapshots break no rule where a process does not record a sort of events or a field, or where the beginning
-or the end of its recording is missing."""
+"""Correct snapshots break no rule where a process does not record a sort of events or a field, or
+where the beginning or the end of its recording is missing.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +32,11 @@ def test_sorts_of_events_left_out(protocol: str, seed: int, drawn: int, indexed:
 def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, drawn: int) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, 3)
-    fields = sorted(name for name in trace.columns if name.startswith("snapshot.") or name in ("message", "peer"))
+    fields = sorted(
+        name
+        for name in trace.columns
+        if name.startswith("snapshot.") or name in ("message", "peer")
+    )
     for field in draw.sample(fields, 3):
         process = draw.choice(trace.processes)
         assert not violated(blank(trace, process, field), "snapshot"), (field, process)
@@ -41,7 +46,9 @@ def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, dra
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans(), st.booleans())
-def test_beginnings_and_ends_left_out(protocol: str, seed: int, drawn: int, begin: bool, all_of_them: bool) -> None:
+def test_beginnings_and_ends_left_out(
+    protocol: str, seed: int, drawn: int, begin: bool, all_of_them: bool
+) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, 3)
     rows = np.arange(len(trace))
@@ -53,20 +60,29 @@ def test_beginnings_and_ends_left_out(protocol: str, seed: int, drawn: int, begi
 
 
 def without_columns(trace: Trace, *names: str) -> Trace:
-    return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
+    return replace(
+        trace, columns={name: column for name, column in trace.columns.items() if name not in names}
+    )
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", [0, 1, 13])
 def test_what_a_search_found(seed: int) -> None:
-    """Nobody records the computation, and states of channels list its messages; markers without ids are taken for one
-    another; who led a process to record its state is not recorded."""
-    marked, colored = (correct_run(protocol, seed, 3) for protocol in ("chandy-lamport", "lai-yang"))
+    """Nobody records the computation, and states of channels list its messages; markers without ids
+    are taken for one another; who led a process to record its state is not recorded.
+    """
+    marked, colored = (
+        correct_run(protocol, seed, 3) for protocol in ("chandy-lamport", "lai-yang")
+    )
     processes = ("n1", "n2", "n3")
-    assert not violated(without(marked, [(p, "bank.transfer") for p in processes], False), "snapshot")
+    assert not violated(
+        without(marked, [(p, "bank.transfer") for p in processes], False), "snapshot"
+    )
     unsent = without(marked, [(p, "snapshot.marker", "send") for p in processes], False)
     assert not violated(without_columns(unsent, "message"), "snapshot")
     for process in processes:
-        assert not violated(without(colored, [(process, "bank.transfer", "receive")], False), "snapshot")
+        assert not violated(
+            without(colored, [(process, "bank.transfer", "receive")], False), "snapshot"
+        )
         for field in {"snapshot.color", "snapshot.before_receive"} & colored.columns.keys():
             assert not violated(blank(colored, process, field), "snapshot")

@@ -1,4 +1,6 @@
-"""The checks of snapshots against the papers' sentences, on small executions in which anything may go wrong."""
+"""The checks of snapshots against the papers' sentences, on small executions in which anything may
+go wrong.
+"""
 
 from __future__ import annotations
 
@@ -41,24 +43,32 @@ CODES = {
         "channel-closed-early",
         "channel-out-of-order",
     },
-    "snapshot.lai-yang": COMMON | {"white-after-recording", "red-before-recording", "red-message-taken-white"},
+    "snapshot.lai-yang": COMMON
+    | {"white-after-recording", "red-before-recording", "red-message-taken-white"},
 }
 
 
 def judged(name: str, seed: int) -> tuple[CheckResult, oracle.Broken, bool] | None:
-    """The check's result, the oracle's, and whether there is nothing that the recording leaves open; None where the
-    check does not apply."""
+    """The check's result, the oracle's, and whether there is nothing that the recording leaves
+    open; None where the check does not apply.
+    """
     kind, definition = ALGORITHMS[name]
     rows, names, ended = execution(kind, seed)
     shuffled = Random(seed).sample(rows, len(rows))
     found = Execution(trace(shuffled, names, ended))
     if not checks()[name].applies(found):
         return None
-    ids = {r["snapshot.id"] for r in rows if (r["name"] == "snapshot.marker" or kind is Colored) and "snapshot.id" in r}
+    ids = {
+        r["snapshot.id"]
+        for r in rows
+        if (r["name"] == "snapshot.marker" or kind is Colored) and "snapshot.id" in r
+    }
     wanted = {b: proven for id in ids for b, proven in definition(rows, id, names, ended).items()}
     if kind is Colored:
         wanted |= oracle.colors(rows, names)
-    whole = any(oracle.complete(rows, id, names) for id in ids) and not (kind is Colored and oracle.presumed(rows))
+    whole = any(oracle.complete(rows, id, names) for id in ids) and not (
+        kind is Colored and oracle.presumed(rows)
+    )
     return checks()[name].run(found, Options()), wanted, whole
 
 
@@ -67,9 +77,15 @@ def broken(result: CheckResult) -> set[oracle.Breach]:
     for violation in result.violations:
         facts = violation.facts
         channel = (facts["sender"], facts["receiver"]) if "sender" in facts else ()
-        of_color = violation.anomaly in ("white-after-recording", "red-before-recording", "red-message-taken-white")
+        of_color = violation.anomaly in (
+            "white-after-recording",
+            "red-before-recording",
+            "red-message-taken-white",
+        )
         ends = channel or ((facts["process"],) if "process" in facts else ())
-        found.add((violation.anomaly, facts["snapshot"], ends, facts["messages"][0] if of_color else ""))
+        found.add(
+            (violation.anomaly, facts["snapshot"], ends, facts["messages"][0] if of_color else "")
+        )
     return found
 
 
@@ -85,7 +101,9 @@ def test_as_the_papers_say(name: str, seed: int) -> None:
     assert result.violations_total == len(proven)
     assert broken(result) == proven if len(proven) <= 20 else broken(result) <= proven
     if not proven:
-        assert result.verdict is (Verdict.HOLDS if whole and not wanted else Verdict.UNKNOWN), result.reasons
+        assert result.verdict is (Verdict.HOLDS if whole and not wanted else Verdict.UNKNOWN), (
+            result.reasons
+        )
 
 
 @pytest.mark.slow
@@ -103,8 +121,12 @@ def test_every_anomaly_occurs_and_is_described(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ALGORITHMS)
-def test_certificates_are_linearizations_through_the_recorded_state(name: str, search: Search) -> None:
-    """Replayed message by message: a message is received after it was sent, and every process keeps its order."""
+def test_certificates_are_linearizations_through_the_recorded_state(
+    name: str, search: Search
+) -> None:
+    """Replayed message by message: a message is received after it was sent, and every process keeps
+    its order.
+    """
     proved = 0
     for seed in search.trials(250):
         kind, _ = ALGORITHMS[name]
@@ -118,20 +140,28 @@ def test_certificates_are_linearizations_through_the_recorded_state(name: str, s
             proved += 1
             order = [by_name[event] for event in part["before"] + part["after"]]
             assert all(
-                r["seq"] < part["events in the recorded state"][r["process"]] for r in order[: len(part["before"])]
+                r["seq"] < part["events in the recorded state"][r["process"]]
+                for r in order[: len(part["before"])]
             )
             assert all(
-                r["seq"] >= part["events in the recorded state"][r["process"]] for r in order[len(part["before"]) :]
+                r["seq"] >= part["events in the recorded state"][r["process"]]
+                for r in order[len(part["before"]) :]
             )
             for p in names:
                 mine = [r["seq"] for r in order if r["process"] == p]
                 assert mine == sorted(mine)
                 if mine:
-                    between = [r for r in rows if r["process"] == p and mine[0] <= r["seq"] <= mine[-1]]
+                    between = [
+                        r for r in rows if r["process"] == p and mine[0] <= r["seq"] <= mine[-1]
+                    ]
                     assert len(mine) == sum(not r["name"].startswith("snapshot.") for r in between)
             for place, row in enumerate(order):
                 if row["kind"] == "receive":
-                    sent = [i for i, r in enumerate(order) if r["kind"] == "send" and r["message"] == row["message"]]
+                    sent = [
+                        i
+                        for i, r in enumerate(order)
+                        if r["kind"] == "send" and r["message"] == row["message"]
+                    ]
                     assert not sent or sent[0] < place
     if search.is_full:
         assert proved > 50

@@ -32,16 +32,32 @@ def replay(random: Random, lost: float) -> tuple[str, list[Event]]:
         value = None if key in store and random.random() < 0.3 else 10 * revision
         call = f"f=write key={key}" + (f" value={value}" if value else "")
         writes += f"w{revision} invoke {call}\n"
-        writes += f"w{revision} ok {call} history.revision={revision}\n" if random.random() >= lost else ""
-        before = dict(zip(("previous_value", "previous_revision"), store.pop(key, ()), strict=False))
+        writes += (
+            f"w{revision} ok {call} history.revision={revision}\n"
+            if random.random() >= lost
+            else ""
+        )
+        before = dict(
+            zip(("previous_value", "previous_revision"), store.pop(key, ()), strict=False)
+        )
         change = {"type": "put", "value": value} if value else {"type": "delete"}
-        events.append({"key": key, "revision": revision, "created": "false" if before else "true", **change, **before})
+        events.append(
+            {
+                "key": key,
+                "revision": revision,
+                "created": "false" if before else "true",
+                **change,
+                **before,
+            }
+        )
         store |= {key: (value, revision)} if value else {}
     return writes, events
 
 
 def watch(events: list[Event]) -> str:
-    return "\n".join("c watch.event " + " ".join(f"watch.{k}={v}" for k, v in event.items()) for event in events)
+    return "\n".join(
+        "c watch.event " + " ".join(f"watch.{k}={v}" for k, v in event.items()) for event in events
+    )
 
 
 @pytest.mark.sweep(quick=3)
@@ -71,12 +87,16 @@ def test_a_correct_watch_with_parts_left_out(seed: int, left_out: str) -> None:
 ])  # fmt: skip
 def test_one_wrong_field(seed: int, field: str, wrong: object, anomaly: str) -> None:
     writes, events = replay(Random(seed), lost=0)
-    event = next(event for event in reversed(events) if "value" in event and "previous_value" in event)
+    event = next(
+        event for event in reversed(events) if "value" in event and "previous_value" in event
+    )
     assert anomaly in anomalies(writes + watch([event | {field: wrong}]))
 
 
 @pytest.mark.parametrize(("value", "expected"), [(2, set()), (1, {"watch-event-invented"})])
-def test_only_a_write_without_a_response_explains_an_unknown_revision(value: int, expected: set[str]) -> None:
+def test_only_a_write_without_a_response_explains_an_unknown_revision(
+    value: int, expected: set[str]
+) -> None:
     writes = "w invoke f=write key=x value=1\nw ok f=write key=x value=1 history.revision=2\n"
     event: Event = {"key": "x", "revision": 3, "type": "put", "value": value}
     assert anomalies(f"{writes}w invoke f=write key=x value=2\n{watch([event])}") == expected

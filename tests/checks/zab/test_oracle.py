@@ -1,4 +1,6 @@
-"""The rules of Zab against their definitions, and on correct ensembles of which parts are missing."""
+"""The rules of Zab against their definitions, and on correct ensembles of which parts are
+missing.
+"""
 
 from __future__ import annotations
 
@@ -18,18 +20,29 @@ PAIRS = st.lists(st.tuples(st.integers(1, 6), st.integers(0, 1)), min_size=1, ma
 def lines(disks: list[oracle.Disk]) -> list[str]:
     return [
         *(f"zk{k} zab.snapshot zab.zxid={snapshot}" for k, (snapshot, _) in enumerate(disks)),
-        *(f"zk{k} zab.log zab.zxid={zxid} zab.digest={d}" for k, (_, log) in enumerate(disks) for zxid, d in log),
+        *(
+            f"zk{k} zab.log zab.zxid={zxid} zab.digest={d}"
+            for k, (_, log) in enumerate(disks)
+            for zxid, d in log
+        ),
     ]
 
 
 def violations(events: list[str]) -> dict[str, int]:
-    return {c.check: c.violations_total for c in analyze(recording("\n".join(events)), check="zab.*").checks}
+    return {
+        c.check: c.violations_total
+        for c in analyze(recording("\n".join(events)), check="zab.*").checks
+    }
 
 
 @examples(100)
-@given(PAIRS, st.lists(st.tuples(st.integers(0, 3), PAIRS | PAIRS.map(sorted)), min_size=2, max_size=4))
+@given(
+    PAIRS, st.lists(st.tuples(st.integers(0, 3), PAIRS | PAIRS.map(sorted)), min_size=2, max_size=4)
+)
 def test_definitions(leaders: list[tuple[int, int]], disks: list[oracle.Disk]) -> None:
-    assert violations([f"zk{k} zab.lead zab.epoch={epoch}" for epoch, k in leaders] + lines(disks)) == {
+    assert violations(
+        [f"zk{k} zab.lead zab.epoch={epoch}" for epoch, k in leaders] + lines(disks)
+    ) == {
         "zab.one-leader": len(oracle.ambiguous(leaders)),
         "zab.same-transaction": len(oracle.ambiguous([pair for _, log in disks for pair in log])),
         "zab.log-order": len(oracle.out_of_order(disks)),
@@ -38,7 +51,9 @@ def test_definitions(leaders: list[tuple[int, int]], disks: list[oracle.Disk]) -
 
 
 def ensemble(random: Random) -> list[oracle.Disk]:
-    """In each epoch two of three servers take the newer of their histories, and log some of its leader's proposals."""
+    """In each epoch two of three servers take the newer of their histories, and log some of its
+    leader's proposals.
+    """
     histories = [[1], [1], [1]]
     logs = [[1], [1], [1]]
     snapshots = [0, 0, 0]
@@ -50,14 +65,25 @@ def ensemble(random: Random) -> list[oracle.Disk]:
             if random.random() < 0.3 or snapshots[k] in abandoned:
                 snapshots[k] = chosen[-1]
             else:
-                logs[k] = [z for z in logs[k] if z not in abandoned] + [z for z in chosen if z not in histories[k]]
+                logs[k] = [z for z in logs[k] if z not in abandoned] + [
+                    z for z in chosen if z not in histories[k]
+                ]
             proposals = [(epoch << 32) + n for n in range(1, random.randint(2, 5))]
             histories[k] = chosen + proposals
             logs[k] = logs[k] + proposals
-    return [(snapshot, [(zxid, zxid) for zxid in log]) for snapshot, log in zip(snapshots, logs, strict=True)]
+    return [
+        (snapshot, [(zxid, zxid) for zxid in log])
+        for snapshot, log in zip(snapshots, logs, strict=True)
+    ]
 
 
 @examples(60)
-@given(st.integers(0, 2**32), st.sampled_from(["nothing", "zab.snapshot", "zk0", "zk1 zab.snapshot"]))
+@given(
+    st.integers(0, 2**32), st.sampled_from(["nothing", "zab.snapshot", "zk0", "zk1 zab.snapshot"])
+)
 def test_correct_ensembles_with_parts_left_out(seed: int, left_out: str) -> None:
-    assert not any(violations([line for line in lines(ensemble(Random(seed))) if left_out not in line]).values())
+    assert not any(
+        violations(
+            [line for line in lines(ensemble(Random(seed))) if left_out not in line]
+        ).values()
+    )

@@ -1,4 +1,6 @@
-"""SQL: the functions against reachability over the views, the views against runs made by hand, and the command."""
+"""SQL: the functions against reachability over the views, the views against runs made by hand, and
+the command.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +42,9 @@ RUN = run("h:1 send 1 b, b receive 1, c receive 1, b send 2 c, c receive 3 d, ne
 
 def test_the_page_lists_the_columns_of_each_view() -> None:
     for view, columns in re.findall(r"^\| `(\w+)` \|.*\| (.*`) \|$", PAGE, re.MULTILINE):
-        assert ", ".join(f"`{name}`" for name in tracekit.sql([], f"from {view}").columns) == columns
+        assert (
+            ", ".join(f"`{name}`" for name in tracekit.sql([], f"from {view}").columns) == columns
+        )
 
 
 def test_the_functions_are_reachability() -> None:
@@ -85,8 +89,13 @@ def test_views() -> None:
 
 
 def test_formats() -> None:
-    query = "select i, 'a,\"\x1b\n' as t, [i] as l, 'nan'::double as n from range(10001) _(i) order by i desc"
-    table, text, objects = (printed("sql", "lock", query, "--format", name) for name in ("table", "csv", "json"))
+    query = (
+        "select i, 'a,\"\x1b\n' as t, [i] as l, 'nan'::double as n from range(10001) _(i) order by "
+        "i desc"
+    )
+    table, text, objects = (
+        printed("sql", "lock", query, "--format", name) for name in ("table", "csv", "json")
+    )
     assert "\\x1b\\n" in table and table.count("\n") == 103 and "the first 100 rows" in table
     assert list(csv.reader(io.StringIO(text)))[10001:] == [["0", 'a,"\x1b\n', "[0]", "nan"]]
     assert json.loads(objects)[10000:] == [{"i": 0, "t": 'a,"\x1b\n', "l": [0], "n": None}]
@@ -102,7 +111,10 @@ def test_formats() -> None:
         ("from execution", "the views are events"),
         ("select raft.term from events", 'needs quotes: "raft.term"'),
         ("select precedes(seq, seq) from events", "must be events"),
-        *((f"select precedes('n1:0', '{name}')", "no such event") for name in ("n1:99", "n9:0", "n1")),
+        *(
+            (f"select precedes('n1:0', '{name}')", "no such event")
+            for name in ("n1:99", "n9:0", "n1")
+        ),
     ],
 )
 def test_mistakes(query: str, message: str) -> None:
@@ -113,4 +125,11 @@ def test_mistakes(query: str, message: str) -> None:
 def test_violations_are_found_with_the_options_of_an_execution() -> None:
     trace = tracekit.read_trace("history-stale-read")
     assert len(tracekit.sql(tracekit.Execution(trace), "from violations")) == 1
-    assert len(tracekit.sql(tracekit.Execution(trace, tracekit.Options(skew_ns=10**12)), "from violations")) == 0
+    assert (
+        len(
+            tracekit.sql(
+                tracekit.Execution(trace, tracekit.Options(skew_ns=10**12)), "from violations"
+            )
+        )
+        == 0
+    )

@@ -1,4 +1,6 @@
-"""What travels with an excerpt, what it may never be taken for, and what an anonymous one may not contain."""
+"""What travels with an excerpt, what it may never be taken for, and what an anonymous one may not
+contain.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,10 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import EXCERPT, Run
 
 MS = 10**6
-NOISE = [("d", "write", "y", number, 200 * MS + number * 10, 200 * MS + number * 10 + 5) for number in range(20)]
+NOISE = [
+    ("d", "write", "y", number, 200 * MS + number * 10, 200 * MS + number * 10 + 5)
+    for number in range(20)
+]
 STALE = [("a", "write", "x", 1, 0, MS), ("a", "write", "x", 2, 2 * MS, 3 * MS), *NOISE]
 STALE += [("b", "read", "x", 1, 5 * MS, 6 * MS), ("c", "read", "x", 1, 50 * MS, 60 * MS)]
 
@@ -39,13 +44,18 @@ def stale(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 def test_a_write_skew_stays_a_write_skew() -> None:
     result = tracekit.analyze(tracekit.shrink("txn-store-write-skew").trace)
-    assert [(one.anomaly, one.facts["pattern"]) for one in result.violations] == [("G2-item", "write skew")]
+    assert [(one.anomaly, one.facts["pattern"]) for one in result.violations] == [
+        ("G2-item", "write skew")
+    ]
 
 
 def test_an_excerpt_says_whether_it_is_proof() -> None:
     assert tracekit.shrink("raft-two-leaders").proves
     excerpt = tracekit.shrink("raft-leader-without-quorum")
-    assert not excerpt.proves and "only the original proves it" in tracekit.analyze(excerpt.trace).rests_on[0]
+    assert (
+        not excerpt.proves
+        and "only the original proves it" in tracekit.analyze(excerpt.trace).rests_on[0]
+    )
     unmarked = replace(excerpt.trace, run=replace(excerpt.trace.run, other={}))
     assert tracekit.analyze(unmarked, check="raft.leader-quorum").verdict is Verdict.UNKNOWN
 
@@ -53,23 +63,40 @@ def test_an_excerpt_says_whether_it_is_proof() -> None:
 @pytest.mark.slow
 def test_an_excerpt_never_passes_and_shows_no_other_violation() -> None:
     trace = tracekit.shrink(STALE).trace
-    for settings in ({"skew": "1s"}, {"model": "queue"}, {"skew": "1s", "expect": "causal", "complete": True}):
+    for settings in (
+        {"skew": "1s"},
+        {"model": "queue"},
+        {"skew": "1s", "expect": "causal", "complete": True},
+    ):
         assert tracekit.analyze(trace, **settings).verdict is Verdict.UNKNOWN
-    assert tracekit.analyze(trace.select(trace.process == trace.process_code("a"))).verdict is Verdict.UNKNOWN
-    result = tracekit.analyze(tracekit.shrink("raft-figure8").trace, checks=["raft.*", "clock.*"], everything=True)
-    assert {c.check for c in result.checks if c.verdict is not Verdict.UNKNOWN} == {"raft.commit-current-term"}
+    assert (
+        tracekit.analyze(trace.select(trace.process == trace.process_code("a"))).verdict
+        is Verdict.UNKNOWN
+    )
+    result = tracekit.analyze(
+        tracekit.shrink("raft-figure8").trace, checks=["raft.*", "clock.*"], everything=True
+    )
+    assert {c.check for c in result.checks if c.verdict is not Verdict.UNKNOWN} == {
+        "raft.commit-current-term"
+    }
 
 
 @pytest.mark.slow
 def test_the_skew_travels() -> None:
     assert tracekit.shrink(STALE).violation.culprit == "b:1"
     result = tracekit.analyze(tracekit.shrink(STALE, skew="10ms").trace)
-    assert result.violations[0].culprit == "c:1" and result.require_execution().options.skew_ns == 10 * MS
+    assert (
+        result.violations[0].culprit == "c:1"
+        and result.require_execution().options.skew_ns == 10 * MS
+    )
 
 
 def test_the_model_and_the_expected_consistency_travel() -> None:
     failed = [("a", "write", "x", 1, 0, 1), ("b", "cas", "x", (1, 2), 2, 3, "fail"), *NOISE]
-    assert tracekit.analyze(tracekit.shrink(failed, model="kv:fail=asserts").trace).verdict is Verdict.VIOLATED
+    assert (
+        tracekit.analyze(tracekit.shrink(failed, model="kv:fail=asserts").trace).verdict
+        is Verdict.VIOLATED
+    )
     own = [*STALE, ("a", "read", "x", 1, 70 * MS, 80 * MS)]
     (violation,) = tracekit.analyze(tracekit.shrink(own, expect="sequential").trace).violations
     assert violation.culprit == "a:5" and violation.check != "consistency.linearizable"
@@ -86,10 +113,15 @@ def shop() -> tracekit.Trace:
 
 @pytest.mark.parametrize("anonymize", [False, True])
 def test_an_expression_travels(anonymize: bool, tmp_path: Path) -> None:
-    never = 'SECRET.mode["SECRET-east"] == "SECRET-master" and count(SECRET.mode == "SECRET-master") >= 2'
+    never = (
+        'SECRET.mode["SECRET-east"] == "SECRET-master" and count(SECRET.mode == "SECRET-master") '
+        ">= 2"
+    )
     tracekit.shrink(shop(), never=never, anonymize=anonymize).write(tmp_path / "small.jsonl")
     result = tracekit.analyze(tmp_path / "small.jsonl")
-    assert [one.check for one in result.violations] == ["predicate.never"] and result.trace.events == 2
+    assert [one.check for one in result.violations] == [
+        "predicate.never"
+    ] and result.trace.events == 2
     assert ("SECRET" in (tmp_path / "small.jsonl").read_text()) != anonymize
 
 
@@ -103,20 +135,26 @@ def test_a_monitor_must_be_given_again() -> None:
     assert len(excerpt.trace) == 1 and excerpt.needs == ("--monitor FILE.py",)
     assert tracekit.analyze(excerpt.trace, monitors=no_master).verdict is Verdict.VIOLATED
     without = tracekit.analyze(excerpt.trace)
-    assert without.verdict is Verdict.UNKNOWN and "--monitor FILE.py" in without[excerpt.violation.check].tried
+    assert (
+        without.verdict is Verdict.UNKNOWN
+        and "--monitor FILE.py" in without[excerpt.violation.check].tried
+    )
     with pytest.raises(TracekitError, match="cannot be anonymized"):
         tracekit.shrink(shop(), monitors=no_master, anonymize=True)
 
 
 @pytest.mark.slow
-def test_a_model_of_the_users_must_be_given_again(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_model_of_the_users_must_be_given_again(
+    stale: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     Path("cell.py").write_text(
         "from tracekit.history.models import Refused\n"
         "class Cell:\n"
         "    keyed = True\n"
         "    def init(self): return None\n"
         "    def step(self, state, f, argument, answer):\n"
-        "        return argument if f == 'write' else state if answer == state else Refused('another value')\n"
+        "        return argument if f == 'write' else state if answer == state else "
+        "Refused('another value')\n"
     )
     code, text = run(capsys, "shrink", stale, "--model", "cell.py:Cell", "-o", "small.jsonl")
     assert code == 0 and "next: tracekit analyze small.jsonl --model cell.py:Cell" in text
@@ -153,11 +191,17 @@ def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) ->
             })  # fmt: skip
     tracekit.write_parquet(builder.build(), tmp_path / "SECRET.parquet")
     path = tmp_path / f"small.{ending}"
-    tracekit.shrink(tmp_path / "SECRET.parquet", anonymize=True, check="consistency.linearizable").write(path)
+    tracekit.shrink(
+        tmp_path / "SECRET.parquet", anonymize=True, check="consistency.linearizable"
+    ).write(path)
     result = tracekit.analyze(path)
     assert result.violations[0].anomaly == "stale-read"
     table = pq.read_table(path) if ending == "parquet" else None
-    text = path.read_text() if table is None else f"{table.schema.metadata} {[repr(c) for c in table.columns]} {table}"
+    text = (
+        path.read_text()
+        if table is None
+        else f"{table.schema.metadata} {[repr(c) for c in table.columns]} {table}"
+    )
     assert "SECRET" not in text + str(result) and "4242" not in text
 
 
@@ -168,13 +212,27 @@ def calls_of(excerpt: Any) -> list[Any]:
 
 @pytest.mark.slow
 def test_anonymous_values_keep_orders_sums_and_concatenations() -> None:
-    heap = [("a", "insert", None, 7000, 0, 1), ("a", "insert", None, 900, 2, 3), ("b", "poll", None, 7000, 4, 5)]
+    heap = [
+        ("a", "insert", None, 7000, 0, 1),
+        ("a", "insert", None, 900, 2, 3),
+        ("b", "poll", None, 7000, 4, 5),
+    ]
     first, _, second, _, _, polled = calls_of(tracekit.shrink(heap, anonymize=True))
     assert 900 > polled == first > second
-    counter = [("a", "add", None, 1001, 0, 1), ("a", "add", None, 2002, 2, 3), ("b", "read", None, 4004, 4, 5)]
-    first, _, second, _, _, read = calls_of(tracekit.shrink(counter, model="counter:initial=0", anonymize=True))
+    counter = [
+        ("a", "add", None, 1001, 0, 1),
+        ("a", "add", None, 2002, 2, 3),
+        ("b", "read", None, 4004, 4, 5),
+    ]
+    first, _, second, _, _, read = calls_of(
+        tracekit.shrink(counter, model="counter:initial=0", anonymize=True)
+    )
     assert first < 1001 and (second, read) == (2 * first, 4 * first)
-    appends = [("a", "append", "x", "one", 0, 1), ("a", "append", "x", "two", 2, 3), ("b", "read", "x", "twoone", 4, 5)]
+    appends = [
+        ("a", "append", "x", "one", 0, 1),
+        ("a", "append", "x", "two", 2, 3),
+        ("b", "read", "x", "twoone", 4, 5),
+    ]
     first, *_, second, _, _, read = calls_of(tracekit.shrink(appends, anonymize=True))
     assert read == second + first and "one" not in read
 
@@ -195,7 +253,9 @@ def test_the_budget_counts_steps() -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("mark", [None, [], {"check": 1}, {"check": "a", "anomaly": "b", "skew_ns": "x"}])
+@pytest.mark.parametrize(
+    "mark", [None, [], {"check": 1}, {"check": "a", "anomaly": "b", "skew_ns": "x"}]
+)
 def test_a_damaged_mark_is_an_error(mark: Any) -> None:
     trace = tracekit.shrink(STALE).trace
     with pytest.raises(TracekitError, match="TK107"):
@@ -206,7 +266,12 @@ def test_a_damaged_mark_is_an_error(mark: Any) -> None:
 def test_the_command(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
     Path("tracekit.toml").write_text('skew = "10ms"\n')
     code, text = run(capsys, "shrink", stale, "-o", "small.jsonl")
-    assert code == 0 and "6 of 48 events" in text and "c read 1" in text and "only the original run proves it" in text
+    assert (
+        code == 0
+        and "6 of 48 events" in text
+        and "c read 1" in text
+        and "only the original run proves it" in text
+    )
     code, text = run(capsys, "analyze", "small.jsonl", "--no-config")
     assert code == 1 and "c read 1" in text and "an excerpt of run.parquet with 48 events" in text
     assert "c read 1" in run(capsys, "show", stale, "--why", "c:1")[1]
@@ -214,7 +279,9 @@ def test_the_command(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert "VIOLATED" in run(capsys, "show", stale, "--why", "b:1", "--no-config")[1]
 
 
-def test_the_command_writes_nothing_that_it_should_not(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_command_writes_nothing_that_it_should_not(
+    stale: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     before = Path(stale).read_bytes()
     Path("link.parquet").symlink_to(stale)
     for output, more, error in (
@@ -232,14 +299,26 @@ def test_the_command_writes_nothing_that_it_should_not(stale: str, capsys: pytes
 
 
 @pytest.mark.slow
-def test_the_excerpts_in_a_folder_are_separate_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    for name in ("raft-two-leaders", "history-stale-read", "history-unwritten-value", "lock-held-by-two"):
+def test_the_excerpts_in_a_folder_are_separate_runs(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    for name in (
+        "raft-two-leaders",
+        "history-stale-read",
+        "history-unwritten-value",
+        "lock-held-by-two",
+    ):
         tracekit.shrink(name).write(tmp_path / f"{name}.jsonl")
     text = run(capsys, "analyze", tmp_path, "--format", "jsonl")[1]
-    assert text.count('"schema"') == text.count("this is an excerpt of") == 4 and '"verdict": "unknown"' not in text
+    assert (
+        text.count('"schema"') == text.count("this is an excerpt of") == 4
+        and '"verdict": "unknown"' not in text
+    )
     assert run(capsys, "show", tmp_path / "history-stale-read.jsonl", "--why", "c1:0")[0] == 3
 
 
-def test_transactions_survive_json_lines(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_transactions_survive_json_lines(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(capsys, "convert", "txn-store-lost-update", "-o", tmp_path / "run.jsonl")[0] == 0
     assert tracekit.analyze(tmp_path / "run.jsonl").violations[0].anomaly == "lost-update"

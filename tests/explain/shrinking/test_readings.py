@@ -38,12 +38,16 @@ def message(sent, received):
 
 RUNS = {
     "lock.token": grants(),
-    "lamport": message({"lamport": NOW + 900}, {"lamport": NOW + 400, "carried.lamport": NOW + 900}),
+    "lamport": message(
+        {"lamport": NOW + 900}, {"lamport": NOW + 400, "carried.lamport": NOW + 900}
+    ),
     "vclock": message({"vclock": {"a": NOW + 900}}, {"vclock": {"a": NOW, "b": NOW + 5}}),
     "hlc.physical_ns": message(
         {"hlc.physical_ns": NOW * 10**6, "hlc.logical": 0}, {"hlc.physical_ns": 0, "hlc.logical": 0}
     ),
-    "index": [row | {"index": NOW + k, "op": NOW + k // 2} for k, row in enumerate(events(stale=True))],
+    "index": [
+        row | {"index": NOW + k, "op": NOW + k // 2} for k, row in enumerate(events(stale=True))
+    ],
 }
 
 

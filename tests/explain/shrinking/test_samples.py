@@ -1,4 +1,6 @@
-"""Every violated sample shrinks to an excerpt that shows the same violation, with and without its names."""
+"""Every violated sample shrinks to an excerpt that shows the same violation, with and without its
+names.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,9 @@ def test_a_violated_sample(name: str, tmp_path: Path) -> None:
         event = excerpt.trace.event(row)
         rows = [at for at in range(len(original)) if original.seq[at] == excerpt.trace.seq[row]]
         fields = excerpt.trace.fields(row).items()
-        assert any(original.event(at) == event and fields <= original.fields(at).items() for at in rows)
+        assert any(
+            original.event(at) == event and fields <= original.fields(at).items() for at in rows
+        )
 
     path = tmp_path / f"small.{('jsonl', 'parquet', 'csv')[VIOLATED.index(name) % 3]}"
     excerpt.write(path)
@@ -36,15 +40,27 @@ def test_a_violated_sample(name: str, tmp_path: Path) -> None:
     (shown,) = result.violations
     assert (shown.anomaly, shown.culprit) == (first.anomaly, first.culprit)
     assert {step.event for step in shown.events} <= {step.event for step in first.events}
-    assert shown.summary == first.summary or shown.check.startswith("isolation.") or "row " in first.summary
+    assert (
+        shown.summary == first.summary
+        or shown.check.startswith("isolation.")
+        or "row " in first.summary
+    )
     assert result.rests_on[0].startswith(f"this is an excerpt of {name}")
     assert shown.cause == first.cause and shown.broken_assumption == first.broken_assumption
 
     anonymous = tracekit.shrink(path, anonymize=True)
     anonymous.write(tmp_path / "anonymous.jsonl")
     (renamed,) = tracekit.analyze(tmp_path / "anonymous.jsonl").violations
-    assert (renamed.check, renamed.anomaly, len(renamed.events)) == (shown.check, shown.anomaly, len(shown.events))
+    assert (renamed.check, renamed.anomaly, len(renamed.events)) == (
+        shown.check,
+        shown.anomaly,
+        len(shown.events),
+    )
     text = (tmp_path / "anonymous.jsonl").read_text()
-    names = [process for process in original.processes if process != "nemesis" and not process.startswith("p")]
+    names = [
+        process
+        for process in original.processes
+        if process != "nemesis" and not process.startswith("p")
+    ]
     assert not any(json.dumps(process) in text for process in names if len(process) > 1)
     assert "simulate" not in text and "small." not in text and name not in text

@@ -12,8 +12,8 @@ from tracekit.trace.trace import Trace
 DOCS = Path(__file__).parents[3] / "docs"
 EXAMPLE = DOCS / "examples/etcd"
 FAULTS = Path(__file__).parent / "faults"
-"""With pre-vote and snapshots. Leaders, followers and all at once were killed, leaders were paused and left without a
-majority, and n4 was added and removed."""
+"""With pre-vote and snapshots. Leaders, followers and all at once were killed, leaders were paused
+and left without a majority, and n4 was added and removed."""
 
 
 def joined(*paths: Path) -> Trace:

@@ -46,7 +46,9 @@ def test_the_interleaved_log_always_ends_where_the_lines_say() -> None:
         if "raft.log_from" in fields:
             last[process] = fields["raft.log_from"], *fields["raft.entry_terms"]
         if fields.get("raft.last_index"):
-            assert last[process] == (fields["raft.last_index"], fields["raft.last_term"]), trace.source(row)
+            assert last[process] == (fields["raft.last_index"], fields["raft.last_term"]), (
+                trace.source(row)
+            )
             compared += 1
     assert compared > 50 and Raft(Execution(trace)).logs.changes.replaced.any()
 
@@ -55,7 +57,9 @@ def test_the_interleaved_log_always_ends_where_the_lines_say() -> None:
 def test_no_subset_raises_a_false_alarm() -> None:
     traces = [read_trace(path) for path in sorted(EXAMPLE.glob("n*"))]
     for subset in range(1, 64):
-        assert not violated(join([trace for i, trace in enumerate(traces) if subset >> i & 1])), subset
+        assert not violated(join([trace for i, trace in enumerate(traces) if subset >> i & 1])), (
+            subset
+        )
 
 
 @pytest.mark.sweep(quick=1)
@@ -66,7 +70,9 @@ def test_nor_do_files_that_were_cut(seed: int, tmp_path: Path) -> None:
     for i, path in enumerate(draw.sample(sorted(FAULTS.rglob("*.gz")), 6)):
         data = gzip.decompress(path.read_bytes())
         start = draw.choice([0, draw.randrange(len(data) // 4)]) if ".log" in path.name else 0
-        paths.append(written(tmp_path / str(i), data[start : draw.randrange(len(data) // 2, len(data))]))
+        paths.append(
+            written(tmp_path / str(i), data[start : draw.randrange(len(data) // 2, len(data))])
+        )
     assert not violated(joined(*paths))
 
 
@@ -91,7 +97,9 @@ def test_a_forged_line_is_caught(file: str, old: str, new: str, check: str, copy
 def records_of(data: bytes) -> list[Record]:
     records = []
     while size := int.from_bytes(data[:7], "little"):
-        found = re.fullmatch(rb"(?s)\x08(.)\x10[\x80-\xff]*.(?:\x1a[\x80-\xff]*.)?(.*)", data[8 : 8 + size])
+        found = re.fullmatch(
+            rb"(?s)\x08(.)\x10[\x80-\xff]*.(?:\x1a[\x80-\xff]*.)?(.*)", data[8 : 8 + size]
+        )
         assert found
         records.append((found[1][0], found[2]))
         data = data[8 + size + -size % 8 :]
@@ -108,12 +116,17 @@ def records_of(data: bytes) -> list[Record]:
         (state(4, 0, 3), {"raft.term-monotonic", "raft.commit-index-monotonic"}),
     ],
 )
-def test_a_forged_record_with_a_right_checksum_is_caught(forged: Record | None, checks: set[str], copy: Path) -> None:
+def test_a_forged_record_with_a_right_checksum_is_caught(
+    forged: Record | None, checks: set[str], copy: Path
+) -> None:
     (path,) = (copy / "n2").rglob("*.gz")
     data = gzip.decompress(path.read_bytes())
     records = records_of(data)
     assert data.startswith(frames(records)), "the tests write what etcd writes"
-    other = [entry(2, 10) if payload.startswith(entry(2, 10, b"")[1]) else (kind, payload) for kind, payload in records]
+    other = [
+        entry(2, 10) if payload.startswith(entry(2, 10, b"")[1]) else (kind, payload)
+        for kind, payload in records
+    ]
     written(path, frames([*records, forged] if forged else other))
     assert checks <= violated(joined(*sorted(copy.iterdir())))
 
@@ -126,11 +139,18 @@ def test_what_etcd_does_not_record_decides_only_if_it_is_asked_for(tmp_path: Pat
 
 def test_the_claims_of_a_history_do_not_excuse_the_servers() -> None:
     history = read_trace(EXAMPLE / "history.jsonl")
-    history = replace(history, run=replace(history.run, claims=("consistency.linearizable",), system="etcd 3.4", n=3))
-    required = {check.check for check in analyze(join([history, read_trace(EXAMPLE / "n1")])).required}
+    history = replace(
+        history,
+        run=replace(history.run, claims=("consistency.linearizable",), system="etcd 3.4", n=3),
+    )
+    required = {
+        check.check for check in analyze(join([history, read_trace(EXAMPLE / "n1")])).required
+    }
     assert {"consistency.linearizable", "raft.log-matching"} <= required
 
 
 def test_files_find_their_cluster_without_being_told() -> None:
-    traces = [read_trace(path) for path in (*sorted(EXAMPLE.glob("n*")), *sorted(FAULTS.glob("*.gz")))]
+    traces = [
+        read_trace(path) for path in (*sorted(EXAMPLE.glob("n*")), *sorted(FAULTS.glob("*.gz")))
+    ]
     assert [len(run) for run in group_into_runs(traces)] == [6, 4]

@@ -1,4 +1,6 @@
-"""Runs of the real Raft library (3.4.23, with trace events where 3.6 has them) on a network that loses and reorders."""
+"""Runs of the real Raft library (3.4.23, with trace events where 3.6 has them) on a network that
+loses and reorders.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,8 @@ from tracekit.inputs.reading import read_trace
 
 RUNS = Path(__file__).parent / "library"
 FAULTS = RUNS / "faults.ndjson.gz"
-"""Joint consensus, learners, snapshots, duplicated messages, and crashes before a step was saved."""
+"""Joint consensus, learners, snapshots, duplicated messages, and crashes before a step was
+saved."""
 
 
 def violated(result: Result) -> set[str]:
@@ -23,13 +26,17 @@ def violated(result: Result) -> set[str]:
 def test_a_correct_run_with_every_fault_holds() -> None:
     result = analyze(FAULTS)
     assert result.exit_code == 0
-    assert {"raft.configuration-change", "raft.configuration-in-use"} <= {c.check for c in result.required if c}
+    assert {"raft.configuration-change", "raft.configuration-in-use"} <= {
+        c.check for c in result.required if c
+    }
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("start", [150, 300, 500, 800])
 def test_a_late_start_shows_no_violation(tmp_path: Path, start: int) -> None:
-    (tmp_path / "late").write_bytes(b"\n".join(gzip.decompress(FAULTS.read_bytes()).splitlines()[start:]))
+    (tmp_path / "late").write_bytes(
+        b"\n".join(gzip.decompress(FAULTS.read_bytes()).splitlines()[start:])
+    )
     assert not violated(analyze(tmp_path / "late"))
 
 

@@ -1,4 +1,6 @@
-"""The write-ahead log: what is written is read, an interrupted write is tolerated, and damage never goes unnoticed."""
+"""The write-ahead log: what is written is read, an interrupted write is tolerated, and damage never
+goes unnoticed.
+"""
 
 from __future__ import annotations
 
@@ -20,16 +22,35 @@ from tracekit.kernels.engine import kernels
 from tracekit.registry import formats
 from tracekit.trace.trace import TORN
 
-RECORDS = [*header(10), entry(1, 1), state(1, 0, 1), entry(2, 2), state(2, 11, 1), snapshot(1, 1), state(2, 11, 2)]
+RECORDS = [
+    *header(10),
+    entry(1, 1),
+    state(1, 0, 1),
+    entry(2, 2),
+    state(2, 11, 1),
+    snapshot(1, 1),
+    state(2, 11, 2),
+]
 SEGMENT = frames(RECORDS)
 COUNT = st.integers(0, 2) | st.integers(0, 2**63 - 1)
 
 
 @pytest.mark.parametrize("work", [0, 10**9])
 @settings(max_examples=40, deadline=None)
-@given(st.lists(st.tuples(COUNT, COUNT, st.integers(0, 2**64 - 1) | st.just(2**64 - 1) | st.binary(max_size=200))))
+@given(
+    st.lists(
+        st.tuples(
+            COUNT, COUNT, st.integers(0, 2**64 - 1) | st.just(2**64 - 1) | st.binary(max_size=200)
+        )
+    )
+)
 def test_what_is_written_is_decoded(work: int, rows: list[tuple[int, int, int | bytes]]) -> None:
-    data = frames([*header(1), *(entry(t, i, v) if isinstance(v, bytes) else state(t, v, i) for t, i, v in rows)])
+    data = frames(
+        [
+            *header(1),
+            *(entry(t, i, v) if isinstance(v, bytes) else state(t, v, i) for t, i, v in rows),
+        ]
+    )
     out = np.empty((len(data), 4), np.int64)
     count, end, _ = kernels("etcd_wal", work).decode(data, np.array(TABLE).data, out)
     expected = [[2, t, i, crc32c(v)] if isinstance(v, bytes) else [3, t, i, v] for t, i, v in rows]
@@ -50,7 +71,9 @@ def test_no_damaged_byte_is_taken_for_a_torn_tail(tmp_path: Path) -> None:
         except TracekitError as error:
             assert error.code in ("TK230", "TK201")
         else:  # padding
-            assert list(map(trace.fields, range(len(trace)))) == list(map(intact.fields, range(len(intact))))
+            assert list(map(trace.fields, range(len(trace)))) == list(
+                map(intact.fields, range(len(intact)))
+            )
 
 
 @pytest.mark.parametrize(("cut", "zeros"), [(len(SEGMENT) + 3, 0), (700, 0), (512, 200_000)])
@@ -62,7 +85,9 @@ def test_a_torn_tail_is_reported_and_costs_no_verdict(cut: int, zeros: int, tmp_
 
 def test_records_after_an_unwritten_sector_make_the_verdict_unknown(tmp_path: Path) -> None:
     data = frames([*RECORDS, entry(2, 3, b"x" * 2000), entry(2, 4)])
-    assert analyze(written(tmp_path / "0.wal", data[:512] + bytes(512) + data[1024:])).exit_code == 3
+    assert (
+        analyze(written(tmp_path / "0.wal", data[:512] + bytes(512) + data[1024:])).exit_code == 3
+    )
 
 
 def test_segments_in_any_order_and_with_one_missing(tmp_path: Path) -> None:
@@ -91,16 +116,24 @@ def test_rare_but_correct(records: list[tuple[int, bytes]], tmp_path: Path) -> N
     assert analyze(written(tmp_path / "0.wal", frames(RECORDS + records))).exit_code == 0
 
 
-@pytest.mark.parametrize(("other", "code"), [(frames(header(11, cluster=8)), "TK231"), (SEGMENT, "TK232")], ids=[1, 2])
+@pytest.mark.parametrize(
+    ("other", "code"), [(frames(header(11, cluster=8)), "TK231"), (SEGMENT, "TK232")], ids=[1, 2]
+)
 def test_files_that_are_not_one_run(other: bytes, code: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError, match=code):
         joined(written(tmp_path / "a.wal", SEGMENT), written(tmp_path / "b.wal", other))
 
 
-ANY_RECORD = st.builds(entry, COUNT, COUNT) | st.builds(state, COUNT, COUNT, COUNT) | st.builds(snapshot, COUNT, COUNT)
+ANY_RECORD = (
+    st.builds(entry, COUNT, COUNT)
+    | st.builds(state, COUNT, COUNT, COUNT)
+    | st.builds(snapshot, COUNT, COUNT)
+)
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(damaged(SEGMENT) | st.lists(ANY_RECORD).map(lambda records: frames(header(1) + records)))
 def test_fuzzed(tmp_path: Path, data: bytes) -> None:
     for trace in survives(formats()["etcd-wal"], tmp_path, data):
@@ -120,7 +153,10 @@ def test_folders_of_one_cluster_are_one_run(announced: bool, tmp_path: Path) -> 
     for member in (10, 11):
         folder = tmp_path / str(member) / "member" / "wal"
         folder.mkdir(parents=True)
-        entries = [entry(1, index, command) for index, command in enumerate([*names, b"put %d" % member], 1)]
+        entries = [
+            entry(1, index, command)
+            for index, command in enumerate([*names, b"put %d" % member], 1)
+        ]
         written(folder / "0.wal", frames([*header(member), *entries, state(1, 0, 3)]))
     result = tracekit.analyze([tmp_path / "10", tmp_path / "11"])
     assert result.exit_code == 1

@@ -1,4 +1,6 @@
-"""One history in many spellings of CSV and JSON: two writes, and then a read of the first or the second."""
+"""One history in many spellings of CSV and JSON: two writes, and then a read of the first or the
+second.
+"""
 
 import json
 
@@ -9,12 +11,21 @@ MAPPINGS = {"csv": f"[csv]\n{SAME_NAMES}", "jsonl": SAME_NAMES}
 
 
 def history(first, second, stale):
-    writes = [("c1", kind, "write", "x", value) for value in (first, second) for kind in ("invoke", "ok")]
-    return [*writes, ("c2", "invoke", "read", "x", None), ("c2", "ok", "read", "x", first if stale else second)]
+    writes = [
+        ("c1", kind, "write", "x", value) for value in (first, second) for kind in ("invoke", "ok")
+    ]
+    return [
+        *writes,
+        ("c2", "invoke", "read", "x", None),
+        ("c2", "ok", "read", "x", first if stale else second),
+    ]
 
 
 def as_csv(rows, delimiter=",", quote=""):
-    lines = [delimiter.join(f"{quote}{'' if cell is None else cell}{quote}" for cell in row) for row in rows]
+    lines = [
+        delimiter.join(f"{quote}{'' if cell is None else cell}{quote}" for cell in row)
+        for row in rows
+    ]
     return "\n".join([delimiter.join(COLUMNS), *lines, ""])
 
 

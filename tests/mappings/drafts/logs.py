@@ -1,4 +1,7 @@
-"""Small logs, and the commands that draft a mapping for one and analyze it. They write to the current folder."""
+"""Small logs, and the commands that draft a mapping for one and analyze it.
+
+They write to the current folder.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,13 @@ class Call(NamedTuple):
 
     @property
     def json(self) -> str:
-        return row(client=self.who, op=self.f, key=self.key, value=self.value, took_ms=self.end - self.start)
+        return row(
+            client=self.who,
+            op=self.f,
+            key=self.key,
+            value=self.value,
+            took_ms=self.end - self.start,
+        )
 
 
 def calls(*, stale: bool) -> Iterator[Call]:

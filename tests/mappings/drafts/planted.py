@@ -1,4 +1,6 @@
-"""Correct logs of each family in many styles, each with a twin in whose text the family's bug is planted."""
+"""Correct logs of each family in many styles, each with a twin in whose text the family's bug is
+planted.
+"""
 
 from __future__ import annotations
 
@@ -42,36 +44,50 @@ class Story(NamedTuple):
 def stale_read(random: Random) -> Story:
     pairs = "key={key} value={value} status={status} took={took}"
     put, get = random.choice(
-        [(f"PUT {pairs}", f"GET {pairs}"), ("set {key} {value} ok ({took})", "get {key} -> {value} ({took})")]
+        [
+            (f"PUT {pairs}", f"GET {pairs}"),
+            ("set {key} {value} ok ({took})", "get {key} -> {value} ({took})"),
+        ]
     )
     entries = []
     for k in range(10):
         for offset, op, sentence in ((0, "put", put), (150, "get", get)):
             values = {"op": op, "key": "xy"[k % 2], "value": 100 + k, "status": 200}
             values["took"] = f"{random.randrange(10, 90) / 10}ms"
-            entries.append(Entry(300 * k + offset + 20, f"worker-{random.randrange(3)}", sentence, values))
+            entries.append(
+                Entry(300 * k + offset + 20, f"worker-{random.randrange(3)}", sentence, values)
+            )
     k = random.randrange(2, 10)
     return Story("client", entries, 2 * k + 1, {"value": 98 + k}, (2 * k, 2 * k - 4))
 
 
 def two_leaders(random: Random) -> Story:
-    sentence = random.choice(["became {role} at term {term}", "transitioning to {role} state, term={term}"])
+    sentence = random.choice(
+        ["became {role} at term {term}", "transitioning to {role} state, term={term}"]
+    )
     entries = []
     for term in range(1, 7):
         nodes = random.sample(["n1", "n2", "n3"], 3)
         for step, (who, role) in enumerate(
             zip([nodes[0], *nodes], ("candidate", "leader", "follower", "follower"), strict=True)
         ):
-            entries.append(Entry(500 * term + 20 * step, who, sentence, {"role": role, "term": term}))
+            entries.append(
+                Entry(500 * term + 20 * step, who, sentence, {"role": role, "term": term})
+            )
     k = 4 * random.randrange(6)
     return Story("node", entries, k + 2, {"role": "leader"}, (k + 1,))
 
 
 def two_holders(random: Random) -> Story:
-    sentence = random.choice(["{event} lock {lock}", "lock {lock} {event}", "Lock {event}: name={lock}"])
+    sentence = random.choice(
+        ["{event} lock {lock}", "lock {lock} {event}", "Lock {event}: name={lock}"]
+    )
     entries = []
     for k in range(6):
-        for lock, who, at in (("orders", f"worker-{k % 3}", 0), ("billing", f"worker-{3 + k % 2}", 100)):
+        for lock, who, at in (
+            ("orders", f"worker-{k % 3}", 0),
+            ("billing", f"worker-{3 + k % 2}", 100),
+        ):
             entries += [
                 Entry(500 * k + at + held, who, sentence, {"event": event, "lock": lock})
                 for held, event in ((0, "acquired"), (300, "released"))
@@ -95,7 +111,10 @@ def other_command(random: Random) -> Story:
     entries = []
     for k in range(1, 8):
         values = {"event": "applied", "index": k, "cmd": f"op{k * 7}"}
-        entries += [Entry(400 * k + 10 * n, f"n{n}", "{event} index={index} cmd={cmd}", values) for n in range(3)]
+        entries += [
+            Entry(400 * k + 10 * n, f"n{n}", "{event} index={index} cmd={cmd}", values)
+            for n in range(3)
+        ]
     k = 3 * random.randrange(7)
     return Story("node", entries, k + 1, {"cmd": "op99"}, (k, k + 2))
 
@@ -110,7 +129,12 @@ def clock_goes_back(random: Random) -> Story:
         ):
             values = {"event": event, "msg_id": f"m{k}", "peer": peer, "lamport": 2 * k + step + 1}
             entries.append(
-                Entry(300 * k + 50 * step, who, "{event} {msg_id} " + way + " {peer} lamport={lamport}", values)
+                Entry(
+                    300 * k + 50 * step,
+                    who,
+                    "{event} {msg_id} " + way + " {peer} lamport={lamport}",
+                    values,
+                )
             )
     k = 2 * random.randrange(2, 10)
     return Story("node", entries, k + 1, {"lamport": k}, (k,))
@@ -119,13 +143,30 @@ def clock_goes_back(random: Random) -> Story:
 def job_delivered_twice(random: Random) -> Story:
     entries = []
     for k in range(9):
-        entries.append(Entry(300 * k, "api-1", "{op} job {job}", {"op": "enqueued", "job": f"j{k}"}))
-        entries.append(Entry(300 * k + 100, f"worker-{k % 2}", "{op} job {job}", {"op": "dequeued", "job": f"j{k}"}))
+        entries.append(
+            Entry(300 * k, "api-1", "{op} job {job}", {"op": "enqueued", "job": f"j{k}"})
+        )
+        entries.append(
+            Entry(
+                300 * k + 100,
+                f"worker-{k % 2}",
+                "{op} job {job}",
+                {"op": "dequeued", "job": f"j{k}"},
+            )
+        )
     k = 2 * random.randrange(1, 9)
     return Story("worker", entries, k + 1, {"job": f"j{k // 2 - 1}"}, (k - 2, k - 1))
 
 
-STORIES = (stale_read, two_leaders, two_holders, split_decision, other_command, clock_goes_back, job_delivered_twice)
+STORIES = (
+    stale_read,
+    two_leaders,
+    two_holders,
+    split_decision,
+    other_command,
+    clock_goes_back,
+    job_delivered_twice,
+)
 
 
 def _said(entry: Entry) -> str:
@@ -138,20 +179,31 @@ def _fields(time: datetime, actor: str, entry: Entry) -> dict[str, Any]:
 
 
 STYLES: dict[str, Callable[[datetime, str, Entry], str]] = {
-    "python": lambda t, _, e: f"{t:%Y-%m-%d %H:%M:%S},{t.microsecond // 1000:03} INFO [{e.who}] {_said(e)}",
+    "python": lambda t, _, e: (
+        f"{t:%Y-%m-%d %H:%M:%S},{t.microsecond // 1000:03} INFO [{e.who}] {_said(e)}"
+    ),
     "time-of-day": lambda t, _, e: f"{t:%H:%M:%S.%f} [{e.who}] {_said(e)}",
     "syslog": lambda t, _, e: f"{t:%b %e %H:%M:%S.%f} {e.who} store[812]: {_said(e)}",
-    "logfmt": lambda t, actor, e: " ".join(f"{name}={value}" for name, value in _fields(t, actor, e).items()),
+    "logfmt": lambda t, actor, e: " ".join(
+        f"{name}={value}" for name, value in _fields(t, actor, e).items()
+    ),
     "csv": lambda t, actor, e: ",".join(map(str, _fields(t, actor, e).values())),
     "json-fields": lambda t, actor, e: json.dumps(_fields(t, actor, e)),
     "json-messages": lambda t, actor, e: json.dumps(
-        {"time": (t - datetime(1970, 1, 1)) // timedelta(milliseconds=1), actor: e.who, "msg": _said(e)}
+        {
+            "time": (t - datetime(1970, 1, 1)) // timedelta(milliseconds=1),
+            actor: e.who,
+            "msg": _said(e),
+        }
     ),
 }
 
 
 class Log(NamedTuple):
-    """The lines of a correct log and of its faulty twin. Those that show the bug are spared from damage in both."""
+    """The lines of a correct log and of its faulty twin.
+
+    Those that show the bug are spared from damage in both.
+    """
 
     name: str
     correct: list[Line]
@@ -162,7 +214,11 @@ def _line(entry: Entry, *, style: str, start: datetime, actor: str, spared: bool
     def shifted(ms: int) -> str:
         return STYLES[style](start + timedelta(milliseconds=entry.ms + ms), actor, entry)
 
-    sort = next(str(entry.values[name]) for name in ("op", "role", "event", "decision") if name in entry.values)
+    sort = next(
+        str(entry.values[name])
+        for name in ("op", "role", "event", "decision")
+        if name in entry.values
+    )
     return Line(shifted(0), entry.who, sort, spared, shifted)
 
 
@@ -174,8 +230,17 @@ def logs(seed: int) -> Iterator[Log]:
         start = random.choice(STARTS)
         write = partial(_line, style=style, start=start, actor=story.actor)
         culprit = story.entries[story.culprit]
-        correct = [write(e, spared=k in (story.culprit, *story.witnesses)) for k, e in enumerate(story.entries)]
+        correct = [
+            write(e, spared=k in (story.culprit, *story.witnesses))
+            for k, e in enumerate(story.entries)
+        ]
         faulty = list(correct)
-        faulty[story.culprit] = write(culprit._replace(values=culprit.values | story.wrong), spared=True)
-        header = [Line(",".join(_fields(start, story.actor, culprit)), spared=True)] if style == "csv" else []
+        faulty[story.culprit] = write(
+            culprit._replace(values=culprit.values | story.wrong), spared=True
+        )
+        header = (
+            [Line(",".join(_fields(start, story.actor, culprit)), spared=True)]
+            if style == "csv"
+            else []
+        )
         yield Log(f"{tell.__name__} as {style}", header + correct, header + faulty)

@@ -2,9 +2,9 @@
 
     python -m tests.mappings.drafts.reverse [--seeds N] [--logs N] [--keep FOLDER]
 
-A faulty log must never pass while the lines that show its bug remain, and nine in ten must stay violated. A correct log
-must never be violated, unless the damage left no trace and the finding says which lost line or clock difference would
-explain it. The exit code is 1 if any of this fails.
+A faulty log must never pass while the lines that show its bug remain, and nine in ten must stay
+violated. A correct log must never be violated, unless the damage left no trace and the finding says
+which lost line or clock difference would explain it. The exit code is 1 if any of this fails.
 """
 
 from __future__ import annotations
@@ -28,13 +28,16 @@ from tracekit.errors import TracekitError
 
 def run_together(lines: Sequence[Line], random: Random) -> list[Line]:
     """A line break was lost."""
-    k = random.choice([k for k in range(len(lines) - 1) if not (lines[k].spared or lines[k + 1].spared)])
+    k = random.choice(
+        [k for k in range(len(lines) - 1) if not (lines[k].spared or lines[k + 1].spared)]
+    )
     return [*lines[:k], Line(lines[k].text + lines[k + 1].text), *lines[k + 2 :]]
 
 
 DAMAGES = {"none": lambda lines, _: list(lines), "run-together": run_together, **damages.DAMAGES}
 TRACELESS = ("process-missing", "sort-absent", "begin-late", "end-early", "lines-lost", "skewed")
-"""After these, a correct log may be the whole log of a faulty run. A violation must then say what would explain it."""
+"""After these, a correct log may be the whole log of a faulty run. A violation must then say what
+would explain it."""
 
 
 class Trial(NamedTuple):
@@ -63,7 +66,9 @@ def judge(every: Iterable[Trial], folder: Path) -> tuple[Counter[tuple[bool, int
             codes[trial.is_faulty, 2] += 1
             continue
         codes[trial.is_faulty, code := result.exit_code] += 1
-        is_explained = all(violation.unless for check in result.required for violation in check.violations)
+        is_explained = all(
+            violation.unless for check in result.required for violation in check.violations
+        )
         is_alarm = code == 1 and not (trial.damage in TRACELESS and is_explained)
         if code == 0 if trial.is_faulty else is_alarm:
             wrong.append(f"{path}: exit {code} for {trial.name}, {trial.damage}")
@@ -75,13 +80,23 @@ def share_violated(codes: Counter[tuple[bool, int]]) -> float:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--seeds", type=int, default=1, metavar="N")
     parser.add_argument("--logs", type=int, metavar="N", help="stop after this many")
-    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="an existing folder for the logs")
+    parser.add_argument(
+        "--keep", type=Path, metavar="FOLDER", help="an existing folder for the logs"
+    )
     chosen = parser.parse_args()
     random = Random(0)
-    every = (t for seed in range(chosen.seeds) for log in logs(seed) for d in DAMAGES for t in trials(log, d, random))
+    every = (
+        t
+        for seed in range(chosen.seeds)
+        for log in logs(seed)
+        for d in DAMAGES
+        for t in trials(log, d, random)
+    )
     with TemporaryDirectory() as folder:
         codes, wrong = judge(islice(every, chosen.logs), chosen.keep or Path(folder))
     for (is_faulty, code), number in sorted(codes.items()):

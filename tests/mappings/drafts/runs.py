@@ -1,4 +1,7 @@
-"""Small seeded simulations of the textbook algorithms, each with bugs to choose from. `textbook.py` prints them."""
+"""Small seeded simulations of the textbook algorithms, each with bugs to choose from.
+
+`textbook.py` prints them.
+"""
 
 import random
 from collections import deque
@@ -47,7 +50,13 @@ class Network:
         self.channels[p, peer].append(self.log(p, "send", peer=peer, id=self.sent, **fields))
 
     def receive(self, send, merge=True, **fields):
-        shared = {"peer": send.p, "id": send.id, "send": send, "what": send.what, "amount": send.amount}
+        shared = {
+            "peer": send.p,
+            "id": send.id,
+            "send": send,
+            "what": send.what,
+            "amount": send.amount,
+        }
         return self.log(send.peer, "receive", merge and send, **shared, **fields)
 
     def busy(self):
@@ -55,7 +64,10 @@ class Network:
 
 
 def clocks(seed, bug, fifo=True):
-    """Random messages. With the bug, one receive ticks but does not merge, so it ends up behind its send."""
+    """Random messages.
+
+    With the bug, one receive ticks but does not merge, so it ends up behind its send.
+    """
     net = Network(seed)
     pending = bool(bug)
     while len(net.events) < 30 or net.busy() or pending:
@@ -78,7 +90,8 @@ def clocks(seed, bug, fifo=True):
 def bank(seed, bug):
     """Chandy-Lamport over transfers between accounts of 100.
 
-    The bugs: a transfer `overtakes` a marker, a channel state `omits` a transfer, a state is recorded `wrong`.
+    The bugs: a transfer `overtakes` a marker, a channel state `omits` a transfer, a state is
+    recorded `wrong`.
     """
     for attempt in range(1000):
         events, planted, in_flight = _bank(seed * 1000 + attempt, bug)
@@ -141,7 +154,10 @@ def _bank(seed, bug):
 
 
 def store(seed, bug):
-    """Reads and writes of three clients at three replicas. With the bug, one read returns an overwritten value."""
+    """Reads and writes of three clients at three replicas.
+
+    With the bug, one read returns an overwritten value.
+    """
     dice = random.Random(seed)
     calls = []
     written = {"x": [], "y": []}
@@ -170,7 +186,10 @@ def store(seed, bug):
 
 
 def raft(seed, bug):
-    """Four terms of Raft. The bugs: a second `leader` in a term, a second `vote`, another command to `apply`."""
+    """Four terms of Raft.
+
+    The bugs: a second `leader` in a term, a second `vote`, another command to `apply`.
+    """
     dice = random.Random(seed)
     events = []
     role = ["follower"] * N
@@ -179,7 +198,9 @@ def raft(seed, bug):
     def log(p, kind, **fields):
         role[p] = kind if kind in ("follower", "candidate", "leader") else role[p]
         fields = {"peer": None, "index": None, "command": None} | fields
-        events.append(SimpleNamespace(p=p, kind=kind, term=term, role=role[p], ms=40 * len(events), **fields))
+        events.append(
+            SimpleNamespace(p=p, kind=kind, term=term, role=role[p], ms=40 * len(events), **fields)
+        )
 
     for term in range(1, 5):
         winner, voter, third = dice.sample(range(N), N)

@@ -1,4 +1,6 @@
-"""In labelled fields, `ack` is a response unless it is a queue's call or a step before the response."""
+"""In labelled fields, `ack` is a response unless it is a queue's call or a step before the
+response.
+"""
 
 import pytest
 
@@ -8,7 +10,12 @@ from tracekit.mappings.drafts.infer import draft
 
 def write_history(folder, header, labels, last_read):
     rows = [f"client,{header},key,value"]
-    for client, f, value in [("c1", "write", 1), ("c1", "write", 2), ("c2", "read", 2), ("c2", "read", last_read)]:
+    for client, f, value in [
+        ("c1", "write", 1),
+        ("c1", "write", 2),
+        ("c2", "read", 2),
+        ("c2", "read", last_read),
+    ]:
         for label in labels:
             has_value = (f == "write") == (label == labels[0])
             rows.append(f"{client},{label.format(f)},x,{value if has_value else ''}")
@@ -37,7 +44,9 @@ def test_an_early_or_missing_ack_is_not_the_response(tmp_path, labels):
 
 @pytest.mark.parametrize("response", ["ok", "ack"])
 def test_a_queue_keeps_its_ack_call(tmp_path, response):
-    rows = [f"c1,{f}-{phase},m1" for f in ("enqueue", "dequeue", "ack") for phase in ("start", response)]
+    rows = [
+        f"c1,{f}-{phase},m1" for f in ("enqueue", "dequeue", "ack") for phase in ("start", response)
+    ]
     (tmp_path / "queue.csv").write_text("\n".join(["client,event,value", *rows, ""]))
     text = draft([tmp_path / "queue.csv"]).text
     assert 'ack-start = "ack"' in text and 'ack-start = "invoke"' in text
@@ -45,6 +54,12 @@ def test_a_queue_keeps_its_ack_call(tmp_path, response):
 
 
 def test_ack_is_a_successful_status(tmp_path):
-    rows = ["client,op,value,start,end,status", "a,put,1,1,2,acked", "a,put,2,3,4,timeout", "b,get,1,5,6,acked", ""]
+    rows = [
+        "client,op,value,start,end,status",
+        "a,put,1,1,2,acked",
+        "a,put,2,3,4,timeout",
+        "b,get,1,5,6,acked",
+        "",
+    ]
     (tmp_path / "calls.csv").write_text("\n".join(rows))
     assert tracekit.analyze(tmp_path / "calls.csv").exit_code == 0

@@ -46,7 +46,9 @@ def history(clothes: str, *, stale: bool) -> list[str]:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("clothes", HISTORIES)
 def test_a_stale_read(clothes: str) -> None:
-    right, wrong = (run(f"analyze {drafted('h', history(clothes, stale=stale))}") for stale in (False, True))
+    right, wrong = (
+        run(f"analyze {drafted('h', history(clothes, stale=stale))}") for stale in (False, True)
+    )
     assert "exit 0" in right and "16 operations, 2 keys" in right
     assert "exit 1" in wrong and "c1 read 1000 from" in wrong
 
@@ -60,7 +62,11 @@ def test_a_stale_read(clothes: str) -> None:
 def test_two_locks_are_told_apart(line: Callable[..., str]) -> None:
     for until, expected in ((3, "exit 0"), (6, "rome was granted to 2 while 1")):
         held = [(1, "rome", 1, until), (2, "oslo", 2, 4), (2, "rome", 5, 8), (1, "oslo", 7, 9)]
-        events = sorted((iso(at), who, lock, at == start) for who, lock, start, end in held for at in (start, end))
+        events = sorted(
+            (iso(at), who, lock, at == start)
+            for who, lock, start, end in held
+            for at in (start, end)
+        )
         assert expected in run(f"analyze {drafted('l', [line(*event) for event in events])}")
 
 
@@ -79,24 +85,40 @@ def test_two_leaders(header: str, line: str) -> None:
 
 def test_leaders_without_terms() -> None:
     for until, expected in ((2, "exit 0"), (4, "granted to n2 while n1")):
-        changes = sorted([(1, "n1", "active"), (until, "n1", "standby"), (3, "n2", "active"), (5, "n2", "standby")])
+        changes = sorted(
+            [
+                (1, "n1", "active"),
+                (until, "n1", "standby"),
+                (3, "n2", "active"),
+                (5, "n2", "standby"),
+            ]
+        )
         lines = [f"{iso(at)} {node} Transitioned to {role} state" for at, node, role in changes]
         assert expected in run(f"analyze {drafted('r', lines)}")
 
 
 def test_a_run_does_not_hold_because_no_victory_was_understood() -> None:
-    lines = [f"n{n} {said} in term 2" for n in (1, 2) for said in ("became candidate", "wears the crown")]
+    lines = [
+        f"n{n} {said} in term 2" for n in (1, 2) for said in ("became candidate", "wears the crown")
+    ]
     found = run(f"analyze {drafted('r', lines)}")
     assert "exit 3" in found and "messages that fit no template" in found
 
 
 def test_a_read_that_is_logged_as_an_error_did_not_return_nil() -> None:
-    lines = ["level,client,op,value,start,end", "INFO,a,put,7,1,2", "ERROR,a,get,,3,4", "INFO,a,get,7,5,6"]
+    lines = [
+        "level,client,op,value,start,end",
+        "INFO,a,put,7,1,2",
+        "ERROR,a,get,,3,4",
+        "INFO,a,get,7,5,6",
+    ]
     assert "exit 0" in run(f"analyze {drafted('h', lines)}")
 
 
 def test_writes_without_their_values_decide_nothing() -> None:
-    assert "exit 3" in run("analyze " + drafted("h", ["client,op,reply,start,end", "a,put,,1,2", "a,get,7,3,4"]))
+    assert "exit 3" in run(
+        "analyze " + drafted("h", ["client,op,reply,start,end", "a,put,,1,2", "a,get,7,3,4"])
+    )
 
 
 def test_balances_are_no_vector_clock() -> None:
@@ -108,7 +130,8 @@ def test_balances_are_no_vector_clock() -> None:
 def test_logs_of_several_kinds() -> None:
     servers = drafted("servers", [f"{iso(n)} [n{n}] became leader in term {n}" for n in (1, 2)])
     clients = drafted("clients", history("arrows", stale=True))
-    for option in ("", "--join"):  # the servers' mapping fits the clients' lines too, and claims only Raft's rules
+    # the servers' mapping fits the clients' lines too, and claims only Raft's rules
+    for option in ("", "--join"):
         assert "VIOLATED consistency.linearizable" in run(f"analyze {servers} {clients} {option}")
     drafted("table", history("tenants", stale=False))
     found = run("analyze servers table")
@@ -129,14 +152,18 @@ def test_a_draft_of_standard_input() -> None:
 
 
 def test_maps_without_a_process_are_called_so() -> None:
-    Path("h.edn").write_text("{:type :invoke :f :read}\n{:type :invoke :f :read}\n{:type :ok :f :read :value 1}\n")
+    Path("h.edn").write_text(
+        "{:type :invoke :f :read}\n{:type :invoke :f :read}\n{:type :ok :f :read :value 1}\n"
+    )
     assert "have no :process" in run("analyze h.edn")
 
 
 def test_paths_into_lists_of_any_shape() -> None:
     lists = [[{"t": 2**70, "i": 1}, {"T": 1}, 5, {"t": "x"}], [], {"t": 1}, "text", None]
     Path("l").write_text("".join(row(e=members) + "\n" for members in lists))
-    Path("l.toml").write_text('[event]\nprocess = "@file"\nkind = { constant = "internal" }\nall = "e[].t"\nn = "e[#]"')
+    Path("l.toml").write_text(
+        '[event]\nprocess = "@file"\nkind = { constant = "internal" }\nall = "e[].t"\nn = "e[#]"'
+    )
     (trace,) = read_mapped(Path("l"), Path("l.toml"))
     found = [(trace.fields(k).get("all"), trace.fields(k).get("n")) for k in range(5)]
     assert found == [(f'[{2**70},null,null,"x"]', 4), ("[]", 0), *[(None, None)] * 3]

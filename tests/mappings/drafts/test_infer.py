@@ -1,4 +1,6 @@
-"""Mappings drafted from logs alone: what people's logs look like, and the verdicts that the drafts lead to."""
+"""Mappings drafted from logs alone: what people's logs look like, and the verdicts that the drafts
+lead to.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +27,11 @@ STALE = [
     ("a", "set", "x", 2, 160, 180),
     ("b", "get", "x", 1, 200, 220),
 ]
-"""Client, call, key, value, start, end: the last read returns what was overwritten before it began."""
-TABLE = "client,operation,key,value,start_ms,end_ms\n" + "".join(",".join(map(str, row)) + "\n" for row in STALE)
+"""Client, call, key, value, start, end: the last read returns what was overwritten before it
+began."""
+TABLE = "client,operation,key,value,start_ms,end_ms\n" + "".join(
+    ",".join(map(str, row)) + "\n" for row in STALE
+)
 SERVICE = "".join(
     json.dumps(
         {
@@ -44,10 +49,23 @@ SERVICE = "".join(
     for who, f, key, value, start, end in STALE
 )
 REQUESTS = "".join(
-    json.dumps({"t": at, "session": who, "request_id": f"r-{start}", "phase": phase, "cmd": f, "key": key, "value": v})
+    json.dumps(
+        {
+            "t": at,
+            "session": who,
+            "request_id": f"r-{start}",
+            "phase": phase,
+            "cmd": f,
+            "key": key,
+            "value": v,
+        }
+    )
     + "\n"
     for who, f, key, value, start, end in STALE
-    for at, phase, v in ((start, "request", value if f == "set" else None), (end, "response", value))
+    for at, phase, v in (
+        (start, "request", value if f == "set" else None),
+        (end, "response", value),
+    )
 )
 SENTENCES = """\
 2026-12-17 10:00:01.123 [n1] INFO raft: became candidate at term 2
@@ -60,9 +78,12 @@ time=2026-12-17T10:00:01.123Z level=INFO msg="vote granted" node=n1 term=3 to=n2
 time=2026-12-17T10:00:01.223Z level=INFO msg="election won" node=n2 term=3 state=leader
 time=2026-12-17T10:00:01.323Z level=INFO msg="election won" node=n1 term=3 state=leader
 """
-TWO_LEADERS = '{"host":"a","role":"LEADER","currentTerm":7}\n{"host":"b","role":"LEADER","currentTerm":7}\n'
+TWO_LEADERS = (
+    '{"host":"a","role":"LEADER","currentTerm":7}\n{"host":"b","role":"LEADER","currentTerm":7}\n'
+)
 ASTRAY = "".join(
-    json.dumps({"ts": f"2026-12-17T10:00:0{k}Z", "host": host, "ev": ev, "msg_id": "q1", other: at}) + "\n"
+    json.dumps({"ts": f"2026-12-17T10:00:0{k}Z", "host": host, "ev": ev, "msg_id": "q1", other: at})
+    + "\n"
     for k, (host, ev, other, at) in enumerate(
         [("a", "SEND", "dst", "b"), *((host, "RECV", "src", "a") for host in "bc")]
     )
@@ -85,7 +106,9 @@ ARGUMENTS = "".join(
 )
 QUEUE = "".join(
     json.dumps({"time_us": 10 * k, "took_us": 2, "worker": who, "op": op, "item": item}) + "\n"
-    for k, (who, op, item) in enumerate([("a", "offer", 1), ("a", "offer", 2), ("b", "poll", 2), ("b", "poll", 1)], 1)
+    for k, (who, op, item) in enumerate(
+        [("a", "offer", 1), ("a", "offer", 2), ("b", "poll", 2), ("b", "poll", 1)], 1
+    )
 )
 STUDENTS = """\
 000100 INFO S0 Initialised at T0
@@ -101,7 +124,8 @@ HELD = [
     ("10:00:07", "w2", "released"),
 ]
 SERVER = "".join(
-    json.dumps({"node": "s", "action": what.upper(), "lock": "l", "client": w}) + "\n" for _, w, what in HELD
+    json.dumps({"node": "s", "action": what.upper(), "lock": "l", "client": w}) + "\n"
+    for _, w, what in HELD
 )
 COMMIT = """\
 [10:00:01.100] coordinator: prepare txn 7
@@ -163,7 +187,8 @@ SPANS = "".join(
     for who, f, key, value, start, end in STALE
 )
 PHASES = "".join(
-    f"t={at} client={who} op={f} key={key} {f'val={value} ' if f == 'set' or phase == 'res' else ''}phase={phase}\n"
+    f"t={at} client={who} op={f} key={key} "
+    f"{f'val={value} ' if f == 'set' or phase == 'res' else ''}phase={phase}\n"
     for who, f, key, value, start, end in STALE
     for phase, at in (("req", start), ("res", end))
 )
@@ -217,8 +242,13 @@ CLIENTS = """\
 [2026-12-17 10:00:04.125] client-2: acquired the lock orders for 10 s
 [2026-12-17 10:00:05.123] client-1: released the lock orders
 """
-DRAWN = " who | op  | key | value | began_ms | ended_ms \n-----+-----+-----+-------+----------+----------\n" + "".join(
-    f" {who}   | {f} | {key}   | {value}     | {start}      | {end} \n" for who, f, key, value, start, end in STALE
+DRAWN = (
+    " who | op  | key | value | began_ms | ended_ms \n"
+    "-----+-----+-----+-------+----------+----------\n"
+    + "".join(
+        f" {who}   | {f} | {key}   | {value}     | {start}      | {end} \n"
+        for who, f, key, value, start, end in STALE
+    )
 )
 CHANGES = """\
 2026/12/17 10:00:00.100000 [S1] term 4: state Candidate -> Leader
@@ -241,10 +271,17 @@ SECTION = """\
 """
 POOLS = "".join(
     json.dumps(
-        {"@timestamp": f"2026-12-17T10:00:0{k}Z", "host": host, "thread": "pool-1", "message": f"{what} 'bills'"}
+        {
+            "@timestamp": f"2026-12-17T10:00:0{k}Z",
+            "host": host,
+            "thread": "pool-1",
+            "message": f"{what} 'bills'",
+        }
     )
     + "\n"
-    for k, (host, what) in enumerate([("a", "Locked"), ("b", "Locked"), ("a", "Unlocked"), ("b", "Unlocked")])
+    for k, (host, what) in enumerate(
+        [("a", "Locked"), ("b", "Locked"), ("a", "Unlocked"), ("b", "Unlocked")]
+    )
 )
 KEYED = "".join(
     f"2026-12-17T10:00:0{k}Z INFO {who} - {what} lock; Lock [lockKey={key}]\n"
@@ -275,11 +312,21 @@ STANDBY = """\
 10:00:09.1 web-1 Entering BACKUP STATE
 """
 TICKETS = "".join(
-    json.dumps({"ts": f"2026-12-17T10:00:0{k}Z", "pod": pod, "msg": "generated ticket id", "id": 1 << 60 | number})
+    json.dumps(
+        {
+            "ts": f"2026-12-17T10:00:0{k}Z",
+            "pod": pod,
+            "msg": "generated ticket id",
+            "id": 1 << 60 | number,
+        }
+    )
     + "\n"
     for k, (pod, number) in enumerate([("a", 1), ("b", 2), ("b", 1)])
 )
-RAISED = "who,start_ms,end_ms,command,key,reply\na,1,2,INCR,bill,15\nb,3,4,INCR,bill,16\na,5,6,INCR,bill,16\n"
+RAISED = (
+    "who,start_ms,end_ms,command,key,reply\na,1,2,INCR,bill,15\nb,3,4,INCR,bill,16\n"
+    "a,5,6,INCR,bill,16\n"
+)
 PARTICIPANTS = "".join(
     json.dumps({"service": who, "event": what, "txId": "t-17", "decision": said}) + "\n"
     for who, what, said in [("boss", "decided", "commit"), ("stock", "aborted", None)]
@@ -392,7 +439,9 @@ DELIVERY = "channel.delivery"
     pytest.param(BROKER.replace("{kept}", "2"), "operation", LINEARIZABLE, id="a confirmed message is lost"),
     pytest.param(VOTE, "event", "raft.one-vote-per-term", id="braces that are no clocks"),
 ])  # fmt: skip
-def test_a_draft_leads_to_the_right_verdict(tmp_path: Path, log: str, kind: str, check: str) -> None:
+def test_a_draft_leads_to_the_right_verdict(
+    tmp_path: Path, log: str, kind: str, check: str
+) -> None:
     path = tmp_path / "some.log"
     path.write_text(log)
     found = draft([path])
@@ -414,12 +463,21 @@ def test_a_draft_leads_to_the_right_verdict(tmp_path: Path, log: str, kind: str,
         ),
         "".join(f'{{"node":"{n}","msg":"{n} elected leader c at term 3"}}\n' for n in "abc")
         + '{"node":"c","msg":"became leader at term 3"}\n',
-        '{"node":"a","role":"leader","msg":{"term":1}}\n{"node":"b","role":"leader","msg":{"term":1}}\n',
+        (
+            '{"node":"a","role":"leader","msg":{"term":1}}\n'
+            '{"node":"b","role":"leader","msg":{"term":1}}\n'
+        ),
         "5 w1: acquired lock 'a'\n6 w2: acquired lock 'b'\n7 w1: released lock 'a'\n",
         "5 w1: acquired lock in 3 ms\n6 w1: released lock\n7 w2: acquired lock in 2 ms\n",
-        "".join(f"{k} c{k % 2} put x {k}\n{k}.5 c{1 - k % 2} get x -> {k - k % 2}\n" for k in range(1, 5)),
+        "".join(
+            f"{k} c{k % 2} put x {k}\n{k}.5 c{1 - k % 2} get x -> {k - k % 2}\n"
+            for k in range(1, 5)
+        ),
         "INFO:sent message 5 to n2\nINFO:received message 5 from n1\n",
-        '{"at":1,"node":"a","goal":"leader","epoch":7}\n{"at":2,"node":"b","goal":"leader","epoch":7}\n',
+        (
+            '{"at":1,"node":"a","goal":"leader","epoch":7}\n'
+            '{"at":2,"node":"b","goal":"leader","epoch":7}\n'
+        ),
         SYSLOG.replace("{other}", "VI_2"),
         MOVED,
         KEYED.replace("{other}", "mails"),
@@ -453,7 +511,10 @@ def test_offsets_tell_messages_apart_within_their_partition(tmp_path: Path) -> N
     (tmp_path / "s.log").write_text(STREAM)
     (tmp_path / "s.toml").write_text(draft([tmp_path / "s.log"]).text)
     (trace,) = read_mapped(tmp_path / "s.log", tmp_path / "s.toml")
-    records = [(trace.fields(row)["partition.name"], trace.fields(row)["partition.offset"]) for row in range(4)]
+    records = [
+        (trace.fields(row)["partition.name"], trace.fields(row)["partition.offset"])
+        for row in range(4)
+    ]
     assert records == [(0, 7), (0, 7), (1, 7), (1, 7)]
 
 
@@ -464,7 +525,13 @@ def test_a_log_of_partitions_with_their_consumers(tmp_path: Path) -> None:
     (tmp_path / "p.jsonl").write_text(
         "".join(
             json.dumps(
-                {"ts": f"2026-12-17T10:00:0{k}Z", "client": who, "event": what, "topic": "t", "partition": 0}
+                {
+                    "ts": f"2026-12-17T10:00:0{k}Z",
+                    "client": who,
+                    "event": what,
+                    "topic": "t",
+                    "partition": 0,
+                }
                 | ({} if offset is None else {"offset": offset, "value": f"v{offset}"})
             )
             + "\n"
@@ -494,16 +561,24 @@ def test_commands_without_answers_decide_nothing(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
-    logs = {"a": '"msg": "sent heartbeat", "to": "b"', "b": '"msg": "received heartbeat", "from": "a"'}
+    logs = {
+        "a": '"msg": "sent heartbeat", "to": "b"',
+        "b": '"msg": "received heartbeat", "from": "a"',
+    }
     for name, said in logs.items():
         (tmp_path / f"{name}.log").write_text(
-            f'{{"node": "{name}", {said}}}\n{{"node": "{name}", "msg": "became leader", "term": 4}}\n'
+            f'{{"node": "{name}", {said}}}\n{{"node": "{name}", "msg": "became leader", '
+            '"term": 4}\n'
         )
     paths = [str(tmp_path / f"{name}.log") for name in logs]
     found = CliRunner().invoke(tracekit_command, ["analyze", *paths]).output
     assert found.count("--infer") == 1 and "a and b both led term 4" in found
     (tmp_path / "both.toml").write_text(draft(list(map(Path, paths))).text)
-    found = CliRunner().invoke(tracekit_command, ["analyze", *paths, "--from", str(tmp_path / "both.toml")]).output
+    found = (
+        CliRunner()
+        .invoke(tracekit_command, ["analyze", *paths, "--from", str(tmp_path / "both.toml")])
+        .output
+    )
     assert "a and b both led term 4" in found
 
 
@@ -513,14 +588,20 @@ def test_an_unknown_file_comes_with_its_way_out(tmp_path: Path) -> None:
         read_traces(tmp_path / "api.log")
     in_folder = CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path)]).output
     assert "unknown file format" in in_folder and "add --from infer" in in_folder
-    named = " ".join(CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path / "api.log")]).output.split())
+    named = " ".join(
+        CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path / "api.log")]).output.split()
+    )
     assert "api.log as drafted: all 4 lines" in named and "--infer > api.toml" in named
 
 
 def test_the_draft_shows_events_and_what_it_does_not_understand(tmp_path: Path) -> None:
-    (tmp_path / "n1.log").write_text("n1 follower in 1\nn1 leader in 2\n" * 3 + "??? leader in 3\nn1 has a full disk\n")
+    (tmp_path / "n1.log").write_text(
+        "n1 follower in 1\nn1 leader in 2\n" * 3 + "??? leader in 3\nn1 has a full disk\n"
+    )
     text = draft([tmp_path / "n1.log"]).text
-    assert "Understood 6 of 8 lines" in text and "n1.log:1  n1:0" in text and "??? leader in 3" in text
+    assert (
+        "Understood 6 of 8 lines" in text and "n1.log:1  n1:0" in text and "??? leader in 3" in text
+    )
     assert '# "has a full disk" = ""' in text
 
 
@@ -531,8 +612,12 @@ def test_logs_of_a_known_system_get_its_mapping(tmp_path: Path) -> None:
     assert "--from etcd-history" in draft([tmp_path / "h.jsonl"]).kind
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(data=damaged(*(log.encode() for log in (TABLE, SERVICE, REQUESTS, SENTENCES, PAIRS, ASTRAY))))
+@settings(
+    max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
+@given(
+    data=damaged(*(log.encode() for log in (TABLE, SERVICE, REQUESTS, SENTENCES, PAIRS, ASTRAY)))
+)
 def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
     (tmp_path / "some.log").write_bytes(data)
     try:

@@ -1,4 +1,6 @@
-"""The textbook logs need no mapping: each correct run holds, and each buggy one violates the right check."""
+"""The textbook logs need no mapping: each correct run holds, and each buggy one violates the right
+check.
+"""
 
 import re
 from pathlib import Path
@@ -16,12 +18,16 @@ def test_a_correct_and_a_buggy_run(style, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"])
+@pytest.mark.parametrize(
+    "style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"]
+)
 def test_as_parquet(style, tmp_path):
     assert judge(style, tmp_path, parquet=True)[0] == "right"
 
 
-_, *PARTS = re.split(r"(?m)^== (.*)\n", Path(__file__).with_name("short_logs.txt").read_text("utf-8"))
+_, *PARTS = re.split(
+    r"(?m)^== (.*)\n", Path(__file__).with_name("short_logs.txt").read_text("utf-8")
+)
 SHORT = dict(zip(PARTS[::2], PARTS[1::2], strict=True))
 
 
@@ -38,7 +44,9 @@ def outcome(path, text, check):
 @pytest.mark.parametrize("heading", SHORT)
 def test_short_logs(heading, tmp_path):
     check = heading.partition(":")[0]
-    variants = dict.fromkeys(re.sub("«(.*?)[|](.*?)»", rf"\{part}", SHORT[heading]) for part in (1, 2))
+    variants = dict.fromkeys(
+        re.sub("«(.*?)[|](.*?)»", rf"\{part}", SHORT[heading]) for part in (1, 2)
+    )
     seen = [outcome(tmp_path / "log", text, check) for text in variants]
     if check in ("nothing", "unknown"):
         assert {code for code, _ in seen} <= {3, "TK201", "TK210"}

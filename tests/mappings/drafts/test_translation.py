@@ -12,7 +12,9 @@ from tracekit.inputs import guessed_lines
 from tracekit.inputs.paths import find_files
 from tracekit.trace.accounts import joint_uses
 
-LEADERS = "10:00:01 [Node 1] became leader for term 1\n10:00:02 [Node 2] became leader for term {}\n"
+LEADERS = (
+    "10:00:01 [Node 1] became leader for term 1\n10:00:02 [Node 2] became leader for term {}\n"
+)
 LOCKS = "w1 acquired lock a1\nw1 released lock a1\nw2 acquired lock {0}\nw2 released lock {0}\n"
 LOGS = {
     "{process} became leader for term {term} => leader": (LEADERS, 2, 1),
@@ -56,7 +58,11 @@ def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, lin
     log.write_text(text.format(right))
     lines = guessed(log)
     mapping = save(log)
-    assert line in lines and b"\n[lines]\n" in mapping.read_bytes() and b"drafted = true" in mapping.read_bytes()
+    assert (
+        line in lines
+        and b"\n[lines]\n" in mapping.read_bytes()
+        and b"drafted = true" in mapping.read_bytes()
+    )
     for value, code in ((right, 0), (wrong, 1)):
         log.write_text(text.format(value))
         for settings in ({}, {"lines": lines}, {"format": str(mapping)}):
@@ -68,7 +74,10 @@ def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, lin
     [
         (LOCKS.format("a1"), LOCKS.format("a2")),
         (LEADERS.format(2), LEADERS.format(2) + "10:00:03 [Node 3] became leader f\n"),
-        (LEADERS.format(2), LEADERS.format(2) + "10:00:03 [Node 3] became leader for term 3 failed\n"),
+        (
+            LEADERS.format(2),
+            LEADERS.format(2) + "10:00:03 [Node 3] became leader for term 3 failed\n",
+        ),
         ("push 1\npush 2\npop 1\npop 2\n",) * 2,
     ],
 )

@@ -1,4 +1,7 @@
-"""Each word that the drafter knows has an effect. ``words.txt`` has a sentence or a log for each list."""
+"""Each word that the drafter knows has an effect.
+
+``words.txt`` has a sentence or a log for each list.
+"""
 
 import re
 from collections import defaultdict
@@ -17,14 +20,26 @@ from tracekit.mappings.drafts.infer import _draft_tables
 from tracekit.mappings.drafts.sentences import Sentence, tokenize
 
 MEANINGLESS = "zork"
-OF_LEFTOVERS = {"signs", "lists.talk", "lists.hearsay", "lists.changes", "stages", "lists.server_files", "servers"}
+OF_LEFTOVERS = {
+    "signs",
+    "lists.talk",
+    "lists.hearsay",
+    "lists.changes",
+    "stages",
+    "lists.server_files",
+    "servers",
+}
 """These only judge lines and files that were not understood."""
 
 
 def lists_in(part, path=""):
     for name, inner in part.items():
         if f"{path}{name}" not in OF_LEFTOVERS:
-            yield from lists_in(inner, f"{path}{name}.") if isinstance(inner, dict) else [(f"{path}{name}", inner)]
+            yield from (
+                lists_in(inner, f"{path}{name}.")
+                if isinstance(inner, dict)
+                else [(f"{path}{name}", inner)]
+            )
 
 
 LISTS = dict(lists_in(WORDS))
@@ -32,8 +47,14 @@ PROBES = defaultdict(list)
 for line in Path(__file__).with_name("words.txt").read_text().splitlines():
     if match := re.fullmatch(r"([\w.*]+) \| (\w+) \| ?(.*) => (.*?)(?: \| (\w+))?", line):
         table = match[1].removesuffix("*")
-        for name in (name for name in LISTS if name == table or (table != match[1] and name.startswith(table))):
-            PROBES[name].append((match[2], match[3], match[4].replace("*", name.removeprefix(table)), match[5]))
+        for name in (
+            name
+            for name in LISTS
+            if name == table or (table != match[1] and name.startswith(table))
+        ):
+            PROBES[name].append(
+                (match[2], match[3], match[4].replace("*", name.removeprefix(table)), match[5])
+            )
 
 
 def spellings(parsed):
@@ -61,18 +82,26 @@ def spellings(parsed):
 def effect(how, text):
     if how == "log":
         try:
-            return "\n".join(_draft_tables([Path("log")], [text.replace(" / ", "\n").encode() + b"\n"]).lines)
+            return "\n".join(
+                _draft_tables([Path("log")], [text.replace(" / ", "\n").encode() + b"\n"]).lines
+            )
         except TracekitError:
             return "nothing"
     sentence = Sentence(text, tuple(tokenize(text)), ())
     reading = (getattr(readers, how, None) or getattr(message_readers, how))(sentence)
-    slots = [f"{name}={sentence.at(k).text}" for name, k in reading.slots.items() if k is not None] if reading else []
+    slots = (
+        [f"{name}={sentence.at(k).text}" for name, k in reading.slots.items() if k is not None]
+        if reading
+        else []
+    )
     return " ".join([reading.meaning if reading else "nothing", *slots])
 
 
 def shows(probe, word):
     how, text, wanted, _ = probe
-    return (wanted.lstrip("!").replace("~", word) in effect(how, text.replace("~", word))) != wanted.startswith("!")
+    return (
+        wanted.lstrip("!").replace("~", word) in effect(how, text.replace("~", word))
+    ) != wanted.startswith("!")
 
 
 @pytest.mark.sweep(quick=1)
@@ -88,12 +117,17 @@ def test_each_word_has_its_effect(name):
 def test_each_word_of_a_subject_keeps_clocks_from_carrying_a_pass(subject):
     def asks(words):
         rows = ["node,event,id,lamport,n", "a,send,1,1,", f"b,recv,1,2,1{'1'.join(words)}"]
-        return re.search(f"seems to be about {subject},|snapshot.chandy-lamport", effect("log", " / ".join(rows)))
+        return re.search(
+            f"seems to be about {subject},|snapshot.chandy-lamport", effect("log", " / ".join(rows))
+        )
 
     lists = [some.split() for some in WORDS["subjects"][subject]]
     for k, some in enumerate(lists):
         others = [words[-1] for words in lists[:k] + lists[k + 1 :]]
-        assert not asks([MEANINGLESS, *others]) and [word for word in some if not asks([word, *others])] == []
+        assert (
+            not asks([MEANINGLESS, *others])
+            and [word for word in some if not asks([word, *others])] == []
+        )
 
 
 WRITE = f"key={wordings.KEY} value={wordings.VALUE}"
@@ -117,6 +151,8 @@ def test_each_word_of_a_servers_log_has_its_effect_in_a_report(name):
         message = text.replace("~", word.replace("_", " "))
         return wanted in (wordings.read_effect(message, ()), wordings.read_topic(message))
 
-    words = [word for entry in WORDS["servers"][name].split() for word in spellings(_parser.parse(entry))]
+    words = [
+        word for entry in WORDS["servers"][name].split() for word in spellings(_parser.parse(entry))
+    ]
     assert not has_effect(MEANINGLESS)
     assert [word for word in words if not has_effect(word)] == []

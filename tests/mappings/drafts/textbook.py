@@ -1,7 +1,9 @@
-"""The textbook logs in many styles. ``python -m tests.mappings.drafts.textbook [FOLDER [NAME]]`` scores them.
+"""The textbook logs in many styles.
 
-A style prints one event as a line of text, a row or nothing. Its correct run must hold, and its buggy run must violate
-the check that is named.
+``python -m tests.mappings.drafts.textbook [FOLDER [NAME]]`` scores them.
+
+A style prints one event as a line of text, a row or nothing. Its correct run must hold, and its
+buggy run must violate the check that is named.
 """
 
 import csv
@@ -45,17 +47,25 @@ def style(run, check, file, bug="yes", head=""):
 
 
 def write(name, folder, *, buggy, seed=1, parquet=False):
-    """Writes a run in a style, and returns the files. With `parquet`, a style of rows is saved as Parquet."""
+    """Writes a run in a style, and returns the files.
+
+    With `parquet`, a style of rows is saved as Parquet.
+    """
     chosen = STYLES[name]
     files = defaultdict(list)
     for event in chosen.run(seed, buggy and chosen.bug):
         shown = chosen.show(event)
-        files[chosen.file.format(p=event.p)] += shown if isinstance(shown, list) else [shown] if shown else []
+        files[chosen.file.format(p=event.p)] += (
+            shown if isinstance(shown, list) else [shown] if shown else []
+        )
     folder.mkdir(parents=True, exist_ok=True)
     for file, rows in files.items():
         if parquet:
             names = dict.fromkeys(name for row in rows for name in row)
-            pq.write_table(pa.table({n: [row.get(n) for row in rows] for n in names}), folder / f"{file}.parquet")
+            pq.write_table(
+                pa.table({n: [row.get(n) for row in rows] for n in names}),
+                folder / f"{file}.parquet",
+            )
         else:
             (folder / file).write_text(chosen.head + _text(file, rows))
     return sorted(folder / (file + ".parquet" * parquet) for file in files)
@@ -63,7 +73,9 @@ def write(name, folder, *, buggy, seed=1, parquet=False):
 
 def _text(file, rows):
     if file.endswith(".csv"):
-        table = csv.DictWriter(text := io.StringIO(), dict.fromkeys(name for row in rows for name in row))
+        table = csv.DictWriter(
+            text := io.StringIO(), dict.fromkeys(name for row in rows for name in row)
+        )
         table.writeheader()
         table.writerows(rows)
         return text.getvalue()
@@ -97,7 +109,12 @@ def lamport_json(e):
 @style(clocks, LAMPORT, "events.csv")
 def lamport_table_without_ids(e):
     peer = named("P{}", e.peer, 1)
-    return {"Process": f"P{e.p + 1}", "Event": e.kind.title(), "Partner": peer, "Logical Time": e.lamport}
+    return {
+        "Process": f"P{e.p + 1}",
+        "Event": e.kind.title(),
+        "Partner": peer,
+        "Logical Time": e.lamport,
+    }
 
 
 @style(clocks, LAMPORT, "out.txt", head="Starting simulation with 3 processes\n")
@@ -106,13 +123,19 @@ def lamport_prose(e):
         return f"Process {e.p} sent message to Process {e.peer}. Lamport clock: {e.lamport}"
     if e.kind == "receive":
         stamp = f"with timestamp {e.send.lamport}"
-        return f"Process {e.p} received message from Process {e.peer} {stamp}. Lamport clock: {e.lamport}"
+        return (
+            f"Process {e.p} received message from Process {e.peer} {stamp}. "
+            f"Lamport clock: {e.lamport}"
+        )
     return f"Process {e.p} performed an internal event. Lamport clock: {e.lamport}"
 
 
 @style(clocks, LAMPORT, "node{p}.log")
 def lamport_file_for_each_process(e):
-    what = {"send": f"SEND to=node{e.peer} id={e.id}", "receive": f"RECV from=node{e.peer} id={e.id}"}
+    what = {
+        "send": f"SEND to=node{e.peer} id={e.id}",
+        "receive": f"RECV from=node{e.peer} id={e.id}",
+    }
     return f"2026-03-01 {at(e.ms)} INFO [LC={e.lamport}] {what.get(e.kind, 'LOCAL')}"
 
 
@@ -134,7 +157,13 @@ def vector_map_without_ids(e):
     else:
         ends = {"to" if e.kind == "send" else "from": NAMES[e.peer]}
     clock = {name: n for name, n in zip(NAMES, e.vector, strict=True) if n}
-    return {"time": f"2026-03-01T{at(e.ms)}Z", "host": NAMES[e.p], "event": e.kind, **ends, "timestamp": clock}
+    return {
+        "time": f"2026-03-01T{at(e.ms)}Z",
+        "host": NAMES[e.p],
+        "event": e.kind,
+        **ends,
+        "timestamp": clock,
+    }
 
 
 @style(clocks, VECTOR, "run.csv")
@@ -188,17 +217,34 @@ def snapshot_json(e):
     if e.kind == "record":
         return row | {"event": "record_state", "balance": e.balance}
     if e.kind == "channel":
-        return row | {"event": "channel_state", "from": f"N{e.peer}", "messages": [f"m{m.id}" for m in e.held]}
+        return row | {
+            "event": "channel_state",
+            "from": f"N{e.peer}",
+            "messages": [f"m{m.id}" for m in e.held],
+        }
     peer = {"to" if e.kind == "send" else "from": f"N{e.peer}"}
-    return row | some(event=e.kind, **peer, msg_id=f"m{e.id}", msg_type=e.what.upper(), amount=e.amount)
+    return row | some(
+        event=e.kind, **peer, msg_id=f"m{e.id}", msg_type=e.what.upper(), amount=e.amount
+    )
 
 
 @style(bank, SNAPSHOT, "bank.csv", "wrong")
 def snapshot_table(e):
-    kind = {"record": "SNAPSHOT", "channel": "CHANNEL_STATE"}.get(e.kind) or f"{e.kind[:4]}_{e.what}".upper()
+    kind = {"record": "SNAPSHOT", "channel": "CHANNEL_STATE"}.get(
+        e.kind
+    ) or f"{e.kind[:4]}_{e.what}".upper()
     amount = sum(m.amount for m in e.held) if e.kind == "channel" else e.amount
-    row = {"time": e.ms, "branch": e.p + 1, "event": kind.replace("RECE", "RECV"), "peer": named("{}", e.peer, 1)}
-    return row | {"amount": amount, "balance": e.balance, "total": 300 if e.kind == "record" else None}
+    row = {
+        "time": e.ms,
+        "branch": e.p + 1,
+        "event": kind.replace("RECE", "RECV"),
+        "peer": named("{}", e.peer, 1),
+    }
+    return row | {
+        "amount": amount,
+        "balance": e.balance,
+        "total": 300 if e.kind == "record" else None,
+    }
 
 
 @style(bank, SNAPSHOT, "out.txt", "overtakes")
@@ -208,7 +254,11 @@ def snapshot_prose(e):
     if e.kind == "channel":
         return f"P{e.p} records channel P{e.peer}->P{e.p}: {[m.amount for m in e.held]}"
     what = "MARKER" if e.what == "marker" else f"${e.amount}"
-    return f"P{e.p} sends {what} to P{e.peer}" if e.kind == "send" else f"P{e.p} receives {what} from P{e.peer}"
+    return (
+        f"P{e.p} sends {what} to P{e.peer}"
+        if e.kind == "send"
+        else f"P{e.p} receives {what} from P{e.peer}"
+    )
 
 
 @style(bank, SNAPSHOT, "branch{p}.log", "omits")
@@ -216,9 +266,16 @@ def snapshot_file_for_each_process(e):
     if e.kind == "record":
         text = f"Recorded local state {e.balance} for snapshot 1"
     elif e.kind == "channel":
-        text = f"Channel from branch{e.peer} recorded for snapshot 1, in transit: {sum(m.amount for m in e.held)}"
+        text = (
+            f"Channel from branch{e.peer} recorded for snapshot 1, in transit: "
+            f"{sum(m.amount for m in e.held)}"
+        )
     elif e.what == "marker":
-        text = f"Sent marker to branch{e.peer}" if e.kind == "send" else f"Received marker from branch{e.peer}"
+        text = (
+            f"Sent marker to branch{e.peer}"
+            if e.kind == "send"
+            else f"Received marker from branch{e.peer}"
+        )
         text += " for snapshot 1"
     else:
         text = f"Transferred {e.amount} to" if e.kind == "send" else f"Received {e.amount} from"
@@ -237,8 +294,17 @@ def store_json(c):
 
 @style(store, LINEARIZABLE, "ops.csv")
 def store_table(c):
-    call = {"timestamp": f"2026-03-01 {at(c.ms)}", "replica": f"replica-{c.replica}", "client_id": c.p}
-    return call | {"operation": "W" if c.writes else "R", "variable": c.key, "val": c.value, "latency_ms": c.took}
+    call = {
+        "timestamp": f"2026-03-01 {at(c.ms)}",
+        "replica": f"replica-{c.replica}",
+        "client_id": c.p,
+    }
+    return call | {
+        "operation": "W" if c.writes else "R",
+        "variable": c.key,
+        "val": c.value,
+        "latency_ms": c.took,
+    }
 
 
 @style(store, LINEARIZABLE, "client.log")
@@ -270,7 +336,15 @@ def raft_json(e):
     kind = {"vote": "vote_granted", "follows": "append_entries"}.get(e.kind, e.kind)
     kind = "state_change" if kind == e.role else kind
     voted = e.peer if e.kind == "vote" else None
-    return some(ts=e.ms, id=e.p, state=e.role.title(), currentTerm=e.term, event=kind, votedFor=voted, index=e.index)
+    return some(
+        ts=e.ms,
+        id=e.p,
+        state=e.role.title(),
+        currentTerm=e.term,
+        event=kind,
+        votedFor=voted,
+        index=e.index,
+    )
 
 
 @style(raft, "smr.slot-agreement", "raft.log", "apply")
@@ -282,7 +356,9 @@ def raft_terse(e):
         "commit": f"CMIT S{e.p} commitIndex={e.index}",
         "apply": f"APLY S{e.p} Applying index={e.index} cmd='{e.command}'",
     }
-    return f"{e.ms:06} " + text.get(e.kind, f"TERM S{e.p} Converting to {e.kind.title()} at T{e.term}")
+    return f"{e.ms:06} " + text.get(
+        e.kind, f"TERM S{e.p} Converting to {e.kind.title()} at T{e.term}"
+    )
 
 
 # All of these, in other styles
@@ -293,7 +369,10 @@ def lamport_with_the_process_last(e):
     what = {"send": f"Msg {e.id} sent from proc", "receive": f"Message {e.id} recv at proc"}.get(
         e.kind, "Event in proc"
     )
-    return f"{what:25} {e.p + 1} ({3700 + 41 * e.p})   (LAMPORT_TIME={e.lamport}, LOCAL_TIME=2026-03-01 {at(e.ms)})"
+    return (
+        f"{what:25} {e.p + 1} ({3700 + 41 * e.p})   (LAMPORT_TIME={e.lamport}, "
+        f"LOCAL_TIME=2026-03-01 {at(e.ms)})"
+    )
 
 
 @style(clocks, LAMPORT, "trace.csv")
@@ -331,7 +410,13 @@ def vector_nested(e):
     }
 
 
-@style(bank, SNAPSHOT, "out.txt", "omits", head="".join(f"[Bank {p}] starting with balance 100\n" for p in range(3)))
+@style(
+    bank,
+    SNAPSHOT,
+    "out.txt",
+    "omits",
+    head="".join(f"[Bank {p}] starting with balance 100\n" for p in range(3)),
+)
 def snapshot_noting_each_message(e):
     if e.kind == "record":
         lines = ["Initiating snapshot"] * (e.p == 0) + [
@@ -339,11 +424,17 @@ def snapshot_noting_each_message(e):
             "Broadcasting marker to all peers",
         ]
     elif e.kind == "channel":
-        lines = [f"Stopped recording channel {e.peer} -> {e.p}, state = {[m.amount for m in e.held]}"]
+        lines = [
+            f"Stopped recording channel {e.peer} -> {e.p}, state = {[m.amount for m in e.held]}"
+        ]
     elif e.what == "marker":
         lines = [f"Got marker from Bank {e.peer}"] * (e.kind == "receive")
     else:
-        lines = [f"Sending ${e.amount} to Bank {e.peer}" if e.kind == "send" else f"Got ${e.amount} from Bank {e.peer}"]
+        lines = [
+            f"Sending ${e.amount} to Bank {e.peer}"
+            if e.kind == "send"
+            else f"Got ${e.amount} from Bank {e.peer}"
+        ]
     return [f"[Bank {e.p}] {line}" for line in lines]
 
 
@@ -354,9 +445,16 @@ def snapshot_with_clocks(e):
         return row | {"type": "take_snapshot", "snapshot_id": "s1"}
     if e.kind == "channel":
         held = [{"id": m.id, "amount": m.amount} for m in e.held]
-        return row | {"type": "channel_recorded", "snapshot_id": "s1", "channel": f"{e.peer}->{e.p}", "recorded": held}
+        return row | {
+            "type": "channel_recorded",
+            "snapshot_id": "s1",
+            "channel": f"{e.peer}->{e.p}",
+            "recorded": held,
+        }
     ends = (e.p, e.peer) if e.kind == "send" else (e.peer, e.p)
-    body = {"kind": e.what, "id": e.id} | ({"amount": e.amount} if e.amount else {"snapshot_id": "s1"})
+    body = {"kind": e.what, "id": e.id} | (
+        {"amount": e.amount} if e.amount else {"snapshot_id": "s1"}
+    )
     return row | {"type": e.kind, "src": ends[0], "dst": ends[1], "msg": body}
 
 
@@ -384,7 +482,10 @@ def store_requests_and_replies(c):
 
 @style(store, LINEARIZABLE, "history.txt")
 def store_in_textbook_notation(c):
-    return f"t={c.ms}..{c.ms + c.took} P{c.p + 1}: {'W' if c.writes else 'R'}({c.key})={c.value} @R{c.replica + 1}"
+    return (
+        f"t={c.ms}..{c.ms + c.took} P{c.p + 1}: {'W' if c.writes else 'R'}({c.key})={c.value} "
+        f"@R{c.replica + 1}"
+    )
 
 
 @style(raft, "raft.election-safety", "server{p}.log", "leader")
@@ -399,20 +500,36 @@ def raft_with_the_state_in_front(e):
         "commit": f"Committed up to {e.index}",
         "apply": f"Applying log[{e.index}] = {e.command!r}",
     }
-    return f"2026-03-01 {at(e.ms).replace('.', ',')} - raft - INFO - [term {e.term}] [{e.role.upper()}] {text[e.kind]}"
+    return (
+        f"2026-03-01 {at(e.ms).replace('.', ',')} - raft - INFO - [term {e.term}] "
+        f"[{e.role.upper()}] {text[e.kind]}"
+    )
 
 
 def judge(name, folder, seed=1, *, parquet=False):
-    """Returns `right`, `wrong` (a false pass or a false alarm) or `undecided` for a style, with what was seen."""
+    """Returns `right`, `wrong` (a false pass or a false alarm) or `undecided` for a style, with
+    what was seen.
+    """
     seen = []
     for buggy in (False, True):
-        paths = write(name, folder / name / ("buggy" if buggy else "correct"), buggy=buggy, seed=seed, parquet=parquet)
+        paths = write(
+            name,
+            folder / name / ("buggy" if buggy else "correct"),
+            buggy=buggy,
+            seed=seed,
+            parquet=parquet,
+        )
         try:
             result = tracekit.analyze(paths)
         except tracekit.TracekitError as error:
             seen.append((2, error.code))
         else:
-            seen.append((result.exit_code, {c.check: str(c.verdict) for c in result.checks}.get(STYLES[name].check)))
+            seen.append(
+                (
+                    result.exit_code,
+                    {c.check: str(c.verdict) for c in result.checks}.get(STYLES[name].check),
+                )
+            )
     if seen == [(0, "holds"), (1, "violated")]:
         return "right", seen
     return "wrong" if seen[0][0] == 1 or seen[1][0] == 0 else "undecided", seen
@@ -421,6 +538,10 @@ def judge(name, folder, seed=1, *, parquet=False):
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
         for name in (name for name in STYLES if sys.argv[2:] == [] or sys.argv[2] in name):
-            for parquet in (False, True)[: 1 + STYLES[name].file.endswith((".csv", ".json", ".jsonl"))]:
-                verdict, seen = judge(name, Path(sys.argv[1] if sys.argv[1:] else scratch), parquet=parquet)
+            for parquet in (False, True)[
+                : 1 + STYLES[name].file.endswith((".csv", ".json", ".jsonl"))
+            ]:
+                verdict, seen = judge(
+                    name, Path(sys.argv[1] if sys.argv[1:] else scratch), parquet=parquet
+                )
                 sys.stdout.write(f"{name + ' as Parquet' * parquet:50} {verdict} {seen}\n")

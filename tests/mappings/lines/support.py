@@ -24,7 +24,12 @@ def command(*arguments):
 
 
 def analyze(logs, *lines, options=""):
-    return command("analyze", *write(logs), *options.split(), *(word for line in lines for word in ("--line", line)))
+    return command(
+        "analyze",
+        *write(logs),
+        *options.split(),
+        *(word for line in lines for word in ("--line", line)),
+    )
 
 
 def verdict(logs, *lines, options=""):

@@ -42,11 +42,17 @@ def test_a_placeholder_takes_its_value(template, text, value):
 
 def matches_by_definition(pieces, text):
     """Whether the pieces occur in order, without beginning or ending inside a word."""
-    edges = [at for at in range(len(text) + 1) if not (at and re.fullmatch(r"\w\w", text[at - 1 : at + 1]))]
+    edges = [
+        at
+        for at in range(len(text) + 1)
+        if not (at and re.fullmatch(r"\w\w", text[at - 1 : at + 1]))
+    ]
     end = 0
     for piece in pieces:
         ends = [
-            at + len(piece) for at in edges if at >= end and text.startswith(piece, at) and at + len(piece) in edges
+            at + len(piece)
+            for at in edges
+            if at >= end and text.startswith(piece, at) and at + len(piece) in edges
         ]
         if not ends:
             return False
@@ -58,14 +64,18 @@ def test_neither_a_template_nor_a_gap_splits_a_word():
     rng = random.Random(1)
     texts = ["".join(rng.choices("ab :-", k=rng.randrange(10))) for _ in range(400)]
     for _ in range(150):
-        pieces = ["".join(rng.choices("ab:-", k=rng.randint(1, 2))) for _ in range(rng.randint(1, 3))]
+        pieces = [
+            "".join(rng.choices("ab:-", k=rng.randint(1, 2))) for _ in range(rng.randint(1, 3))
+        ]
         expressions = compiled(" ... ".join(pieces))
         found = expressions.found.found_in(pa.array(texts))
         assert found.tolist() == [matches_by_definition(pieces, text) for text in texts], pieces
         assert expressions.near.found_in(pa.array(texts))[found].all(), pieces
 
 
-@pytest.mark.parametrize("template", ["{x} a ... b {lamport}", "[{x}] ... {y...} b", "{lamport} ... {vclock}"])
+@pytest.mark.parametrize(
+    "template", ["{x} a ... b {lamport}", "[{x}] ... {y...} b", "{lamport} ... {vclock}"]
+)
 def test_a_long_log_is_cut_like_a_short_one(template):
     rng = random.Random(2)
     words = ["a", "b", "ab", "12", "-3", "[a]", "[1, 2]", '"a b"', "n:1", "é"]
@@ -100,7 +110,9 @@ def test_the_right_side_can_use_any_column(text):
 
 
 def test_a_setting_joins_constants_and_placeholders():
-    assert column("server 1 up", "process", '{type} {id} up => event process="{type} #{id}"') == ["server #1"]
+    assert column("server 1 up", "process", '{type} {id} up => event process="{type} #{id}"') == [
+        "server #1"
+    ]
 
 
 def test_a_full_name_has_the_fields_of_its_domain():
@@ -110,16 +122,25 @@ def test_a_full_name_has_the_fields_of_its_domain():
 
 
 def test_matches_are_counted_in_each_process():
-    assert column("a did x / b did x / a did y", "smr.index", "{process} did {command} => apply index={#}") == [1, 1, 2]
+    assert column(
+        "a did x / b did x / a did y", "smr.index", "{process} did {command} => apply index={#}"
+    ) == [1, 1, 2]
 
 
 def test_a_header_lasts_until_the_next_and_yields_to_a_lines_own_fields():
     lines = ("== {process} == => header", "{process} says hi => event", "tick => event")
-    assert column("== a == / tick / c says hi / tick / == b == / tick", "process", *lines) == ["a", "c", "a", "b"]
+    assert column("== a == / tick / c says hi / tick / == b == / tick", "process", *lines) == [
+        "a",
+        "c",
+        "a",
+        "b",
+    ]
 
 
 def test_a_placeholder_that_is_not_a_field_gets_no_meaning_from_its_name():
-    assert column("n1 won 3 at 9", "logged_index", "{process} won {term} at {index} => leader") == [9]
+    assert column("n1 won 3 at 9", "logged_index", "{process} won {term} at {index} => leader") == [
+        9
+    ]
 
 
 @pytest.mark.parametrize(("first", "second"), [

@@ -7,7 +7,17 @@ import jsonschema
 import pytest
 
 import tracekit
-from tests.mappings.lines.support import ERROR, HOLDS, LEADER, UNKNOWN, VIOLATED, analyze, command, verdict, write
+from tests.mappings.lines.support import (
+    ERROR,
+    HOLDS,
+    LEADER,
+    UNKNOWN,
+    VIOLATED,
+    analyze,
+    command,
+    verdict,
+    write,
+)
 
 VOTE = "{process} voted for {candidate} ... term {term} => vote"
 WON = "won {term} => leader"
@@ -69,7 +79,10 @@ def test_a_near_match_does_not_hide_a_certain_violation():
 def test_a_pass_shows_how_lines_were_understood_and_which_are_similar():
     code, output = analyze("n1 leads term 1 / n2 now leads in term 1 / listening", LEADER)
     assert code == HOLDS
-    assert f"1 × {LEADER} run.log:1 process=n1 term=1 not matched: run.log:2 n2 now leads in term 1" in output
+    assert (
+        f"1 × {LEADER} run.log:1 process=n1 term=1 not matched: run.log:2 n2 now leads in term 1"
+        in output
+    )
     assert "listening" not in output
 
 
@@ -107,10 +120,16 @@ def test_a_command_that_is_cut_short_blocks_a_pass():
     assert verdict("a applies 1 set x=1 / b applies 1 set x=1", line) == HOLDS
 
 
-@pytest.mark.parametrize(("names", "expected"), [(("0-run7", "1-run7"), VIOLATED), (("ann", "bob"), UNKNOWN)])
+@pytest.mark.parametrize(
+    ("names", "expected"), [(("0-run7", "1-run7"), VIOLATED), (("ann", "bob"), UNKNOWN)]
+)
 def test_peers_that_name_no_process_do_not_hide_a_wrong_clock(names, expected):
     logs = dict(zip(names, ("tick 1 / tick 2 / to 1 at 3", "got at 1 / tick 2"), strict=True))
-    lines = ("tick {lamport} => event", "to {peer} at {lamport} => send", "got at {lamport} => receive")
+    lines = (
+        "tick {lamport} => event",
+        "to {peer} at {lamport} => send",
+        "got at {lamport} => receive",
+    )
     assert verdict(logs, *lines, options="--complete") == expected
 
 
@@ -147,7 +166,11 @@ def test_optional_templates_that_match_nothing_prove_nothing():
 
 
 def test_calls_whose_responses_are_not_described_do_not_pass():
-    lines = ("{process} put {value} => call f=write", "{process} get => call f=read", "{process} done => ok")
+    lines = (
+        "{process} put {value} => call f=write",
+        "{process} get => call f=read",
+        "{process} done => ok",
+    )
     assert verdict("a put 1 / a done / b get / b got 7", *lines) == UNKNOWN
 
 
@@ -165,7 +188,9 @@ def test_each_file_is_a_process(names):
 
 
 def test_places_tell_files_of_one_name_apart():
-    assert "may matter: b/out.log:1" in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
+    assert (
+        "may matter: b/out.log:1" in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
+    )
     assert "b/out.log:1 won it" in analyze({"a/out.log": "won 1", "b/out.log": "won it"}, WON)[1]
 
 
@@ -203,29 +228,59 @@ def test_folders_that_may_be_servers_do_not_pass_apart(path, expected):
 
 
 def test_a_folder_for_each_server_may_have_other_files():
-    write({"logs/n1/dump.txt": "won 1", "logs/n1/meta.txt": "x", "logs/n2/dump.txt": "won 1", "logs/n2/meta.txt": "x"})
+    write(
+        {
+            "logs/n1/dump.txt": "won 1",
+            "logs/n1/meta.txt": "x",
+            "logs/n2/dump.txt": "won 1",
+            "logs/n2/meta.txt": "x",
+        }
+    )
     assert command("analyze", "logs", "--line", WON)[0] == VIOLATED
 
 
 def test_files_that_share_a_process_do_not_pass_apart_if_they_fail_together():
-    logs = {"a.log": "n1 leads term 1 / n3 leads term 2", "b.log": "n1 leads term 1 / n2 leads term 2"}
+    logs = {
+        "a.log": "n1 leads term 1 / n3 leads term 2",
+        "b.log": "n1 leads term 1 / n2 leads term 2",
+    }
     assert verdict(logs, LEADER) == UNKNOWN
     assert verdict(logs, LEADER, options="--separate") == HOLDS
 
 
 def test_the_same_new_run_line_of_each_file_starts_one_run():
     lines = ("start => new-run", WON)
-    assert verdict({"a.log": "start / won 1 / start", "b.log": "start / start / won 1"}, *lines) == HOLDS
-    assert verdict({"a.log": "start / won 1 / start / won 1", "b.log": "start / start / won 1"}, *lines) == VIOLATED
+    assert (
+        verdict({"a.log": "start / won 1 / start", "b.log": "start / start / won 1"}, *lines)
+        == HOLDS
+    )
+    assert (
+        verdict(
+            {"a.log": "start / won 1 / start / won 1", "b.log": "start / start / won 1"}, *lines
+        )
+        == VIOLATED
+    )
     assert verdict({"a.log": "start / won 1", "b.log": "won 1"}, *lines) == UNKNOWN
 
 
 def test_a_history_beside_the_logs_is_still_checked():
-    calls = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", "nil"), ("ok", "read", 2)]
-    history = " / ".join(f"{{:process 0, :type :{kind}, :f :{f}, :value {value}}}" for kind, f, value in calls)
+    calls = [
+        ("invoke", "write", 1),
+        ("ok", "write", 1),
+        ("invoke", "read", "nil"),
+        ("ok", "read", 2),
+    ]
+    history = " / ".join(
+        f"{{:process 0, :type :{kind}, :f :{f}, :value {value}}}" for kind, f, value in calls
+    )
     assert verdict({"a.log": "a leads term 1", "history.edn": history}, LEADER) == VIOLATED
 
 
 def test_a_mapping_with_lines_refuses_the_tables_that_it_would_not_apply():
-    write({"run.log": "won 1", "map.toml": '[lines] / "won {term}" = "leader" / [event] / process = "a"'})
+    write(
+        {
+            "run.log": "won 1",
+            "map.toml": '[lines] / "won {term}" = "leader" / [event] / process = "a"',
+        }
+    )
     assert "cannot have `event`" in command("analyze", "run.log", "--from", "map.toml")[1]

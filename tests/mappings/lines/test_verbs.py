@@ -4,18 +4,36 @@ import random
 
 import pytest
 
-from tests.mappings.lines.support import HOLDS, LEADER, UNKNOWN, VIOLATED, analyze, command, verdict, write
+from tests.mappings.lines.support import (
+    HOLDS,
+    LEADER,
+    UNKNOWN,
+    VIOLATED,
+    analyze,
+    command,
+    verdict,
+    write,
+)
 
 VOTE = "votes for {candidate} in {term} => vote"
 LOCK = ("{process} enters => grant", "{process} leaves => release")
-COMMIT = ("{txn} yes => prepared", "{txn} no => refused?", "{txn} commit => committed", "{txn} abort => aborted?")
+COMMIT = (
+    "{txn} yes => prepared",
+    "{txn} no => refused?",
+    "{txn} commit => committed",
+    "{txn} abort => aborted?",
+)
 CALLS = (
     "{process} put {value} => call f=write",
     "{process} get => call f=read",
     "{process} got {value} => ok",
     "{process} done => ok",
 )
-MARKERS = ("saves {value} => record total=200", "marks => send-marker", "marked by {peer} => receive-marker")
+MARKERS = (
+    "saves {value} => record total=200",
+    "marks => send-marker",
+    "marked by {peer} => receive-marker",
+)
 PAYMENTS = ("pays {peer} {value} => send", "gets {value} from {peer} => receive")
 BANK = {
     "p1.log": "saves 100 / marks / gets 5 from 2 / notes 5 from 2 / marked by 2",
@@ -26,21 +44,37 @@ VECTORS = ("sent {vclock} => send", "got {stamp} now {vclock} => receive")
 # By name: a correct log, its lines, and a replacement that plants a bug.
 CASES = {
     "leader": ("a leads term 1 / b leads term 2", [LEADER], ("term 2", "term 1")),
-    "groups": ("a leads g1 1 / b leads g2 1", ["{process} leads {group} {term} => leader"], ("g2", "g1")),
-    "vote": ({"n1.log": "votes for 2 in 1 / votes for n2 in 1", "n2.log": "up"}, [VOTE], ("n2 in", "n1 in")),
+    "groups": (
+        "a leads g1 1 / b leads g2 1",
+        ["{process} leads {group} {term} => leader"],
+        ("g2", "g1"),
+    ),
+    "vote": (
+        {"n1.log": "votes for 2 in 1 / votes for n2 in 1", "n2.log": "up"},
+        [VOTE],
+        ("n2 in", "n1 in"),
+    ),
     "term": ("a follows 2 / a follows 3", ["{process} follows {term} => follower"], ("3", "1")),
     "restart": (
         "a at 2 / a boots / a at 1 / a at 3",
         ["{process} at {index} => commit", "{process} boots => restart"],
         ("3", "0"),
     ),
-    "apply": ("a 0: x=1 / b 0: x=1 / b 1: y", ["{process} {index}: {command...} => apply"], ("b 0: x=1", "b 0: x=2")),
+    "apply": (
+        "a 0: x=1 / b 0: x=1 / b 1: y",
+        ["{process} {index}: {command...} => apply"],
+        ("b 0: x=1", "b 0: x=2"),
+    ),
     "apply a term": (
         "a has 1 of 4 / b has 1 of 4",
         ["{process} has {index} of {term} => apply"],
         ("b has 1 of 4", "b has 1 of 5"),
     ),
-    "lock": ("a enters / a leaves / b enters / b leaves", LOCK, ("a leaves / b enters", "b enters / a leaves")),
+    "lock": (
+        "a enters / a leaves / b enters / b leaves",
+        LOCK,
+        ("a leaves / b enters", "b enters / a leaves"),
+    ),
     "lock within a second": (
         "10:00:00 a enters / 10:00:01 a leaves / 10:00:01 b enters / 10:00:02 b leaves",
         LOCK,
@@ -51,9 +85,21 @@ CASES = {
         ["to {holder} => grant", "from {holder} => release"],
         ("from a / to b", "to b / from a"),
     ),
-    "token": ("a enters 5 / a leaves / b enters 6", ["{process} enters {token} => grant", LOCK[1]], ("6", "4")),
-    "decisions": ({"a.log": "t1 yes / t1 commit", "b.log": "t1 yes / t1  commit"}, COMMIT, ("  commit", " abort")),
-    "votes": ({"a.log": "t1 yes / t1 commit", "b.log": "t1  yes", "c.log": "t1 commit"}, COMMIT, ("  yes", " no")),
+    "token": (
+        "a enters 5 / a leaves / b enters 6",
+        ["{process} enters {token} => grant", LOCK[1]],
+        ("6", "4"),
+    ),
+    "decisions": (
+        {"a.log": "t1 yes / t1 commit", "b.log": "t1 yes / t1  commit"},
+        COMMIT,
+        ("  commit", " abort"),
+    ),
+    "votes": (
+        {"a.log": "t1 yes / t1 commit", "b.log": "t1  yes", "c.log": "t1 commit"},
+        COMMIT,
+        ("  yes", " no"),
+    ),
     "votes within a second": (
         {"a.log": "10:00:00 t1 yes / 10:00:00 t1 commit", "b.log": "10:00:00 t1  yes"},
         COMMIT,
@@ -64,9 +110,21 @@ CASES = {
         ["{process} sent {lamport} => send", "{process} got {stamp} now {lamport} => receive"],
         ("5", "3"),
     ),
-    "numeric order": ({"p2.log": "sent [1, 0]", "p10.log": "got [1, 0] now [1, 1]"}, VECTORS, ("[1, 1]", "[0, 1]")),
-    "named components": ({"p1.log": "sent {1: 1}", "p2.log": "got {1: 1} now {1: 1, 2: 1}"}, VECTORS, ("1: 1, ", "")),
-    "unused component": ({"p1.log": "sent 0 1 0", "p2.log": "got 0 1 0 now 0 1 1"}, VECTORS, ("0 1 1", "0 0 1")),
+    "numeric order": (
+        {"p2.log": "sent [1, 0]", "p10.log": "got [1, 0] now [1, 1]"},
+        VECTORS,
+        ("[1, 1]", "[0, 1]"),
+    ),
+    "named components": (
+        {"p1.log": "sent {1: 1}", "p2.log": "got {1: 1} now {1: 1, 2: 1}"},
+        VECTORS,
+        ("1: 1, ", ""),
+    ),
+    "unused component": (
+        {"p1.log": "sent 0 1 0", "p2.log": "got 0 1 0 now 0 1 1"},
+        VECTORS,
+        ("0 1 1", "0 0 1"),
+    ),
     "names in no order": (
         {"server.log": "sent [1, 0] / sent [2, 0]", "ann.log": "got [1, 0] now [1, 1]"},
         VECTORS,
@@ -74,7 +132,11 @@ CASES = {
     ),
     "ids only in calls": (
         "a put 1 r1 / a done / b get r2 / b got 1",
-        ["{process} put {value} {request} => call f=write", "{process} get {request} => call f=read", *CALLS[2:]],
+        [
+            "{process} put {value} {request} => call f=write",
+            "{process} get {request} => call f=read",
+            *CALLS[2:],
+        ],
         ("got 1", "got nil"),
     ),
     "the word none": (
@@ -101,16 +163,32 @@ CASES = {
         ["{process} casts {message} => broadcast", "{process} delivers {message} => deliver"],
         ("a delivers", "b delivers"),
     ),
-    "channel": (BANK, [*MARKERS, *PAYMENTS, "notes {value} from {peer} => in-flight?"], ("notes", "forgets")),
-    "markers alone": (BANK, [*MARKERS, "notes {value} from {peer} => in-flight"], ("notes 5", "notes 4")),
+    "channel": (
+        BANK,
+        [*MARKERS, *PAYMENTS, "notes {value} from {peer} => in-flight?"],
+        ("notes", "forgets"),
+    ),
+    "markers alone": (
+        BANK,
+        [*MARKERS, "notes {value} from {peer} => in-flight"],
+        ("notes 5", "notes 4"),
+    ),
     "received markers": (
         BANK,
         [MARKERS[0], MARKERS[2], "notes {value} from {peer} => in-flight"],
         ("notes 5", "notes 4"),
     ),
-    "all channels": (BANK, [*MARKERS, *PAYMENTS, "notes {value} => in-flight"], ("notes 5", "notes 4")),
+    "all channels": (
+        BANK,
+        [*MARKERS, *PAYMENTS, "notes {value} => in-flight"],
+        ("notes 5", "notes 4"),
+    ),
     "no markers": (BANK, [MARKERS[0], "notes {value} from {peer} => in-flight"], ("95", "90")),
-    "cut": (BANK, ["saves => record", *MARKERS[1:], *PAYMENTS], ("saves 95 / marks", "saves 95 / pays 1 7 / marks")),
+    "cut": (
+        BANK,
+        ["saves => record", *MARKERS[1:], *PAYMENTS],
+        ("saves 95 / marks", "saves 95 / pays 1 7 / marks"),
+    ),
     "listed messages": (
         BANK,
         [
@@ -124,16 +202,31 @@ CASES = {
     ),
     "collector": (
         "a has 90 / b has 100 / a<-b [3, 7] / sum 200",
-        ["{owner} has {value} => record", "{owner}<-{peer} {value} => in-flight", "sum {total} => event"],
+        [
+            "{owner} has {value} => record",
+            "{owner}<-{peer} {value} => in-flight",
+            "sum {total} => event",
+        ],
         ("3, 7", "3"),
     ),
-    "calls": ("a put 1 / a done / a put 2 / b get / a done / b got 1", CALLS, ("b get / a done", "a done / b get")),
+    "calls": (
+        "a put 1 / a done / a put 2 / b get / a done / b got 1",
+        CALLS,
+        ("b get / a done", "a done / b get"),
+    ),
     "calls within a second": (
-        " / ".join(f"10:00:00 {line}" for line in ("a put 1", "a done", "a put 2", "a done", "b get", "b got 2")),
+        " / ".join(
+            f"10:00:00 {line}"
+            for line in ("a put 1", "a done", "a put 2", "a done", "b get", "b got 2")
+        ),
         CALLS,
         ("got 2", "got 1"),
     ),
-    "nil": ("b get / b got <nil> / a put 1 / a done / b get / b got 1", CALLS, ("got 1", "got None")),
+    "nil": (
+        "b get / b got <nil> / a put 1 / a done / b get / b got 1",
+        CALLS,
+        ("got 1", "got None"),
+    ),
     "anonymous responses": (
         "a r1 put 1 / b r2 get / r1 done / r2 got 1 / a r3 get / r3 got 1",
         [
@@ -176,10 +269,26 @@ CASES = {
         ["{process} put {value} => write took=0", "{process} get {value} => read took=0"],
         ("get 2", "get 1"),
     ),
-    "queue": ("in 1 / in 2 / out 1", ["in {value} => enqueue", "out {value} => dequeue"], ("out 1", "out 3")),
-    "full names": ("a learns x / b learns  x", ["{process} learns {paxos.value} => paxos.learn"], ("  x", " y")),
-    "pbft": ("a runs 1 x / b runs 1  x", ["{process} runs {sequence} {digest} => pbft.execute view=0"], ("  x", " y")),
-    "consensus": ("a picks x / b picks  x", ["{process} picks {value} => consensus.decide"], ("  x", " y")),
+    "queue": (
+        "in 1 / in 2 / out 1",
+        ["in {value} => enqueue", "out {value} => dequeue"],
+        ("out 1", "out 3"),
+    ),
+    "full names": (
+        "a learns x / b learns  x",
+        ["{process} learns {paxos.value} => paxos.learn"],
+        ("  x", " y"),
+    ),
+    "pbft": (
+        "a runs 1 x / b runs 1  x",
+        ["{process} runs {sequence} {digest} => pbft.execute view=0"],
+        ("  x", " y"),
+    ),
+    "consensus": (
+        "a picks x / b picks  x",
+        ["{process} picks {value} => consensus.decide"],
+        ("  x", " y"),
+    ),
 }
 
 
@@ -191,7 +300,10 @@ def as_files(logs):
 def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     logs, lines, bug = CASES[name]
     assert verdict(logs, *lines) == HOLDS
-    assert verdict({file: text.replace(*bug) for file, text in as_files(logs).items()}, *lines) == VIOLATED
+    assert (
+        verdict({file: text.replace(*bug) for file, text in as_files(logs).items()}, *lines)
+        == VIOLATED
+    )
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -207,8 +319,14 @@ def test_elections_get_the_verdict_of_their_definition_however_the_log_is_split(
     for _ in range(25):
         wins = sorted((rng.randint(1, 6), rng.choice("abc")) for _ in range(3))
         expected = HOLDS if len(set(wins)) == len({term for term, _ in wins}) else VIOLATED
-        assert verdict(" / noise / ".join(f"{node} leads term {term}" for term, node in wins), LEADER) == expected
-        apart = {f"{own}/out.txt": " / ".join(f"won {term}" for term, node in wins if node == own) for own in "abc"}
+        assert (
+            verdict(" / noise / ".join(f"{node} leads term {term}" for term, node in wins), LEADER)
+            == expected
+        )
+        apart = {
+            f"{own}/out.txt": " / ".join(f"won {term}" for term, node in wins if node == own)
+            for own in "abc"
+        }
         assert verdict(apart, "won {term} => leader") == expected
 
 
@@ -232,13 +350,26 @@ def test_a_file_that_may_have_been_sorted_shows_no_violation_within_a_second():
 
 def test_naming_the_order_of_channels_requires_it():
     lines = ("{process} sends {message} => send", "{process} gets {message} => receive")
-    assert verdict("a sends 1 / a sends 2 / b gets 1 / b gets 2", *lines, options="--check channel.fifo") == HOLDS
-    assert verdict("a sends 1 / a sends 2 / b gets 2 / b gets 1", *lines, options="--check channel.fifo") == VIOLATED
+    assert (
+        verdict(
+            "a sends 1 / a sends 2 / b gets 1 / b gets 2", *lines, options="--check channel.fifo"
+        )
+        == HOLDS
+    )
+    assert (
+        verdict(
+            "a sends 1 / a sends 2 / b gets 2 / b gets 1", *lines, options="--check channel.fifo"
+        )
+        == VIOLATED
+    )
 
 
 def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
     logs, lines, _ = CASES["undescribed tick"]
-    assert "events that no template describes also tick (first: before a.log:2)" in analyze(logs, *lines)[1]
+    assert (
+        "events that no template describes also tick (first: before a.log:2)"
+        in analyze(logs, *lines)[1]
+    )
     assert verdict(logs, *lines, options="--complete") == VIOLATED
     assert verdict({**logs, "a.log": "sent [1,0] / got [0,1] now [9,1]"}, *lines) == UNKNOWN
 
@@ -247,4 +378,7 @@ def test_the_output_names_the_rules_and_the_verbs_that_would_add_others():
     output = analyze("a leads term 1 / a leads term 2", LEADER)[1]
     assert "2 of 17 Raft rules" in output
     assert "raft.election-safety, raft.term-monotonic" in output
-    assert "raft.one-vote-per-term (describe `vote`)" in analyze("a leads term 1", LEADER, options="-v")[1]
+    assert (
+        "raft.one-vote-per-term (describe `vote`)"
+        in analyze("a leads term 1", LEADER, options="-v")[1]
+    )

@@ -8,4 +8,9 @@ def one_leader(elections):
     """A term has at most one leader."""
     first, *others = elections
     for other in others:
-        yield Broken(f"{first.process} and {other.process} both lead term {first.term}", first, other, certain=True)
+        yield Broken(
+            f"{first.process} and {other.process} both lead term {first.term}",
+            first,
+            other,
+            certain=True,
+        )

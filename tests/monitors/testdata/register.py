@@ -4,7 +4,10 @@ from tracekit.monitors import Specification, action, require
 
 
 class Register(Specification, per="key"):
-    """A read returns the latest value written to its key, or 0. A cas writes only over the value it expects."""
+    """A read returns the latest value written to its key, or 0.
+
+    A cas writes only over the value it expects.
+    """
 
     value: int = 0
 

@@ -1,4 +1,6 @@
-"""An empty repository as the current folder, small runs to put into it, and the command in this process."""
+"""An empty repository as the current folder, small runs to put into it, and the command in this
+process.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +36,11 @@ class Done(NamedTuple):
 
 
 def analyze(arguments: str) -> Done:
-    with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err, pytest.raises(SystemExit) as ended:
+    with (
+        redirect_stdout(StringIO()) as out,
+        redirect_stderr(StringIO()) as err,
+        pytest.raises(SystemExit) as ended,
+    ):
         main(["analyze", *shlex.split(arguments)])
     return Done(ended.value.code, out.getvalue(), err.getvalue())
 

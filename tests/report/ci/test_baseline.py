@@ -33,7 +33,9 @@ def edit(**changes: object) -> None:
     write("known.json", json.dumps({"schema": SCHEMA, "accepted": [entries()[0] | changes]}))
 
 
-def test_the_same_bug_in_a_new_recording_from_another_folder(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_same_bug_in_a_new_recording_from_another_folder(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     edit(reason="ticket 7")
     log(FILE, IDLE, leader("c", 5), leader("d", 5))
     monkeypatch.chdir("runs")
@@ -42,7 +44,9 @@ def test_the_same_bug_in_a_new_recording_from_another_folder(monkeypatch: pytest
     assert "rule broken here" in analyze(". -v").out
 
 
-@pytest.mark.parametrize("change", [{"paths": ["runs/b.jsonl"]}, {"check": "raft.x"}, {"anomalies": ["other"]}])
+@pytest.mark.parametrize(
+    "change", [{"paths": ["runs/b.jsonl"]}, {"check": "raft.x"}, {"anomalies": ["other"]}]
+)
 def test_something_else_fails(change: dict[str, object]) -> None:
     edit(**change)
     assert analyze("runs").code == 1
@@ -89,7 +93,9 @@ def test_what_an_accepted_check_left_undecided_still_fails() -> None:
     assert run.accepted and run.status is run.cases()[0].status is Status.UNKNOWN
 
 
-@pytest.mark.parametrize("change", [{"paths": "runs"}, {"paths": []}, {"at_most": "2"}, {"atmost": 1}])
+@pytest.mark.parametrize(
+    "change", [{"paths": "runs"}, {"paths": []}, {"at_most": "2"}, {"atmost": 1}]
+)
 def test_wrong_entries(change: dict[str, object]) -> None:
     edit(**change)
     assert "known.json, entry 1" in analyze("runs").err

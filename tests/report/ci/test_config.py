@@ -11,7 +11,9 @@ from tracekit.inputs.config import find_config
 from tracekit.inputs.paths import matches
 
 
-def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     Path("tracekit.toml").unlink()
     write("sub/pyproject.toml", "[tool.other")
     write(
@@ -38,12 +40,20 @@ def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(monkeypat
 def test_the_command_line_wins() -> None:
     write("tracekit.toml", 'check = "paxos"')
     log("a.jsonl", *BAD)
-    assert [analyze(f"a.jsonl {more}").code for more in ("", "--check raft", "--no-config")] == [3, 1, 1]
+    assert [analyze(f"a.jsonl {more}").code for more in ("", "--check raft", "--no-config")] == [
+        3,
+        1,
+        1,
+    ]
 
 
 def test_an_assumption_is_checked_and_stated() -> None:
     sends = [{"process": "a", "kind": "send", "peer": "b", "message": m} for m in "12"]
-    log("a.jsonl", *sends, *({"process": "b", "kind": "receive", "peer": "a", "message": m} for m in "21"))
+    log(
+        "a.jsonl",
+        *sends,
+        *({"process": "b", "kind": "receive", "peer": "a", "message": m} for m in "21"),
+    )
     write("tracekit.toml", "assume.channels.fifo = true")
     done = analyze("a.jsonl")
     assert done.code == 1 and "tracekit.toml sets assume" in " ".join(done.out.split())
@@ -99,7 +109,12 @@ MISTAKES = {
 def test_mistakes(line: str) -> None:
     write("tracekit.toml", f"skew = '1s'\n[[overrides]]\npaths = 'unused'\n{line}")
     done = analyze("x")
-    assert done.code == 2 and MISTAKES[line] in done.err and "tracekit.toml" in done.err and "line 4" in done.err
+    assert (
+        done.code == 2
+        and MISTAKES[line] in done.err
+        and "tracekit.toml" in done.err
+        and "line 4" in done.err
+    )
 
 
 def test_globs() -> None:

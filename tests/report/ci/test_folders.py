@@ -15,14 +15,24 @@ def test_what_is_no_recording_is_left_out() -> None:
     write("runs/notes.txt", "hello")
     Path("runs/again").symlink_to("deep")
     Path("runs/deep/loop").symlink_to("..")
-    outputs = " ".join(f"--format {name}=runs/{name}.json" for name in ("json", "jsonl", "gitlab", "sarif"))
+    outputs = " ".join(
+        f"--format {name}=runs/{name}.json" for name in ("json", "jsonl", "gitlab", "sarif")
+    )
     for _ in range(2):
-        done = analyze(f"runs runs/*/a.jsonl {outputs} --baseline runs/known.json --update-baseline")
-        assert done.code == 0 and done.out.endswith("1 run: 1 holds; 1 file skipped\n") and "notes.txt" in done.err
+        done = analyze(
+            f"runs runs/*/a.jsonl {outputs} --baseline runs/known.json --update-baseline"
+        )
+        assert (
+            done.code == 0
+            and done.out.endswith("1 run: 1 holds; 1 file skipped\n")
+            and "notes.txt" in done.err
+        )
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("arguments", ["runs no*", "runs empty", "runs runs/notes.txt", "runs --join", "runs logs"])
+@pytest.mark.parametrize(
+    "arguments", ["runs no*", "runs empty", "runs runs/notes.txt", "runs --join", "runs logs"]
+)
 def test_what_was_meant_and_not_checked_fails(arguments: str) -> None:
     log("runs/a.jsonl", *GOOD)
     write("runs/notes.txt", "hello")
@@ -34,10 +44,18 @@ def test_what_was_meant_and_not_checked_fails(arguments: str) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("layout", ["runs/{}/{}.jsonl", "runs/{}/{}/node.jsonl"])
 def test_runs_in_folders_are_not_mixed(layout: str) -> None:
-    """The first run lacks the log of c. With the second run's, it would have two leaders in term 1."""
+    """The first run lacks the log of c.
+
+    With the second run's, it would have two leaders in term 1.
+    """
     for run, terms in enumerate([{"a": 1, "b": 2}, {"a": 3, "b": 4, "c": 1}, {"a": 1, "b": 1}]):
         for node, term in terms.items():
-            send = {"process": node, "kind": "send", "peer": "b" if node == "a" else "a", "message": node}
+            send = {
+                "process": node,
+                "kind": "send",
+                "peer": "b" if node == "a" else "a",
+                "message": node,
+            }
             log(layout.format(run, node), send, leader(node, term))
     out = analyze("runs").out
     assert out.endswith("3 runs: 1 violated, 2 hold\n") and layout.format(2, "b") + ":2" in out

@@ -1,4 +1,6 @@
-"""The commands for CI hosts in docs/guides/ci.md, and the settings in docs/reference/configuration.md."""
+"""The commands for CI hosts in docs/guides/ci.md, and the settings in
+docs/reference/configuration.md.
+"""
 
 from __future__ import annotations
 

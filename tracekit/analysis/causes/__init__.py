@@ -1,4 +1,5 @@
-"""From the symptom to the cause: joins what clients saw with what servers did, and quotes the user's own lines.
+"""From the symptom to the cause: joins what clients saw with what servers did, and quotes the
+user's own lines.
 
 This runs after the checks, and only if there is a violation. It never changes a verdict.
 
@@ -50,7 +51,8 @@ def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckR
     if execution.excerpt is not None:
         checks = with_stored_cause(checks, execution.excerpt)
     elif any(check.violations for check in of_clients) and _shows_servers(execution.trace):
-        from tracekit.analysis.causes.search import with_causes  # Other violations do not pay for these imports.
+        # Other violations do not pay for these imports.
+        from tracekit.analysis.causes.search import with_causes
 
         checks = with_causes(checks, of_clients, execution)
     return quote(checks, execution.trace)
@@ -58,31 +60,48 @@ def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckR
 
 def _shows_servers(trace: Trace) -> bool:
     """Whether the run, or the other lines of its files, may say what the servers did."""
-    has_servers = "replica.server" in trace or SPAN_ID in trace or trace.is_kind(Kind.INTERNAL, Kind.RECEIVE).any()
+    has_servers = (
+        "replica.server" in trace
+        or SPAN_ID in trace
+        or trace.is_kind(Kind.INTERNAL, Kind.RECEIVE).any()
+    )
     return bool(has_servers or LogFiles(trace).with_other_lines())
 
 
 def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...]:
     """Adds the original log line to each event of the checks' violations."""
     violations = [one for check in checks for one in (*check.violations, *check.suspected)]
-    events = [event for one in violations for event in (*one.events, *(one.cause.events if one.cause else ()))]
-    lines = LogFiles(trace).quote(event.source for event in events if event.source and not event.logged)
+    events = [
+        event
+        for one in violations
+        for event in (*one.events, *(one.cause.events if one.cause else ()))
+    ]
+    lines = LogFiles(trace).quote(
+        event.source for event in events if event.source and not event.logged
+    )
 
     def with_lines(some: Sequence[WitnessEvent]) -> tuple[WitnessEvent, ...]:
-        return tuple(replace(event, logged=event.logged or lines.get(event.source or "")) for event in some)
+        return tuple(
+            replace(event, logged=event.logged or lines.get(event.source or "")) for event in some
+        )
 
     def quoted(one: Violation) -> Violation:
         cause = one.cause and replace(one.cause, events=with_lines(one.cause.events))
         return replace(one, events=with_lines(one.events), cause=cause)
 
     return tuple(
-        amend(check, violations=tuple(map(quoted, check.violations)), suspected=tuple(map(quoted, check.suspected)))
+        amend(
+            check,
+            violations=tuple(map(quoted, check.violations)),
+            suspected=tuple(map(quoted, check.suspected)),
+        )
         for check in checks
     )
 
 
 def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> Execution:
-    """The run to draw: it also has what the servers' searched logs show, and the spans that causes rest on.
+    """The run to draw: it also has what the servers' searched logs show, and the spans that causes
+    rest on.
 
     Do not run checks on it.
     """

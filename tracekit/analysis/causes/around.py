@@ -1,4 +1,7 @@
-"""The elections and faults nearest to a client's wrong result. Being near it does not make them its cause."""
+"""The elections and faults nearest to a client's wrong result.
+
+Being near it does not make them its cause.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,11 @@ MAX_AFTER = 1
 
 
 class Nearby(NamedTuple):
-    """An election or a fault. when: ``14 ms earlier``. label: its text in the lanes, unless it has a band there."""
+    """An election or a fault.
+
+    when: ``14 ms earlier``.
+    label: its text in the lanes, unless it has a band there.
+    """
 
     event: str
     what: str
@@ -39,7 +46,11 @@ class Nearby(NamedTuple):
 
 
 class _Candidate(NamedTuple):
-    """An event that may be listed. until: when it ended. line: its text, if only a searched log has it."""
+    """An event that may be listed.
+
+    until: when it ended.
+    line: its text, if only a searched log has it.
+    """
 
     time: int
     until: int
@@ -52,7 +63,10 @@ class _Candidate(NamedTuple):
 def find_surroundings(
     violations: Mapping[str, Violation], execution: Execution, drawn: Execution
 ) -> dict[str, list[Nearby]]:
-    """The elections and faults around each violation, in order. drawn: the result of `with_server_events`."""
+    """The elections and faults around each violation, in order.
+
+    drawn: the result of `with_server_events`.
+    """
     run = execution.derive(Disturbances)
     candidates = sorted([*_list_recorded(run), *_list_logged(drawn)], key=lambda one: one.time)
     if run.clock is None or not candidates:
@@ -66,7 +80,12 @@ def find_surroundings(
         start, end = run.clock.values[rows[[0, -1]]].tolist()
         chosen = [candidates[at] for at in _choose(times, start, end)]
         surroundings[name] = _describe(chosen, drawn, (start, end), run.is_timed)
-    unquoted = [one.source for some in surroundings.values() for one in some if one.source and not one.logged]
+    unquoted = [
+        one.source
+        for some in surroundings.values()
+        for one in some
+        if one.source and not one.logged
+    ]
     lines = LogFiles(execution.trace).quote(unquoted)
     return {
         name: [one._replace(logged=one.logged or lines.get(one.source or "")) for one in some]
@@ -82,7 +101,9 @@ def _list_recorded(run: Disturbances) -> list[_Candidate]:
         if run.clock.has(np.array([one.row])).all():
             until = np.iinfo(np.int64).max if end is None else int(run.clock.values[end])
             time = int(run.clock.values[one.row])
-            candidates.append(_Candidate(time, until, run.trace.event(one.row), one.clause, is_election))
+            candidates.append(
+                _Candidate(time, until, run.trace.event(one.row), one.clause, is_election)
+            )
     return candidates
 
 
@@ -90,13 +111,22 @@ def _list_logged(drawn: Execution) -> list[_Candidate]:
     if not isinstance(drawn, DrawnRun) or not drawn.topic_lines:
         return []
     return [
-        _Candidate(one["time"], one["time"], one["event"], one["topic"], one["topic"] == LEADERSHIP, one["text"])
+        _Candidate(
+            one["time"],
+            one["time"],
+            one["event"],
+            one["topic"],
+            one["topic"] == LEADERSHIP,
+            one["text"],
+        )
         for one in drawn.topic_lines.to_pylist()
     ]
 
 
 def _find_call(violation: Violation, execution: Execution) -> Int64:
-    """The rows of the invocation and the response that break the rule, as far as they are recorded."""
+    """The rows of the invocation and the response that break the rule, as far as they are
+    recorded.
+    """
     operations = execution.operations
     row = execution.trace.find(violation.culprit or "")
     own = (operations.completion == row) | (operations.invoke == row)
@@ -115,7 +145,9 @@ def _choose(candidates: Int64, start: int, end: int) -> list[int]:
     return sorted(chosen)
 
 
-def _describe(chosen: list[_Candidate], drawn: Execution, call: tuple[int, int], is_timed: bool) -> list[Nearby]:
+def _describe(
+    chosen: list[_Candidate], drawn: Execution, call: tuple[int, int], is_timed: bool
+) -> list[Nearby]:
     described = []
     for one in chosen:
         row = drawn.trace.find(one.event)
@@ -132,7 +164,9 @@ def _describe(chosen: list[_Candidate], drawn: Execution, call: tuple[int, int],
 
 
 def _strip_header(line: str) -> str:
-    """A line's message, or the whole line if its topic is in what looks like a header: ``partition: n1 | n2``."""
+    """A line's message, or the whole line if its topic is in what looks like a header:
+    ``partition: n1 | n2``.
+    """
     names, message = split_header(line)
     return line if any(map(read_topic, names)) else message
 

@@ -73,7 +73,9 @@ class Miss:
 def clock_of(trace: Trace) -> Column | None:
     """The best physical time that the trace has."""
     columns = map(trace.get, ("true_time_ns", "time_ns"))
-    return next((column for column in columns if column is not None and column.dtype == np.int64), None)
+    return next(
+        (column for column in columns if column is not None and column.dtype == np.int64), None
+    )
 
 
 def time_at(trace: Trace, row: int) -> int | None:
@@ -99,7 +101,9 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     if read.f not in READS:
         return None
     key = history.operations.keys[0]
-    earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]]
+    earlier = [
+        one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]
+    ]
     writes = [one for one in earlier if history.is_write[one]]
     writes += [write for one in earlier if (write := history.source(one)) is not None]
     lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not _reflects(read, call)]
@@ -123,8 +127,14 @@ class _History:
         self.trace: Trace = execution.trace
         self.operations: Operations = execution.operations
         f = self.operations.f
-        reads = [] if f is None or f.texts is None else [code for code in map(f.code, READS) if code >= 0]
-        self.is_read: Bool = isin(f.values, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
+        reads = (
+            []
+            if f is None or f.texts is None
+            else [code for code in map(f.code, READS) if code >= 0]
+        )
+        self.is_read: Bool = (
+            isin(f.values, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
+        )
         self.is_write = ~self.is_read & (self.operations.outcome != Outcome.FAIL)
 
     def operation(self, event: str) -> int | None:
@@ -143,7 +153,9 @@ class _History:
         return int(writes[0]) if len(writes) == 1 else None
 
     def _writes_of(self, operation: int, value: Any) -> Int64:
-        """The calls that write a value to the key of an operation, also as the new value of a cas."""
+        """The calls that write a value to the key of an operation, also as the new value of a
+        cas.
+        """
         key = self.operations.keys[0]
         invoked = self.operations.invoked
         if invoked is None:
@@ -166,12 +178,31 @@ class _History:
         is_unique = is_alone = False
         if self.is_write[number]:
             rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
-            is_alone = int((rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])).sum()) == 1
-            value = value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
+            is_alone = (
+                int(
+                    (
+                        rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])
+                    ).sum()
+                )
+                == 1
+            )
+            value = (
+                value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
+            )
             is_unique = value is not None and len(self._writes_of(number, value)) <= 1
         start = time_at(self.trace, first)
         end = time_at(self.trace, last)
-        return Call(str(f), None if key is None else str(key), value, first, last, start, end, is_unique, is_alone)
+        return Call(
+            str(f),
+            None if key is None else str(key),
+            value,
+            first,
+            last,
+            start,
+            end,
+            is_unique,
+            is_alone,
+        )
 
 
 def _parse(value: Any) -> Any:

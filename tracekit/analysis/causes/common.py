@@ -21,7 +21,10 @@ MAX_COMPARED = 10**8
 
 
 def common_cause(check: CheckResult, execution: Execution) -> str:
-    """A sentence about all stale reads of the run, or else about the listed violations. Empty if there is only one."""
+    """A sentence about all stale reads of the run, or else about the listed violations.
+
+    Empty if there is only one.
+    """
     causes = [violation.cause for violation in check.violations if violation.cause]
     # No single response of a cycle of transactions is the wrong one.
     if not causes or has_tally(check) or check.check.startswith("isolation."):
@@ -31,12 +34,20 @@ def common_cause(check: CheckResult, execution: Execution) -> str:
         names, codes = _servers(execution, invokes, completions)
         if len(codes) > 1 and (codes >= 0).all():
             counts = {names[code]: int(n) for code, n in enumerate(np.bincount(codes)) if n}
-            noun = "stale reads" if len(codes) >= check.violations_total else "reads that were certainly stale"
+            noun = (
+                "stale reads"
+                if len(codes) >= check.violations_total
+                else "reads that were certainly stale"
+            )
             sentence = _served_by(Counter(counts), noun)
             return f"{sentence}{_during(execution, invokes, completions, names, codes)}."
     if len(causes) < 2:
         return ""
-    noun = "wrong results" if len(causes) == check.violations_total else "wrong results that were traced"
+    noun = (
+        "wrong results"
+        if len(causes) == check.violations_total
+        else "wrong results that were traced"
+    )
     return f"{_served_by(Counter(cause.server for cause in causes), noun)}."
 
 
@@ -64,7 +75,9 @@ def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[
     last = order.last_receive[completions]
     receives = order.receives[last]
     is_response = (last >= 0) & (index[receives] > index[invokes])
-    return list(trace.processes), np.where(is_response, trace.process[execution.messages.send_of[receives]], -1)
+    return list(trace.processes), np.where(
+        is_response, trace.process[execution.messages.send_of[receives]], -1
+    )
 
 
 def _served_by(servers: Counter[str], noun: str) -> str:
@@ -73,11 +86,18 @@ def _served_by(servers: Counter[str], noun: str) -> str:
     if len(ranked) == 1:
         return f"{'Both' if total == 2 else f'All {total:,}'} {noun} were served by {ranked[0][0]}"
     shares = [f"{name} ({number:,})" for name, number in ranked[:MAX_NAMED]]
-    return f"The {total:,} {noun} were served by {listed(shares + ['others'] * (len(ranked) > MAX_NAMED))}"
+    return (
+        f"The {total:,} {noun} were served by "
+        f"{listed(shares + ['others'] * (len(ranked) > MAX_NAMED))}"
+    )
 
 
-def _during(execution: Execution, invokes: Int64, completions: Int64, names: list[str], codes: Int64) -> str:
-    """``, 29 of them during the partition at 4.2 s``, if at least half of the reads were served during faults."""
+def _during(
+    execution: Execution, invokes: Int64, completions: Int64, names: list[str], codes: Int64
+) -> str:
+    """``, 29 of them during the partition at 4.2 s``, if at least half of the reads were served
+    during faults.
+    """
     run = execution.derive(Disturbances)
     lasting = [one for one in run.episodes if one.end != one.start][: MAX_COMPARED // len(codes)]
     if run.clock is None or not lasting or not run.clock.has(np.append(invokes, completions)).all():
@@ -88,10 +108,18 @@ def _during(execution: Execution, invokes: Int64, completions: Int64, names: lis
     most = 0
     partitioned = np.zeros(len(codes), np.bool_)
     for episode in lasting:
-        hit = run.overlaps(episode, since, until) & np.array([affects(episode, [name]) for name in names])[codes]
+        hit = (
+            run.overlaps(episode, since, until)
+            & np.array([affects(episode, [name]) for name in names])[codes]
+        )
         best, most = (episode, int(hit.sum())) if hit.sum() > most else (best, most)
         partitioned |= hit & ("partition" in episode.state)
-    number, when = (most, run.name(best)) if 2 * most > len(codes) else (int(partitioned.sum()), "partitions")
+    number, when = (
+        (most, run.name(best)) if 2 * most > len(codes) else (int(partitioned.sum()), "partitions")
+    )
     if 2 * number <= len(codes):
         return ""
-    return f", {f'{number:,} of them' if number < len(codes) else 'both' if number == 2 else 'all'} during {when}"
+    return (
+        f", {f'{number:,} of them' if number < len(codes) else 'both' if number == 2 else 'all'} "
+        f"during {when}"
+    )

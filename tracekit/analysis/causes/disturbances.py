@@ -18,7 +18,13 @@ from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, Episode, episodes
 from tracekit.trace.schema import Kind
 
-STATES = {"crash": "down", "kill": "down", "pause": "paused", "slow": "slow", "delay": "behind a slow link"}
+STATES = {
+    "crash": "down",
+    "kill": "down",
+    "pause": "paused",
+    "slow": "slow",
+    "delay": "behind a slow link",
+}
 OUTAGES = ("crash", "kill")
 NOUNS = {"kill": "crash", "slow": "slowdown"}
 MAX_EVENTS = 100_000
@@ -41,7 +47,9 @@ class Disturbance(NamedTuple):
 
 
 class Disturbances:
-    """The faults and elections of a run, on the clock of the calls or else in the recorder's order."""
+    """The faults and elections of a run, on the clock of the calls or else in the recorder's
+    order.
+    """
 
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
@@ -52,8 +60,14 @@ class Disturbances:
 
     @cached_property
     def episodes(self) -> list[Episode]:
-        """The faults that last, in the order of their starts. Single lost messages are not among them."""
-        return episodes(self.trace, self._in_order(self.trace.is_kind(*FAULTS) & ~self.trace.named("fault.drop")))
+        """The faults that last, in the order of their starts.
+
+        Single lost messages are not among them.
+        """
+        return episodes(
+            self.trace,
+            self._in_order(self.trace.is_kind(*FAULTS) & ~self.trace.named("fault.drop")),
+        )
 
     def _in_order(self, chosen: Bool) -> list[int]:
         if self.clock is None:
@@ -69,7 +83,11 @@ class Disturbances:
         since, until = self.clock.values[[first, last]]
         if since > until:
             return []
-        faults = [one for one in self.episodes if affects(one, servers) and self.overlaps(one, since, until)]
+        faults = [
+            one
+            for one in self.episodes
+            if affects(one, servers) and self.overlaps(one, since, until)
+        ]
         last_of_each = {(one.state, one.process): one for one in faults}
         disturbances = [_fault(one) for one in last_of_each.values()]
         elected = [reign for reign in self.reigns if reign.began_between(since, until)]
@@ -77,8 +95,12 @@ class Disturbances:
         without_repeats = {one.clause: one for one in disturbances}
         return list(without_repeats.values())[-MAX_NAMED:]
 
-    def by_phase(self, write: Call, read: Call, servers: Collection[str]) -> dict[str, list[Disturbance]]:
-        """What disturbed some servers from a write's start to a read's end, by the words that say when."""
+    def by_phase(
+        self, write: Call, read: Call, servers: Collection[str]
+    ) -> dict[str, list[Disturbance]]:
+        """What disturbed some servers from a write's start to a read's end, by the words that say
+        when.
+        """
         everything = self.between(write.invoke, read.completion, servers)
         phases = {
             "Between the write and the read": (write.completion, read.invoke),
@@ -88,15 +110,23 @@ class Disturbances:
         left = {one.clause for one in everything}
         by_phase = {}
         for words, (first, last) in phases.items():
-            by_phase[words] = [one for one in self.between(first, last, servers) if one.clause in left]
+            by_phase[words] = [
+                one for one in self.between(first, last, servers) if one.clause in left
+            ]
             left -= {one.clause for one in by_phase[words]}
         return by_phase
 
     def list_all(self) -> list[tuple[Disturbance, int | None, bool]]:
-        """Each election, fault and end of a fault, with the row up to which it lasts and whether it is an election."""
+        """Each election, fault and end of a fault, with the row up to which it lasts and whether it
+        is an election.
+        """
         starts = {one.start for one in self.episodes}
         faults = [(_fault(one), one.end, False) for one in self.episodes]
-        ends = {one.end: _ending(one) for one in self.episodes if one.end is not None and one.end not in starts}
+        ends = {
+            one.end: _ending(one)
+            for one in self.episodes
+            if one.end is not None and one.end not in starts
+        }
         faults += [(Disturbance(row, clause), row, False) for row, clause in ends.items()]
         return faults + [(_election(reign), reign.first_row, True) for reign in self.reigns]
 
@@ -109,13 +139,18 @@ class Disturbances:
     def name(self, episode: Episode) -> str:
         """``the partition at 4.2 s``, or ``the pause of n2 at n2:17`` if there are no times."""
         assert self.clock is not None, "without a clock there are no episodes"
-        since_start = int(self.clock.values[episode.start] - self.clock.values[self.clock.present].min())
+        since_start = int(
+            self.clock.values[episode.start] - self.clock.values[self.clock.present].min()
+        )
         when = duration(since_start) if self.is_timed else self.trace.source(episode.start)
         return f"{_noun(episode)} at {when or self.trace.event(episode.start)}"
 
     @cached_property
     def reigns(self) -> list[Reign]:
-        """Who led when, where both times are known. With several groups it is unknown which one has the key."""
+        """Who led when, where both times are known.
+
+        With several groups it is unknown which one has the key.
+        """
         if not self.is_timed or not has_leaders(self.execution):
             return []
         reigns = [reign for group in leaderships(self.execution) for reign in group.first_reigns()]
@@ -124,10 +159,16 @@ class Disturbances:
         return [reign for reign in reigns if None not in (reign.from_ns, reign.to_ns)]
 
     def deposed(self, server: str, read: Call) -> tuple[int, str] | None:
-        """If a server served a read as the leader after another had replaced it: that election, and a sentence."""
+        """If a server served a read as the leader after another had replaced it: that election, and
+        a sentence.
+        """
         if read.start is None or read.end is None:
             return None
-        begun = [(one.term, one) for one in self.reigns if one.term is not None and one.began_before(read.start)]
+        begun = [
+            (one.term, one)
+            for one in self.reigns
+            if one.term is not None and one.began_before(read.start)
+        ]
         own_reigns = [(term, reign) for term, reign in begun if reign.leader == server]
         if not own_reigns:
             return None
@@ -138,12 +179,17 @@ class Disturbances:
         if new is None:
             return None
         replaced = f"{new.leader} had been elected{_in_term(new)}"
-        return new.first_row, f"{server} still acted as the leader{_in_term(own)}, although {replaced}."
+        return (
+            new.first_row,
+            f"{server} still acted as the leader{_in_term(own)}, although {replaced}.",
+        )
 
     def restart_between(self, first: int, last: int) -> int | None:
         """The last event between two of one process at which it restarted or lost its state."""
         trace = self.trace
-        lost = (trace.is_kind(Kind.RESTART) | trace.named("replica.reset")) & (trace.process == trace.process[first])
+        lost = (trace.is_kind(Kind.RESTART) | trace.named("replica.reset")) & (
+            trace.process == trace.process[first]
+        )
         rows = np.flatnonzero(lost & (trace.seq > trace.seq[first]) & (trace.seq < trace.seq[last]))
         return int(rows[trace.seq[rows].argmax()]) if len(rows) else None
 
@@ -186,7 +232,9 @@ def _noun(episode: Episode) -> str:
 
 def _clause(episode: Episode) -> str:
     if "partition" in episode.state:
-        return "the network was partitioned" + (f" ({' | '.join(episode.groups)})" if episode.groups else "")
+        return "the network was partitioned" + (
+            f" ({' | '.join(episode.groups)})" if episode.groups else ""
+        )
     if episode.process and episode.state in STATES:
         return f"{episode.process} was {STATES[episode.state]}"
     if episode.process and episode.state == "promote":

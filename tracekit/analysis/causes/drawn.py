@@ -1,4 +1,6 @@
-"""The run as it is drawn: the checked events, followed by those from the servers' lines and spans."""
+"""The run as it is drawn: the checked events, followed by those from the servers' lines and
+spans.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,10 @@ from tracekit.trace.trace import Trace
 
 
 class DrawnRun(Execution):
-    """A run with more events, which no check may see. topic_lines: see `ServerEvents.topics`."""
+    """A run with more events, which no check may see.
+
+    topic_lines: see `ServerEvents.topics`.
+    """
 
     topic_lines: pa.Table | None = None
 
@@ -43,7 +48,10 @@ def draw_run(execution: Execution, violations: Sequence[Violation]) -> Execution
     else:
         return execution
     both = in_sequence(trace, replace(added, components=0))
-    rows = {name: getattr(both, name) for name in ("processes", "process", "seq", "kind", "columns", "kept")}
+    rows = {
+        name: getattr(both, name)
+        for name in ("processes", "process", "seq", "kind", "columns", "kept")
+    }
     drawn = DrawnRun(replace(trace, **rows), execution.options)
     drawn.topic_lines = logs.topics if logs else None
     return drawn
@@ -62,11 +70,20 @@ def _merge(events: pa.Table, of_causes: Sequence[Mapping[str, Any]]) -> Trace:
     names = pc.binary_join_element_wise(events["process"], events["seq"].cast(pa.string()), ":")
     merged = {f"{event['process']}:{event['seq']}": dict(event) for event in of_causes}
     is_shared = pc.is_in(names, pa.array(list(merged), pa.string()))
-    for name, event in zip(names.filter(is_shared).to_pylist(), events.filter(is_shared).to_pylist(), strict=True):
+    for name, event in zip(
+        names.filter(is_shared).to_pylist(), events.filter(is_shared).to_pylist(), strict=True
+    ):
         if event["message"] is None:
             event |= {field: merged[name].get(field) for field in ("kind", "message", "peer")}
         merged[name] = event
-    parts = [events.filter(pc.invert(is_shared)), pa.Table.from_pylist(list(merged.values()), events.schema)]
+    parts = [
+        events.filter(pc.invert(is_shared)),
+        pa.Table.from_pylist(list(merged.values()), events.schema),
+    ]
     table = pa.concat_tables(parts).sort_by([("process", "ascending"), ("seq", "ascending")])
-    columns = {name: from_arrow(table[name]) for name in table.column_names if table[name].null_count < len(table)}
+    columns = {
+        name: from_arrow(table[name])
+        for name in table.column_names
+        if table[name].null_count < len(table)
+    }
     return assemble(columns, at="the servers' logs")

@@ -1,4 +1,6 @@
-"""Finds a client's calls among the servers' events: by messages, request ids, update ids, or key and value."""
+"""Finds a client's calls among the servers' events: by messages, request ids, update ids, or key
+and value.
+"""
 
 from __future__ import annotations
 
@@ -38,19 +40,28 @@ class Events:
         """The send of the response, or else the server's last event with the read's request id."""
         rows = [*(step[-1] for step in self._handling(read)), *self._with_request_id(read)[::-1]]
         names = [self.trace.processes[self.trace.process[row]] for row in rows]
-        if not rows and self._applies[self.trace.process == self.trace.process[read.completion]].any():
+        if (
+            not rows
+            and self._applies[self.trace.process == self.trace.process[read.completion]].any()
+        ):
             rows = [read.completion]
             names = [self.trace.processes[self.trace.process[read.completion]]]
         if server is None and not self._handling(read) and len(set(names)) > 1:
             return None
-        row = next((row for row, name in zip(rows, names, strict=True) if server in (None, name)), None)
+        row = next(
+            (row for row, name in zip(rows, names, strict=True) if server in (None, name)), None
+        )
         return None if row is None else self._sighting(int(row), Stage.SERVED)
 
     def of_write(self, write: Call) -> list[Sighting]:
-        """The events that name the write or its update, and the receives of the messages that do."""
+        """The events that name the write or its update, and the receives of the messages that
+        do.
+        """
         if not self.at_server.any():
             return []
-        named = np.concatenate([self._with_request_id(write), self._with_value(write), self._deliveries(write)])
+        named = np.concatenate(
+            [self._with_request_id(write), self._with_value(write), self._deliveries(write)]
+        )
         send_of = self.execution.messages.send_of
         sent = named[self.trace.kind[named] == Kind.SEND]
         rows = np.unique(np.append(named, np.flatnonzero(isin(send_of, sent))))
@@ -70,7 +81,9 @@ class Events:
             return 0
         both = np.unique([self.trace.process_code(server), self.trace.process[call.completion]])
         execution = self.execution
-        return compare_clocks(self.trace, both, execution.options.skew_ns, lambda: execution.happens_before).bound_ns
+        return compare_clocks(
+            self.trace, both, execution.options.skew_ns, lambda: execution.happens_before
+        ).bound_ns
 
     def carrier(self, arrival: Sighting) -> Sighting | None:
         """The send of the message that a server had just received when a write arrived there."""
@@ -83,13 +96,17 @@ class Events:
         return self._sighting(int(self.execution.messages.send_of[receive]), Stage.SENT)
 
     def participants(self, call: Call) -> list[str]:
-        """The servers that messages show to have been busy between a call's invocation and its response."""
+        """The servers that messages show to have been busy between a call's invocation and its
+        response.
+        """
         order = self.execution.happens_before
         program = self.execution.program_order
         if not len(order.receives) or not self._handling(call):
             return []
         known = order.frontiers(call.completion)[0]
-        servers = np.flatnonzero((known > 0) & ~isin(np.arange(len(known)), self.execution.operations.process))
+        servers = np.flatnonzero(
+            (known > 0) & ~isin(np.arange(len(known)), self.execution.operations.process)
+        )
         latest = program.rows[program.starts[servers] + known[servers] - 1]
         return [self.trace.processes[code] for code in servers[order.precedes(call.invoke, latest)]]
 
@@ -98,8 +115,8 @@ class Events:
     def _handling(self, call: Call) -> list[Int64]:
         """The steps that lead from a call's request to its response, the last one first.
 
-        A step is a server's events from a receive to a send, with no other receive between them. If the steps do not
-        lead back to the request, only the last one is known to belong to the call.
+        A step is a server's events from a receive to a send, with no other receive between them. If
+        the steps do not lead back to the request, only the last one is known to belong to the call.
         """
         steps: list[Int64] = []
         index = self.execution.program_order.index
@@ -110,7 +127,9 @@ class Events:
         while receive >= 0 and len(steps) < MAX_HOPS:
             send = int(self.execution.messages.send_of[receive])
             if process[send] == process[call.invoke]:
-                return steps if index[send] > index[call.invoke] else [step[-1:] for step in steps[:1]]
+                return (
+                    steps if index[send] > index[call.invoke] else [step[-1:] for step in steps[:1]]
+                )
             receive = self._last_receive(send)
             steps.append(self._rows_between(send if receive < 0 else receive, send))
         return [steps[0][-1:]]
@@ -122,7 +141,9 @@ class Events:
 
     def _rows_between(self, first: int, last: int) -> Int64:
         program = self.execution.program_order
-        return program.of_process(int(self.trace.process[first]))[program.index[first] : program.index[last] + 1]
+        return program.of_process(int(self.trace.process[first]))[
+            program.index[first] : program.index[last] + 1
+        ]
 
     def _deliveries(self, write: Call) -> Int64:
         """The deliveries of the one update that was issued while the servers handled a write."""
@@ -141,10 +162,16 @@ class Events:
     # Following fields
 
     def _with_request_id(self, call: Call) -> Int64:
-        """The servers' events that share a request id with a call, and with no other, in the order of their times."""
+        """The servers' events that share a request id with a call, and with no other, in the order
+        of their times.
+        """
         for name in REQUEST_IDS:
             column = self.trace.get(name)
-            own = [row for row in (call.completion, call.invoke) if column is not None and column.at(row) is not None]
+            own = [
+                row
+                for row in (call.completion, call.invoke)
+                if column is not None and column.at(row) is not None
+            ]
             if column is None or not own:
                 continue
             rows = np.flatnonzero(column.present & (column.values == column.values[own[0]]))
@@ -176,7 +203,9 @@ class Events:
             return np.zeros(len(self.trace), np.bool_)
         value = write.text or ""
         near = containing(cells.texts, value, *filter(None, [write.key])).tolist()
-        hits = isin(cells.values, [code for code in near if names_write(cells.text(code), write.key, value)])
+        hits = isin(
+            cells.values, [code for code in near if names_write(cells.text(code), write.key, value)]
+        )
         if not isinstance(column, ListColumn):
             return hits
         before = np.append(0, np.cumsum(hits))
@@ -193,16 +222,28 @@ class Events:
     def _stage(self, row: int) -> Stage:
         if self._applies[row]:
             return Stage.APPLIED
-        if self.trace.kind[row] == Kind.RECEIVE or any(name in self.trace.fields(row) for name in STORED):
+        if self.trace.kind[row] == Kind.RECEIVE or any(
+            name in self.trace.fields(row) for name in STORED
+        ):
             return Stage.RECEIVED
         return Stage.SENT if self.trace.kind[row] == Kind.SEND else Stage.MENTIONED
 
     def _sighting(self, row: int, stage: Stage) -> Sighting:
         fields = self.trace.fields(row)
         trace = self.trace
-        message, peer = (None if fields.get(name) is None else str(fields[name]) for name in ("message", "peer"))
+        message, peer = (
+            None if fields.get(name) is None else str(fields[name]) for name in ("message", "peer")
+        )
         position = int(self.execution.program_order.index[row])
         (event,) = self.execution.witness([row])
         return Sighting(
-            trace.processes[trace.process[row]], stage, event, "", position, time_at(trace, row), message, peer, row
+            trace.processes[trace.process[row]],
+            stage,
+            event,
+            "",
+            position,
+            time_at(trace, row),
+            message,
+            peer,
+            row,
         )

@@ -1,7 +1,8 @@
 """Finds a client's calls in the lines that gave no events, which are often the servers' own logs.
 
-No mapping is needed. A line belongs to a call if it has the call's request id, or its key and value, or the id of a
-message that such a line sends. These lines only explain a violation: no check ever sees them.
+No mapping is needed. A line belongs to a call if it has the call's request id, or its key and
+value, or the id of a message that such a line sends. These lines only explain a violation: no check
+ever sees them.
 """
 
 from __future__ import annotations
@@ -69,7 +70,10 @@ class _Found:
 
 
 class Lines:
-    """The `Evidence` in a run's files about the calls of some misses. It reads each file at most twice."""
+    """The `Evidence` in a run's files about the calls of some misses.
+
+    It reads each file at most twice.
+    """
 
     def __init__(self, execution: Execution, files: LogFiles, misses: Sequence[Miss]) -> None:
         self.execution = execution
@@ -78,11 +82,22 @@ class Lines:
         self._servers = servers_of(self.trace)
         self.paths = files.with_other_lines()
         self.found: list[_Found] = []
-        calls = [call for miss in misses for call in (miss.read, miss.write, miss.source) if call and self.paths]
+        calls = [
+            call
+            for miss in misses
+            for call in (miss.read, miss.write, miss.source)
+            if call and self.paths
+        ]
         self.quoted = files.quote(place for call in calls for place in self._places(call))
         words = {word for call in calls for word in (call.key or call.text, self._request_id(call))}
         self._search([token(word) for word in words if word and is_searchable(word)])
-        sent = [one for miss in misses if miss.write for one in self._naming(miss.write) if one.stage is Stage.SENT]
+        sent = [
+            one
+            for miss in misses
+            if miss.write
+            for one in self._naming(miss.write)
+            if one.stage is Stage.SENT
+        ]
         ids = "|".join(sorted({re.escape(one.message) for one in sent if one.message}))
         self._search([rf"(?i:{server_line.MESSAGE_LABELS})\W+(?:{ids})(?:\W|$)"] if ids else [])
 
@@ -90,16 +105,22 @@ class Lines:
         for path in self.paths if patterns else ():
             numbers, texts = self.files.search(path, "|".join(sorted(patterns)))
             taken = [found.numbers for found in self.found if found.path == path]
-            new = np.flatnonzero(~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken])))
+            new = np.flatnonzero(
+                ~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken]))
+            )
             texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
             self.found += [_Found(path, numbers[new], texts, read_times(texts))] if len(new) else []
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
-        """The line with the read's request id, or else the only one that serves its key while it is under way."""
+        """The line with the read's request id, or else the only one that serves its key while it is
+        under way.
+        """
         lines = list(self._with_request_id(read))
         lines = lines or [one for one in self._during(read) if one.stage is Stage.SERVED]
         is_certain = self._request_id(read) is not None or len(lines) == 1
-        lines = [one for one in lines if server in (None, one.server) and one.stage is not Stage.SENT]
+        lines = [
+            one for one in lines if server in (None, one.server) and one.stage is not Stage.SENT
+        ]
         if not is_certain or len({one.server for one in lines}) != 1:
             return None
         return lines[-1]
@@ -111,19 +132,28 @@ class Lines:
             arrivals = [
                 one
                 for one in self._with(write, send.message or "")
-                if (one.message, one.server) == (send.message, send.peer) and not _contradicts(one, write)
+                if (one.message, one.server) == (send.message, send.peer)
+                and not _contradicts(one, write)
             ]
-            lines += arrivals if len({one.stage for one in arrivals}) == len(arrivals) else []  # or ids repeat
+            # or ids repeat
+            lines += arrivals if len({one.stage for one in arrivals}) == len(arrivals) else []
         return list({one.event.source: one for one in lines}.values())
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
-        """Whether a server has a line in which it receives or applies some write to the same key."""
+        """Whether a server has a line in which it receives or applies some write to the same
+        key.
+        """
         stages = (Stage.RECEIVED, Stage.APPLIED) if stage is None else (stage,)
         lines = self._with(write, write.key) if write.key else ()
-        return any(one.server == server and one.stage in stages and VALUE.search(one.event.text) for one in lines)
+        return any(
+            one.server == server and one.stage in stages and VALUE.search(one.event.text)
+            for one in lines
+        )
 
     def skew_ns(self, server: str, call: Call) -> int | None:
-        """The bound that holds between the clients, and at least the millisecond to which logs round."""
+        """The bound that holds between the clients, and at least the millisecond to which logs
+        round.
+        """
         bound = self.execution.operations.real_time.skew_ns
         return None if bound is None else max(bound, MILLISECOND)
 
@@ -135,7 +165,8 @@ class Lines:
         if write.is_unique and value and is_searchable(value):
             near = self._with(write, value, *filter(None, [write.key]))
             lines += [one for one in near if names_write(one.event.text, write.key, value)]
-        if not lines and write.is_alone:  # Many servers log only the key. No other write to it was under way.
+        # Many servers log only the key. No other write to it was under way.
+        if not lines and write.is_alone:
             sends = [one for one in self._during(write) if one.stage is Stage.SENT]
             lines = [one for one in sends if not _contradicts(one, write)]
         return lines
@@ -151,12 +182,18 @@ class Lines:
 
     def _request_id(self, call: Call) -> str | None:
         """The id in the call's own line, unless the line of another call has it too."""
-        ids = [named[1] for place in self._places(call) if (named := REQUEST.search(self.quoted.get(place, "")))]
+        ids = [
+            named[1]
+            for place in self._places(call)
+            if (named := REQUEST.search(self.quoted.get(place, "")))
+        ]
         return ids[0] if ids and ids[0] not in self._shared_ids else None
 
     @cached_property
     def _shared_ids(self) -> set[str]:
-        """The request ids that several calls have, as those of one trace or of one counter for each client do."""
+        """The request ids that several calls have, as those of one trace or of one counter for each
+        client do.
+        """
         ids = {named[1] for line in self.quoted.values() if (named := REQUEST.search(line))}
         shared = set()
         seen: set[str] = set()
@@ -164,7 +201,11 @@ class Lines:
         rows = np.where(operations.completion >= 0, operations.completion, operations.invoke)
         for path in self.files.paths if ids else ():
             own = self.files.lines_of(path, rows)
-            numbers, texts = self.files.search(path, "|".join(map(token, sorted(ids)))) if len(own) else (own, None)
+            numbers, texts = (
+                self.files.search(path, "|".join(map(token, sorted(ids))))
+                if len(own)
+                else (own, None)
+            )
             for at in np.flatnonzero(isin(numbers, own))[: 100 * MAX_SIGHTINGS].tolist():
                 if texts is not None and (named := REQUEST.search(texts[at].as_py()[:MAX_LINE])):
                     shared |= {named[1]} & seen
@@ -180,8 +221,12 @@ class Lines:
         lines: list[Sighting] = []
         for found in self.found:
             times = found.times + offset
-            rows = np.flatnonzero((found.times != 0) & (times >= call.start - slack) & (times <= call.end + slack))
-            lines += self._sightings(found, rows[containing(found.texts.take(rows), call.key)], call)
+            rows = np.flatnonzero(
+                (found.times != 0) & (times >= call.start - slack) & (times <= call.end + slack)
+            )
+            lines += self._sightings(
+                found, rows[containing(found.texts.take(rows), call.key)], call
+            )
         return [one for one in lines if names_key(one.event.text, call.key)]
 
     def _with(self, call: Call, *words: str) -> Iterator[Sighting]:
@@ -189,10 +234,15 @@ class Lines:
             yield from self._sightings(found, containing(found.texts, *words), call)
 
     def _places(self, call: Call) -> list[str]:
-        return [place for row in (call.completion, call.invoke) if (place := self.trace.source(row))]
+        return [
+            place for row in (call.completion, call.invoke) if (place := self.trace.source(row))
+        ]
 
     def _offset(self, call: Call) -> int:
-        """What to add to a written time to put it on the clock of a call. A mapping may have added a zone or a date."""
+        """What to add to a written time to put it on the clock of a call.
+
+        A mapping may have added a zone or a date.
+        """
         own = [self.quoted[place] for place in self._places(call) if place in self.quoted][:1]
         return find_offset(own[0], call.end) if own else 0
 
@@ -211,40 +261,66 @@ class Lines:
             if server is None:
                 continue
             time = int(found.times[row]) + offset
-            is_timed = found.times[row] != 0 and call.end is not None and abs(time - call.end) < MAX_APART_NS
+            is_timed = (
+                found.times[row] != 0
+                and call.end is not None
+                and abs(time - call.end) < MAX_APART_NS
+            )
             lane = name_lane(server, self.trace)
             event = WitnessEvent(f"{lane}:{number}", message, f"{name}:{number}", as_quoted(line))
             one = Sighting(server, stage, event, name, number, time if is_timed else None)
             peer = PEER.search(message)
             sent = MESSAGE.search(message)
-            yield replace(one, message=sent and sent[1], peer=peer and (same_server(peer[1], self._servers) or peer[1]))
+            yield replace(
+                one,
+                message=sent and sent[1],
+                peer=peer and (same_server(peer[1], self._servers) or peer[1]),
+            )
 
-    def find_speaker(self, path: Path, header: Sequence[str], message: str, stage: Stage) -> str | None:
-        """Who wrote a line: the server whose file it is in, or that it names as its own, or else its file or logger."""
+    def find_speaker(
+        self, path: Path, header: Sequence[str], message: str, stage: Stage
+    ) -> str | None:
+        """Who wrote a line: the server whose file it is in, or that it names as its own, or else
+        its file or logger.
+        """
         if own := self._owners.get(path):
             return own
-        labels = [] if stage is Stage.SENT and not PEER.search(message) else SPEAKER.findall(message)
-        named = (same_server(name, self._servers) for name in (*header, *labels, message.partition(" ")[0]))
+        labels = (
+            [] if stage is Stage.SENT and not PEER.search(message) else SPEAKER.findall(message)
+        )
+        named = (
+            same_server(name, self._servers)
+            for name in (*header, *labels, message.partition(" ")[0])
+        )
         server = next((name for name in named if name and name not in self._owners.values()), None)
         if server:
             return server
         if path in self._owners:
             return header[0] if header and len(self._owners) == 1 else name_of_file(path)
-        return next((name for name in (*header, *labels) if self.trace.process_code(name) < 0), None)
+        return next(
+            (name for name in (*header, *labels) if self.trace.process_code(name) < 0), None
+        )
 
     @cached_property
     def _owners(self) -> dict[Path, str | None]:
-        """The files without calls, each with the known server after which it or its folder is named."""
+        """The files without calls, each with the known server after which it or its folder is
+        named.
+        """
         skipped = [path for path in self.paths if not len(self.files.lines_of_calls(path))]
         names = {path: (name_of_file(path), path.parent.name) for path in skipped}
         return {
-            path: next(filter(None, (same_server(name, self._servers) for name in names[path])), None)
+            path: next(
+                filter(None, (same_server(name, self._servers) for name in names[path])), None
+            )
             for path in skipped
         }
 
 
 def name_lane(server: str, trace: Trace) -> str:
-    """The process under which a server's lines are drawn. They never join the events that were checked."""
+    """The process under which a server's lines are drawn.
+
+    They never join the events that were checked.
+    """
     return server if trace.process_code(server) < 0 else f"{server} (log)"
 
 
@@ -265,8 +341,15 @@ def _contradicts(line: Sighting, call: Call) -> bool:
 
 
 def read_times(lines: pa.Array) -> Int64:
-    """The times of some lines as they are written, or 0. A time of day alone gets an arbitrary date."""
-    lines = pc.replace_substring_regex(lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2")
-    lines = pc.replace_substring_regex(lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1")
+    """The times of some lines as they are written, or 0.
+
+    A time of day alone gets an arbitrary date.
+    """
+    lines = pc.replace_substring_regex(
+        lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2"
+    )
+    lines = pc.replace_substring_regex(
+        lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1"
+    )
     stamps = find_stamps(lines)
     return np.where(stamps.present, stamps.ns, 0)

@@ -1,4 +1,5 @@
-"""Reads a run's text files a second time, to quote some lines and to search those that gave no events.
+"""Reads a run's text files a second time, to quote some lines and to search those that gave no
+events.
 
 Only files that the user gave are opened. A `source` that a trace names is never taken as a path.
 """
@@ -41,22 +42,29 @@ class LogFiles:
         self._fingerprints = {fingerprint.path: fingerprint for fingerprint in trace.fingerprints}
 
     def name(self, path: Path) -> str:
-        """What `source` calls a file: its name, with its folder if that is needed to tell it from others."""
+        """What `source` calls a file: its name, with its folder if that is needed to tell it from
+        others.
+        """
         is_shared = sum(other.name == path.name for other in self.paths) > 1
         return f"{path.parent.name}/{path.name}" if is_shared else path.name
 
     def with_other_lines(self) -> list[Path]:
-        """The files that may say more than their events: a line gave none, or a mapping took only some of its parts."""
+        """The files that may say more than their events: a line gave none, or a mapping took only
+        some of its parts.
+        """
         source = self.trace.get("source")
         is_other = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
         codes = (
-            [] if source is None or source.texts is None else unique(source.values[is_other & source.present]).tolist()
+            []
+            if source is None or source.texts is None
+            else unique(source.values[is_other & source.present]).tolist()
         )
         of_servers = {source.text(code) for code in codes if source}
         used = {
             account.source
             for account in self.accounts
-            if account.used == account.total and not (account.source in of_servers and _is_mapped(account))
+            if account.used == account.total
+            and not (account.source in of_servers and _is_mapped(account))
         }
         return [path for path in self.paths if self.name(path) not in used and self.has_lines(path)]
 
@@ -64,7 +72,12 @@ class LogFiles:
         """The lines of a file that some events come from."""
         source = self.trace.get("source")
         line = self.trace.get("line")
-        if source is None or source.texts is None or line is None or (code := source.code(self.name(path))) < 0:
+        if (
+            source is None
+            or source.texts is None
+            or line is None
+            or (code := source.code(self.name(path))) < 0
+        ):
             return np.empty(0, np.int64)
         lines: Int64 = line.values[rows[source.values[rows] == code]]
         return lines
@@ -90,7 +103,9 @@ class LogFiles:
         return False
 
     def quote(self, places: Iterable[str]) -> dict[str, str]:
-        """The line at each ``file:line``, as far as the file is one of these and can still be read."""
+        """The line at each ``file:line``, as far as the file is one of these and can still be
+        read.
+        """
         wanted = defaultdict(set)
         for source, _, number in (place.rpartition(":") for place in places):
             if number.isdecimal() and len(number) <= 18:
@@ -130,7 +145,10 @@ def as_quoted(line: str) -> str:
 
 
 def read_pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
-    """Yields the numbers and the texts of a file's lines. A file that cannot be read any more ends early."""
+    """Yields the numbers and the texts of a file's lines.
+
+    A file that cannot be read any more ends early.
+    """
     with suppress(TracekitError, OSError):
         for piece in Text(path).pieces():
             numbers, texts = split_lines(strip_colours(piece.data))

@@ -19,7 +19,8 @@ class NearbyFaults:
 
     Attributes
     ----------
-    earlier, current, later: those that had ended by that event, were in force at it, and began after it.
+    earlier, current, later: those that had ended by that event, were in force at it, and began
+        after it.
     """
 
     def __init__(self, execution: Execution, process: str, row: int) -> None:
@@ -29,7 +30,9 @@ class NearbyFaults:
         self.earlier: list[Episode] = []
         self.current: list[Episode] = []
         self.later: list[Episode] = []
-        own = [one for one in execution.derive(Disturbances).episodes if _describe_state(one, process)]
+        own = [
+            one for one in execution.derive(Disturbances).episodes if _describe_state(one, process)
+        ]
         if not own or not _share_clock(execution, [row, *(one.start for one in own)]):
             return
         for episode in own:
@@ -41,7 +44,10 @@ class NearbyFaults:
                 self.current.append(episode)
 
     def describe_latest(self, subject: str, event: str) -> list[Remark]:
-        """Words the fault in force at the event, or else the last one before it. subject: ``It`` or a name."""
+        """Words the fault in force at the event, or else the last one before it.
+
+        subject: ``It`` or a name.
+        """
         if self.current:
             episode = self.current[-1]
             state = _describe_state(episode, self.process)
@@ -51,7 +57,12 @@ class NearbyFaults:
         episode = min(self.earlier, key=self._measure_since_end)
         gap = _round_duration(self._measure_since_end(episode))
         until = "" if episode.end == episode.start else ", until"
-        return [(episode.start, f"{subject} had been {self.describe(episode)}{until} {gap} before {event}.")]
+        return [
+            (
+                episode.start,
+                f"{subject} had been {self.describe(episode)}{until} {gap} before {event}.",
+            )
+        ]
 
     def describe_next(self, subject: str, event: str, limit: int) -> list[Remark]:
         """Words the first fault after the event, if it began before the row `limit`."""
@@ -59,7 +70,12 @@ class NearbyFaults:
             return []
         episode = self.later[0]
         gap = _round_duration(self.measure(self.row, episode.start))
-        return [(episode.start, f"{subject} was {self.describe(episode)}, starting {gap} after {event}.")]
+        return [
+            (
+                episode.start,
+                f"{subject} was {self.describe(episode)}, starting {gap} after {event}.",
+            )
+        ]
 
     def describe(self, episode: Episode) -> str:
         """Returns ``paused for 3 s``, or ``paused`` if the end is not recorded."""
@@ -88,11 +104,18 @@ def _share_clock(execution: Execution, rows: list[int]) -> bool:
     if "true_time_ns" in trace:
         return True
     processes = unique(trace.process[rows])
-    return compare_clocks(trace, processes, execution.options.skew_ns, lambda: execution.happens_before).bound_ns == 0
+    return (
+        compare_clocks(
+            trace, processes, execution.options.skew_ns, lambda: execution.happens_before
+        ).bound_ns
+        == 0
+    )
 
 
 def _describe_state(episode: Episode, process: str) -> str:
-    """Returns ``paused`` or ``cut off from n2 and n3``, and nothing if the fault is not known to hit the process."""
+    """Returns ``paused`` or ``cut off from n2 and n3``, and nothing if the fault is not known to
+    hit the process.
+    """
     if episode.process == process:
         return STATES.get(episode.state, "")
     sides = [group.split() for group in episode.groups]

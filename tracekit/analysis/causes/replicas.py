@@ -1,7 +1,9 @@
-"""Turns the servers' lines into events to draw: applied writes, replication messages, elections and faults.
+"""Turns the servers' lines into events to draw: applied writes, replication messages, elections and
+faults.
 
-A ``replica.deliver`` with a value says that the server holds it until its next one. So every line after which the value
-may be another is a ``replica.deliver`` too: without a value, and also without a key if it may concern any key.
+A ``replica.deliver`` with a value says that the server holds it until its next one. So every line
+after which the value may be another is a ``replica.deliver`` too: without a value, and also without
+a key if it may concern any key.
 """
 
 from __future__ import annotations
@@ -27,7 +29,8 @@ class ServerEvents:
     Attributes
     ----------
     events: a table with the columns of a trace, or None if there is nothing to add.
-    topics: the ``event``, ``time``, ``topic`` and ``text`` of the events about elections and faults.
+    topics: the ``event``, ``time``, ``topic`` and ``text`` of the events about elections and
+        faults.
     """
 
     def __init__(self, execution: Execution, center_ns: int | None) -> None:
@@ -38,19 +41,26 @@ class ServerEvents:
         logs = ServerLogs(execution, self._written, center_ns).read()
         if not logs:
             return
-        lines = pa.concat_tables(self._label(server, log) for server, log in logs.items()).combine_chunks()
+        lines = pa.concat_tables(
+            self._label(server, log) for server, log in logs.items()
+        ).combine_chunks()
         send_of = _match_messages(lines)
         lines = _inherit_writes(lines, send_of)
-        if "vclock" in self._trace:  # Explicit messages would replace the order that the clocks give.
+        # Explicit messages would replace the order that the clocks give.
+        if "vclock" in self._trace:
             send_of[:] = -1
         self.events = self._as_events(lines, send_of)
-        self.topics = lines.filter(pc.not_equal(lines["topic"], "")).select(["event", "time", "topic", "text"])
+        self.topics = lines.filter(pc.not_equal(lines["topic"], "")).select(
+            ["event", "time", "topic", "text"]
+        )
 
     def _label(self, server: str, log: pa.Table) -> pa.Table:
         """Names the events of a server's lines."""
         lane = name_lane(server, self._trace)
         event = pc.binary_join_element_wise(lane, log["line"].cast(pa.string()), ":")
-        return with_columns(log, server=pa.repeat(server, len(log)), process=pa.repeat(lane, len(log)), event=event)
+        return with_columns(
+            log, server=pa.repeat(server, len(log)), process=pa.repeat(lane, len(log)), event=event
+        )
 
     def _as_events(self, lines: pa.Table, send_of: Int64) -> pa.Table:
         rows = np.arange(len(lines))
@@ -60,14 +70,18 @@ class ServerEvents:
         applies = np.zeros(len(lines), np.bool_)
         obscures = np.zeros(len(lines), np.bool_)
         for own in np.split(rows, np.flatnonzero(np.diff(_encode(lines["server"]))) + 1):
-            applies[own], obscures[own] = _follow_values(key[own], write[own], effect[own], self._written.is_unique)
+            applies[own], obscures[own] = _follow_values(
+                key[own], write[own], effect[own], self._written.is_unique
+            )
 
         receives = send_of >= 0
         sends = isin(rows, send_of)
         other_end = send_of.copy()
         other_end[send_of[receives]] = rows[receives]
         topic = lines["topic"].to_numpy()
-        name = np.select([applies | obscures, sends | receives], ["replica.deliver", "write"], topic)
+        name = np.select(
+            [applies | obscures, sends | receives], ["replica.deliver", "write"], topic
+        )
         has_value = applies | ((sends | receives) & ~obscures)
         events = {
             "process": lines["process"],
@@ -86,7 +100,10 @@ class ServerEvents:
 
 
 def _match_messages(lines: pa.Table) -> Int64:
-    """For the first line in which a message about a key arrives, the line that sent it. Otherwise -1."""
+    """For the first line in which a message about a key arrives, the line that sent it.
+
+    Otherwise -1.
+    """
     key = lines["key"].to_numpy()
     write = lines["write"].to_numpy()
     effect = lines["effect"].to_numpy()
@@ -122,7 +139,9 @@ def _inherit_writes(lines: pa.Table, send_of: Int64) -> pa.Table:
 
 
 def _follow_values(key: Int64, write: Int64, effect: Int64, is_unique: Bool) -> tuple[Bool, Bool]:
-    """Which of one server's lines apply a known write, and after which a value is no longer known."""
+    """Which of one server's lines apply a known write, and after which a value is no longer
+    known.
+    """
     rows = np.arange(len(key))
     applies = (write >= 0) & (effect == effect[write >= 0].max(initial=Effect.STORES))
     if not applies.any():
@@ -135,7 +154,9 @@ def _follow_values(key: Int64, write: Int64, effect: Int64, is_unique: Bool) -> 
     applied_at[write[applies]] = rows[applies]
     # A write whose own line follows has not taken effect yet, whatever other lines say about it.
     is_pending = (write >= 0) & (is_next | (is_unique[write] & (applied_at[write] > rows)))
-    is_resent = (write >= 0) & is_unique[write] & (applied_at[write] >= 0) & (effect == Effect.CARRIES)
+    is_resent = (
+        (write >= 0) & is_unique[write] & (applied_at[write] >= 0) & (effect == Effect.CARRIES)
+    )
     is_harmless = (effect == Effect.NONE) | is_resent
     is_harmless |= is_held & (effect != Effect.UNCLEAR)
     is_harmless |= is_pending & ~is_held & (effect != Effect.RETURNS)
@@ -143,7 +164,9 @@ def _follow_values(key: Int64, write: Int64, effect: Int64, is_unique: Bool) -> 
 
 
 def _latest_write(write: Int64, applies: Bool, order: Int64) -> Int64:
-    """For each line, the write that was last applied when the lines are taken in some order, or -1."""
+    """For each line, the write that was last applied when the lines are taken in some order, or
+    -1.
+    """
     latest = np.maximum.accumulate(np.where(applies[order], np.arange(len(order)), -1))
     result = np.empty_like(write)
     result[order] = np.where(latest >= 0, write[order][latest], -1)

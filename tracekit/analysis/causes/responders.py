@@ -1,6 +1,8 @@
-"""Names the servers and faults of violations other than a wrong read: lost writes, queues, locks and transactions.
+"""Names the servers and faults of violations other than a wrong read: lost writes, queues, locks
+and transactions.
 
-It uses only `replica.server` and the recorded faults, and says what happened when, but not what led to what.
+It uses only `replica.server` and the recorded faults, and says what happened when, but not what led
+to what.
 """
 
 from __future__ import annotations
@@ -26,7 +28,9 @@ MAX_NAMED = 3
 
 
 def name_responders(violation: Violation, execution: Execution) -> Cause | None:
-    """Returns who answered the calls of a violation, or None if that is not recorded or would add nothing."""
+    """Returns who answered the calls of a violation, or None if that is not recorded or would add
+    nothing.
+    """
     history = execution.derive(history_of)
     calls = _find_answered_calls(violation, execution)
     if violation.culprit not in calls:
@@ -42,7 +46,10 @@ def name_responders(violation: Violation, execution: Execution) -> Cause | None:
         sentences.append(f"{server} served the final read.")
     elif pause := _find_paused_holder(history, culprit):
         code = "paused-holder"
-        sentences = [pause[1], f"{server} granted it to {history.who(culprit)} before it was released."]
+        sentences = [
+            pause[1],
+            f"{server} granted it to {history.who(culprit)} before it was released.",
+        ]
         faults = [pause[0]]
     else:
         code = "servers"
@@ -62,7 +69,9 @@ def _find_answered_calls(violation: Violation, execution: Execution) -> dict[str
     calls = {}
     for event in violation.events:
         row = execution.trace.find(event.event)
-        is_own = ((operations.invoke == row) | (operations.completion == row)) & (operations.outcome == Outcome.OK)
+        is_own = ((operations.invoke == row) | (operations.completion == row)) & (
+            operations.outcome == Outcome.OK
+        )
         if is_own.any():
             calls[event.event] = int(is_own.argmax())
     return calls
@@ -77,8 +86,12 @@ def _find_position(trace: Trace, events: Sequence[str], fault: int) -> int:
     return len(events) - 1
 
 
-def _describe_losses(violation: Violation, execution: Execution, read: int) -> tuple[list[str], list[int]]:
-    """Returns sentences about the servers that acknowledged the lost writes, and the rows of their faults."""
+def _describe_losses(
+    violation: Violation, execution: Execution, read: int
+) -> tuple[list[str], list[int]]:
+    """Returns sentences about the servers that acknowledged the lost writes, and the rows of their
+    faults.
+    """
     operations = execution.operations
     suspects = np.concatenate([losses.suspects.at for losses in execution.derive(find_losses)[0]])
     responses = operations.completion[suspects[order_by(operations.end[suspects])]]
@@ -99,8 +112,13 @@ def _describe_losses(violation: Violation, execution: Execution, read: int) -> t
     return sentences, faults
 
 
-def _describe_faults_around(execution: Execution, server: str, responses: Int64, read: int) -> list[Remark]:
-    """A server loses writes that it took after it was deposed, or before it failed. So both ends of a series matter."""
+def _describe_faults_around(
+    execution: Execution, server: str, responses: Int64, read: int
+) -> list[Remark]:
+    """A server loses writes that it took after it was deposed, or before it failed.
+
+    So both ends of a series matter.
+    """
     first = "that acknowledgment"
     last = first
     if len(responses) > 1:
@@ -133,19 +151,27 @@ def _describe_share(number: int, total: int) -> str:
 
 
 def _find_paused_holder(history: History, culprit: int) -> Remark | None:
-    """Finds a client that acquired the lock, was paused, and made no other call until the culprit had the lock too."""
+    """Finds a client that acquired the lock, was paused, and made no other call until the culprit
+    had the lock too.
+    """
     if history.model.name != "mutex" or not _is_granted(history, culprit):
         return None
     execution = history.execution
     operations = history.operations
     key = history.keys[0]
     granted = history.row(culprit, completed=True)
-    paused = {one.process for one in execution.derive(Disturbances).episodes if one.state == "pause"}
+    paused = {
+        one.process for one in execution.derive(Disturbances).episodes if one.state == "pause"
+    }
     for name in sorted(paused - {history.client(culprit)}):
         own = np.flatnonzero(operations.process == execution.trace.process_code(name))
         own = own[order_by(operations.start[own])]
         begun = int((operations.start[own] <= operations.end[culprit]).sum())
-        if not begun or key[own[begun - 1]] != key[culprit] or not _is_granted(history, own[begun - 1]):
+        if (
+            not begun
+            or key[own[begun - 1]] != key[culprit]
+            or not _is_granted(history, own[begun - 1])
+        ):
             continue
         nearby = NearbyFaults(execution, name, history.row(own[begun - 1], completed=True))
         for pause in nearby.later:
@@ -155,12 +181,16 @@ def _find_paused_holder(history: History, culprit: int) -> Remark | None:
 
 
 def _is_granted(history: History, operation: int) -> bool:
-    succeeded = history.operations.outcome[operation] == Outcome.OK and history.answer(operation) != "false"
+    succeeded = (
+        history.operations.outcome[operation] == Outcome.OK and history.answer(operation) != "false"
+    )
     return bool(succeeded) and history.call(operation) == "acquire"
 
 
 def _describe_servers(history: History, calls: dict[str, int]) -> tuple[list[str], list[int]]:
-    """Returns sentences about who served each call and what disturbed them, and the rows of those faults."""
+    """Returns sentences about who served each call and what disturbed them, and the rows of those
+    faults.
+    """
     execution = history.execution
     operations = history.operations
     served: dict[str, list[str]] = {}

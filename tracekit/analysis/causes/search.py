@@ -33,16 +33,32 @@ def with_causes(
         for number, violation in enumerate(check.violations)
         if violation.cause is None
     ]
-    violations = [violation for _, violation in sorted(ranked, key=lambda pair: pair[0])[:MAX_CAUSES]]
-    of_isolation = {id(one) for check in chosen if check.check.startswith("isolation.") for one in check.violations}
+    violations = [
+        violation for _, violation in sorted(ranked, key=lambda pair: pair[0])[:MAX_CAUSES]
+    ]
+    of_isolation = {
+        id(one)
+        for check in chosen
+        if check.check.startswith("isolation.")
+        for one in check.violations
+    }
     single = [one for one in violations if not is_tally(one) and id(one) not in of_isolation]
     misses = [(violation, miss) for violation in single if (miss := miss_of(violation, execution))]
     evidence = _evidence([miss for _, miss in misses], execution, files) if misses else []
-    causes = {id(violation): cause_of(violation, miss, evidence, execution) for violation, miss in misses}
+    causes = {
+        id(violation): cause_of(violation, miss, evidence, execution) for violation, miss in misses
+    }
     if "replica.server" in execution.trace:
-        causes |= {id(one): name_responders(one, execution) for one in violations if id(one) not in causes}
+        causes |= {
+            id(one): name_responders(one, execution) for one in violations if id(one) not in causes
+        }
     explained = [
-        replace(check, violations=tuple(replace(one, cause=causes.get(id(one), one.cause)) for one in check.violations))
+        replace(
+            check,
+            violations=tuple(
+                replace(one, cause=causes.get(id(one), one.cause)) for one in check.violations
+            ),
+        )
         for check in checks
     ]
     return [replace(check, common_cause=common_cause(check, execution)) for check in explained]

@@ -1,4 +1,7 @@
-"""Reads the logs that were only searched into one table for each server. Each wording is read once."""
+"""Reads the logs that were only searched into one table for each server.
+
+Each wording is read once.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +47,11 @@ REPEATED_WITHIN_NS = 2 * 10**9
 
 
 class _Wording(NamedTuple):
-    """What lines of one wording say. server: empty if the writer is unknown. peer: the server to which it sends."""
+    """What lines of one wording say.
+
+    server: empty if the writer is unknown.
+    peer: the server to which it sends.
+    """
 
     server: str
     peer: str
@@ -55,8 +62,8 @@ class _Wording(NamedTuple):
 class ServerLogs:
     """The servers' lines beside a history.
 
-    A table has the fields of `_Wording`, ``source``, ``line``, ``time``, ``text``, a message's ``id``, and the ``key``
-    and ``write`` of `Written.find`.
+    A table has the fields of `_Wording`, ``source``, ``line``, ``time``, ``text``, a message's
+    ``id``, and the ``key`` and ``write`` of `Written.find`.
     """
 
     def __init__(self, execution: Execution, written: Written, center_ns: int | None) -> None:
@@ -67,18 +74,25 @@ class ServerLogs:
         self.lines = Lines(execution, self.files, ())
         self.servers = servers_of(self.trace)
         self.clients = {self.trace.processes[code] for code in unique(execution.operations.process)}
-        self.recorded = np.array([one.row for one, _, _ in execution.derive(Disturbances).list_all()], np.int64)
+        self.recorded = np.array(
+            [one.row for one, _, _ in execution.derive(Disturbances).list_all()], np.int64
+        )
         call = int(execution.operations.row[0])
         quoted = self.files.quote([self.trace.source(call) or ""])
         self.offset = find_offset("".join(quoted.values()), time_at(self.trace, call))
 
         known = [*self.servers, *map(name_of_file, self.lines.paths)]
         names = [r"\W?_?".join(split_words(name)) or re.escape(name) for name in known]
-        names.append(rf"(?:{'|'.join(word_list('server_files'))})(?:[-_]?\d{{1,3}})?|[ns]\d{{1,2}}|nemesis")
+        names.append(
+            rf"(?:{'|'.join(word_list('server_files'))})(?:[-_]?\d{{1,3}})?|[ns]\d{{1,2}}|nemesis"
+        )
         self.name_pattern = rf"(?i:(?:\b|_)(?:{'|'.join(names)})\b)"
 
     def read(self) -> dict[str, pa.Table]:
-        """Each server's lines in order. One with several files is left out, because their lines have no order."""
+        """Each server's lines in order.
+
+        One with several files is left out, because their lines have no order.
+        """
         logs = [log for path in self.lines.paths for log in self._read_file(path)]
         files = Counter(server for server, _ in logs)
         return {server: table for server, table in logs if files[server] == 1}
@@ -93,22 +107,31 @@ class ServerLogs:
         is_cut_short |= len(wordings) < len(table)
         ids = extract(texts, rf"(?:^|[^\w.-])(?i:{MESSAGE_LABELS}){BETWEEN}", ID)
         source = pa.repeat(self.files.name(path), len(table))
-        table = with_columns(table, key=key, write=write, id=ids, source=source).slice(0, len(wordings))
+        table = with_columns(table, key=key, write=write, id=ids, source=source).slice(
+            0, len(wordings)
+        )
         table = with_columns(table, **{name: wordings[name] for name in _Wording._fields})
 
         is_event = isin(table["line"].to_numpy(), self.files.lines_of(path, self.recorded))
         table = with_columns(table, topic=pc.if_else(is_event, "", table["topic"]))
 
         server = table["server"].to_numpy()
-        least = Effect.STORES if len(self.files.lines_of_calls(path)) else Effect.UNCLEAR  # Clients chat about keys.
+        # Clients chat about keys.
+        least = Effect.STORES if len(self.files.lines_of_calls(path)) else Effect.UNCLEAR
         may_be_anyones = (server == "") & (table["effect"].to_numpy() >= least)
         is_last = (np.arange(len(table)) == len(table) - 1) & is_cut_short
         table = _blur(table, may_be_anyones, is_last)
         for name in filter(None, pc.unique(table["server"]).to_pylist()):
-            yield name, _drop_repeated_topics(table.filter((server == name) | may_be_anyones | is_last))
+            yield (
+                name,
+                _drop_repeated_topics(table.filter((server == name) | may_be_anyones | is_last)),
+            )
 
     def _choose_lines(self, path: Path) -> tuple[pa.Table, bool]:
-        """The lines to read, and whether more follow. Lines that cannot be put on the clients' clock are useless."""
+        """The lines to read, and whether more follow.
+
+        Lines that cannot be put on the clients' clock are useless.
+        """
         numbers, texts = self.files.search(path, r"\S")
         rows = np.flatnonzero(~isin(numbers, self.files.lines_of_calls(path)))
         clock = clock_of(self.trace)
@@ -118,7 +141,11 @@ class ServerLogs:
         stamps = read_times(texts)
         times = stamps + self.offset
         run = clock.values[clock.present]
-        is_timed = (stamps != 0) & (times > int(run.min()) - MAX_APART_NS) & (times < int(run.max()) + MAX_APART_NS)
+        is_timed = (
+            (stamps != 0)
+            & (times > int(run.min()) - MAX_APART_NS)
+            & (times < int(run.max()) + MAX_APART_NS)
+        )
         if not is_timed.any():
             return pa.table({}), False
 
@@ -129,7 +156,9 @@ class ServerLogs:
             first = max(first, min(center - most // 2, last + 1 - most))
         end = min(first + most, last + 2)
         latest_timed = np.maximum.accumulate(np.where(is_timed, np.arange(len(rows)), 0))
-        table = pa.table({"line": numbers[rows], "time": times[latest_timed], "text": texts}).slice(first, end - first)
+        table = pa.table({"line": numbers[rows], "time": times[latest_timed], "text": texts}).slice(
+            first, end - first
+        )
         table = with_columns(table, text=table["text"].cast(pa.string()))
         return table, end < len(rows) or len(numbers) >= MAX_FOUND
 
@@ -140,7 +169,10 @@ class ServerLogs:
         _, firsts, wording = np.unique(wording, return_index=True, return_inverse=True)
         examples = np.sort(firsts)
         end = examples[MAX_WORDINGS] if len(examples) > MAX_WORDINGS else len(lines)
-        read = [self._read_line(path, line)._asdict() for line in lines.take(examples[:MAX_WORDINGS]).to_pylist()]
+        read = [
+            self._read_line(path, line)._asdict()
+            for line in lines.take(examples[:MAX_WORDINGS]).to_pylist()
+        ]
         return pa.Table.from_pylist(read).take(np.searchsorted(examples, firsts[wording[:end]]))
 
     def _read_line(self, path: Path, line: str) -> _Wording:
@@ -150,25 +182,33 @@ class ServerLogs:
         named = PEER.search(message) if stage is Stage.SENT else None
         peer = self._as_server(named[1]) if named else ""
         labels = [name for name in header if f" {name}: " in line and not self._as_server(name)]
-        message = " ".join([*(name for name in labels if name.isalpha()), message])  # "partition: " is not a logger.
+        # "partition: " is not a logger.
+        message = " ".join([*(name for name in labels if name.isalpha()), message])
         topic = read_topic(message)
         return _Wording(server, peer, int(read_effect(message, self.servers)), topic)
 
     def _as_server(self, name: str) -> str:
-        """The server with this name. Empty for a thread, and for a client, whose calls may change its data unseen."""
+        """The server with this name.
+
+        Empty for a thread, and for a client, whose calls may change its data unseen.
+        """
         if same_server(name, self.clients) or not re.search(f"{self.name_pattern}$", name):
             return ""
         return same_server(name, self.servers) or name
 
 
 def _drop_repeated_topics(log: pa.Table) -> pa.Table:
-    """Keeps only the first of a series of like complaints about the network, which would crowd out all else."""
+    """Keeps only the first of a series of like complaints about the network, which would crowd out
+    all else.
+    """
     rows = np.flatnonzero(log["topic"].to_numpy() == NETWORK)
     if len(rows) < 2:
         return log
     shape = mask(log["text"].take(rows).combine_chunks()).codes
     is_repeated = np.zeros(len(log), np.bool_)
-    is_repeated[rows[1:]] = (np.diff(shape) == 0) & (np.diff(log["time"].to_numpy()[rows]) < REPEATED_WITHIN_NS)
+    is_repeated[rows[1:]] = (np.diff(shape) == 0) & (
+        np.diff(log["time"].to_numpy()[rows]) < REPEATED_WITHIN_NS
+    )
     return with_columns(log, topic=pc.if_else(is_repeated, "", log["topic"]))
 
 

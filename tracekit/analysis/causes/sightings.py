@@ -1,4 +1,7 @@
-"""A sighting is a place where a server recorded a client's call. Events, lines of logs and spans all give them."""
+"""A sighting is a place where a server recorded a client's call.
+
+Events, lines of logs and spans all give them.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,8 @@ class Sighting:
 
     Attributes
     ----------
-    log, position: two sightings of one server in the same log happened in the order of their positions.
+    log, position: two sightings of one server in the same log happened in the order of their
+        positions.
     time: on the clock of the calls. None if it is not recorded.
     message, peer: the message that it sends or receives, and the other end.
     row: its row, if it is an event of the trace.
@@ -33,24 +37,44 @@ class Sighting:
     peer: str | None = None
     row: int | None = None
 
-    def as_event(self, text: str, kind: str = "internal", clock: str = "time_ns") -> Mapping[str, Any]:
+    def as_event(
+        self, text: str, kind: str = "internal", clock: str = "time_ns"
+    ) -> Mapping[str, Any]:
         """The fields of an event that stands for a sighting outside the trace."""
         source, _, line = (self.event.source or "").rpartition(":")
-        fields = {"process": self.event.event.rpartition(":")[0], "seq": self.position, "kind": kind, "name": text}
-        return fields | {clock: self.time} | ({"source": source, "line": int(line)} if line.isdecimal() else {})
+        fields = {
+            "process": self.event.event.rpartition(":")[0],
+            "seq": self.position,
+            "kind": kind,
+            "name": text,
+        }
+        return (
+            fields
+            | {clock: self.time}
+            | ({"source": source, "line": int(line)} if line.isdecimal() else {})
+        )
 
 
 class Evidence(Protocol):
     """One sort of record of what the servers did."""
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
-        """Where a read was served. server: who served it, if the client recorded that."""
+        """Where a read was served.
+
+        server: who served it, if the client recorded that.
+        """
 
     def of_write(self, write: Call) -> list[Sighting]:
         """Where servers recorded a write."""
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
-        """Whether a server records such writes at all, at this stage or at any. Only then is its silence evidence."""
+        """Whether a server records such writes at all, at this stage or at any.
+
+        Only then is its silence evidence.
+        """
 
     def skew_ns(self, server: str, call: Call) -> int | None:
-        """How far the clocks of a server and of a call's client may differ. None if nothing bounds that."""
+        """How far the clocks of a server and of a call's client may differ.
+
+        None if nothing bounds that.
+        """

@@ -1,4 +1,7 @@
-"""Finds a client's calls among spans. The spans below a call's own, or linked to those, are what servers did for it."""
+"""Finds a client's calls among spans.
+
+The spans below a call's own, or linked to those, are what servers did for it.
+"""
 
 from __future__ import annotations
 
@@ -33,10 +36,16 @@ class Spans:
     def serving(self, read: Call, server: str | None) -> Sighting | None:
         """The only server that handled a read without asking another."""
         spans = self._below(read)
-        handlers = [span for span in spans if span["kind"] in HANDLES and server in (None, span["server"])]
+        handlers = [
+            span for span in spans if span["kind"] in HANDLES and server in (None, span["server"])
+        ]
         asking = {span["server"] for span in spans if span["kind"] == "client"}
         last = [span for span in handlers if span["server"] not in asking] or handlers
-        return self._sighting(last[0], Stage.SERVED) if len({span["server"] for span in last}) == 1 else None
+        return (
+            self._sighting(last[0], Stage.SERVED)
+            if len({span["server"] for span in last}) == 1
+            else None
+        )
 
     def of_write(self, write: Call) -> list[Sighting]:
         """The spans in which servers handled a write."""
@@ -44,7 +53,9 @@ class Spans:
         return [self._sighting(span, Stage.RECEIVED) for span in spans if span["kind"] in HANDLES]
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
-        """Spans may be sampled, or lose their context in a queue, so a missing one proves nothing."""
+        """Spans may be sampled, or lose their context in a queue, so a missing one proves
+        nothing.
+        """
         return False
 
     def skew_ns(self, server: str, call: Call) -> int | None:
@@ -58,11 +69,18 @@ class Spans:
             return None
         with suppress(TracekitError):
             spans = read_spans(self.execution.trace.files)
-            columns = {name: spans.text(f"span.{name}") for name in ("trace", "id", "parent", "links", "name", "kind")}
+            columns = {
+                name: spans.text(f"span.{name}")
+                for name in ("trace", "id", "parent", "links", "name", "kind")
+            }
             service = spans.text("span.service")
             instance = spans.text("span.instance")
-            replicated = len(pc.unique(pc.binary_join_element_wise(service, instance.fill_null(""), "/")))
-            server = service if replicated == len(pc.unique(service)) else pc.coalesce(instance, service)
+            replicated = len(
+                pc.unique(pc.binary_join_element_wise(service, instance.fill_null(""), "/"))
+            )
+            server = (
+                service if replicated == len(pc.unique(service)) else pc.coalesce(instance, service)
+            )
             start = spans.times()[0]
             rank = np.argsort(np.argsort(start.fill_null(0).to_numpy(), kind="stable"))
             return pa.table(columns | {"server": server, "start": start, "rank": rank})
@@ -82,11 +100,17 @@ class Spans:
             follows = pc.is_in(parent, value_set=pc.cast(level, "string"))
             for span in level[:10]:
                 follows = pc.or_kleene(follows, pc.match_substring(self._table["links"], span))
-            new = [span for span in self._table.filter(follows).to_pylist() if span["rank"] not in below]
+            new = [
+                span
+                for span in self._table.filter(follows).to_pylist()
+                if span["rank"] not in below
+            ]
             below |= {span["rank"]: span for span in new}
             level = [f"{span['trace']}-{span['id']}" for span in new]
         return list(below.values())
 
     def _sighting(self, span: dict[str, Any], stage: Stage) -> Sighting:
-        event = WitnessEvent(f"{span['server']}:{span['rank']}", str(span["name"]), None, f"span {span['name']}")
+        event = WitnessEvent(
+            f"{span['server']}:{span['rank']}", str(span["name"]), None, f"span {span['name']}"
+        )
         return Sighting(str(span["server"]), stage, event, "spans", span["rank"], span["start"])

@@ -1,7 +1,7 @@
 """Puts the servers' records of a missed write in order with the read, and words the cause.
 
-The order comes from the server's own log if that shows the read too. Otherwise it comes from the clocks, and only if
-the gap is larger than they may differ and nothing contradicts them.
+The order comes from the server's own log if that shows the read too. Otherwise it comes from the
+clocks, and only if the gap is larger than they may differ and nothing contradicts them.
 """
 
 from __future__ import annotations
@@ -28,8 +28,14 @@ ARRIVAL = {
     Stage.APPLIED: "it applied {write}",
     Stage.SENT: "it forwarded {write}",
 }
-"""What a server's first record of a write shows. Any other record shows only that it is the first."""
-STEP = {Stage.RECEIVED: "receives", Stage.APPLIED: "applies", Stage.SENT: "sends", Stage.SERVED: "returns"}
+"""What a server's first record of a write shows. Any other record shows only that it is the
+first."""
+STEP = {
+    Stage.RECEIVED: "receives",
+    Stage.APPLIED: "applies",
+    Stage.SENT: "sends",
+    Stage.SERVED: "returns",
+}
 
 
 class Order(Enum):
@@ -40,7 +46,9 @@ class Order(Enum):
     UNKNOWN = auto()
 
 
-def cause_of(violation: Violation, miss: Miss, evidence: Sequence[Evidence], execution: Execution) -> Cause | None:
+def cause_of(
+    violation: Violation, miss: Miss, evidence: Sequence[Evidence], execution: Execution
+) -> Cause | None:
     """What the servers did, or None if the recording does not even show who served the read."""
     server = server_at(execution.trace, miss.read.completion)
     served = next(filter(None, (one.serving(miss.read, server) for one in evidence)), None)
@@ -74,11 +82,21 @@ class _Story:
         if write is None:
             return "server", f"{self.server} served the read."
         seen = [(one, one.of_write(write)) for one in evidence]
-        source, sightings = max(seen, key=lambda pair: (any(s.server == self.server for s in pair[1]), bool(pair[1])))
+        source, sightings = max(
+            seen, key=lambda pair: (any(s.server == self.server for s in pair[1]), bool(pair[1]))
+        )
         self.skew_ns = self._skew(source, write, sightings)
-        own = sorted((one for one in sightings if one.server == self.server), key=lambda one: one.position)
-        told = self._arrival(source, own, sightings) if own else self._absence(source, write, sightings)
-        code, summary = told or self._by_participants(write) or ("server", f"{self.server} served the read.")
+        own = sorted(
+            (one for one in sightings if one.server == self.server), key=lambda one: one.position
+        )
+        told = (
+            self._arrival(source, own, sightings)
+            if own
+            else self._absence(source, write, sightings)
+        )
+        code, summary = (
+            told or self._by_participants(write) or ("server", f"{self.server} served the read.")
+        )
         sentences = [summary]
         writer = self._find_writer(write) if code == "server" else None
         if writer:
@@ -87,7 +105,9 @@ class _Story:
         faults = self._describe_disturbances(write, has_restarted=code == "restart")
         if writer and not faults:
             faults += self._describe_last_fault(writer, write.completion, "that acknowledgment")
-            faults += self._describe_last_fault(self.server, self.miss.read.completion, "its response")
+            faults += self._describe_last_fault(
+                self.server, self.miss.read.completion, "its response"
+            )
         return code, " ".join([*sentences, *faults])
 
     def _find_writer(self, write: Call) -> str | None:
@@ -97,7 +117,9 @@ class _Story:
         return writer if trace.kind[write.completion] == Kind.OK and writer != self.server else None
 
     def _describe_disturbances(self, write: Call, has_restarted: bool) -> list[str]:
-        """Adds the faults and elections since the write started, and returns sentences about them."""
+        """Adds the faults and elections since the write started, and returns sentences about
+        them.
+        """
         disturbances = self.execution.derive(Disturbances)
         sentences = []
         election = None
@@ -105,7 +127,9 @@ class _Story:
             election, sentence = deposed
             sentences.append(sentence)
             self._add_row(election)
-        for when, some in disturbances.by_phase(write, self.miss.read, {self.server, *self.involved}).items():
+        for when, some in disturbances.by_phase(
+            write, self.miss.read, {self.server, *self.involved}
+        ).items():
             news = [one for one in some if one.row != election]
             if has_restarted:  # The summary already implies that the server was down.
                 news = [one for one in news if one.down != self.server]
@@ -129,7 +153,9 @@ class _Story:
 
     # What the server had
 
-    def _arrival(self, source: Evidence, own: list[Sighting], everywhere: list[Sighting]) -> tuple[str, str] | None:
+    def _arrival(
+        self, source: Evidence, own: list[Sighting], everywhere: list[Sighting]
+    ) -> tuple[str, str] | None:
         """The server recorded the write: too late, or in time."""
         first = own[0]
         applied = next((one for one in own if one.stage is Stage.APPLIED), None)
@@ -139,16 +165,29 @@ class _Story:
         took = self._add_message(source, first, everywhere)
         if order is Order.AFTER:
             self._add(first, is_late=True)
-            return "late-write", f"{self.server} served the read {self._gap(first)}before {self._did(first)}.{took}"
+            return (
+                "late-write",
+                f"{self.server} served the read {self._gap(first)}before {self._did(first)}.{took}",
+            )
         if applied and applied is not first and self._order(applied) is Order.AFTER:
             self._add(first)
             self._add(applied, is_late=True)
             when = f"{self._gap(applied)}after it served the read"
-            return "applied-late", f"{self.server} had received {self.write}, but applied it only {when}."
+            return (
+                "applied-late",
+                f"{self.server} had received {self.write}, but applied it only {when}.",
+            )
         assert self.miss.write is not None, "only a missed write is followed"
-        if not applied and first.stage is Stage.RECEIVED and source.shows(self.server, self.miss.write, Stage.APPLIED):
+        if (
+            not applied
+            and first.stage is Stage.RECEIVED
+            and source.shows(self.server, self.miss.write, Stage.APPLIED)
+        ):
             self._add(first)
-            return "not-applied", f"{self.server} had received {self.write}, but no record shows that it applied it."
+            return (
+                "not-applied",
+                f"{self.server} had received {self.write}, but no record shows that it applied it.",
+            )
         had = applied if applied and self._order(applied) is Order.BEFORE else first
         self._add(had)
         code, loss = self._loss(source, had)
@@ -167,13 +206,25 @@ class _Story:
                 return "restart", f" In between, it {what}."
         for one in source.of_write(older) if older else ():
             is_later = (one.server, one.log, one.stage) == (had.server, had.log, Stage.APPLIED)
-            if older and is_later and one.position > had.position and self._order(one) is Order.BEFORE:
+            if (
+                older
+                and is_later
+                and one.position > had.position
+                and self._order(one) is Order.BEFORE
+            ):
                 self._add(one, older)
-                return "overwritten", f" In between, it applied {_name(older)}, which the read returned."
+                return (
+                    "overwritten",
+                    f" In between, it applied {_name(older)}, which the read returned.",
+                )
         return "had-write", ""
 
-    def _absence(self, source: Evidence, write: Call, everywhere: list[Sighting]) -> tuple[str, str] | None:
-        """Other servers recorded the write, and this one did not, although it records such writes."""
+    def _absence(
+        self, source: Evidence, write: Call, everywhere: list[Sighting]
+    ) -> tuple[str, str] | None:
+        """Other servers recorded the write, and this one did not, although it records such
+        writes.
+        """
         sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
         holders = [one for one in everywhere if one.stage in (Stage.RECEIVED, Stage.APPLIED)]
         if not (sends or holders) or not source.shows(self.server, write):
@@ -186,10 +237,15 @@ class _Story:
         self._add(min(holders, key=lambda one: (one.stage is not Stage.APPLIED, one.time or 0)))
         names = sorted({one.server for one in holders})
         self.involved.update(names)
-        return "missing-write", f"{summary} It reached {listed(names[:4] + ['others'] * (len(names) > 4))}."
+        return (
+            "missing-write",
+            f"{summary} It reached {listed(names[:4] + ['others'] * (len(names) > 4))}.",
+        )
 
     def _by_participants(self, write: Call) -> tuple[str, str] | None:
-        """No event names the write, but messages show that the two calls had no server in common."""
+        """No event names the write, but messages show that the two calls had no server in
+        common.
+        """
         events = Events(self.execution)
         writers = events.participants(write)
         readers = events.participants(self.miss.read)
@@ -197,10 +253,17 @@ class _Story:
             return None
         self.involved.update(writers)
         others = [name for name in readers if name != self.server]
-        heard = f"after hearing only from {listed(others)}" if others else "without hearing from another server"
+        heard = (
+            f"after hearing only from {listed(others)}"
+            if others
+            else "without hearing from another server"
+        )
         return (
             "no-overlap",
-            f"{self.server} served the read {heard}. Only {listed(writers)} had taken part in the write.",
+            (
+                f"{self.server} served the read {heard}. Only {listed(writers)} had taken part in "
+                "the write."
+            ),
         )
 
     def _did(self, one: Sighting) -> str:
@@ -209,15 +272,30 @@ class _Story:
     # Order and time
 
     def _skew(self, source: Evidence, write: Call, sightings: list[Sighting]) -> int | None:
-        """How far the server's clock may be from the reader's. None if the records contradict that bound."""
+        """How far the server's clock may be from the reader's.
+
+        None if the records contradict that bound.
+        """
         read = self.miss.read
         older = self.miss.source
-        bound = source.skew_ns(self.server, read) if any(one.server == self.server for one in sightings) else None
+        bound = (
+            source.skew_ns(self.server, read)
+            if any(one.server == self.server for one in sightings)
+            else None
+        )
         if bound is None or read.start is None or read.end is None:
             return None
-        times = [one.time for one in sightings if one.server == self.server and one.time is not None]
-        is_behind = write.start is not None and min(times, default=write.start) < write.start - bound
-        returned = [one.time for one in (source.of_write(older) if older else ()) if one.server == self.server]
+        times = [
+            one.time for one in sightings if one.server == self.server and one.time is not None
+        ]
+        is_behind = (
+            write.start is not None and min(times, default=write.start) < write.start - bound
+        )
+        returned = [
+            one.time
+            for one in (source.of_write(older) if older else ())
+            if one.server == self.server
+        ]
         is_ahead = min(filter(None, returned), default=read.end) > read.end + bound
         return None if is_behind or is_ahead else bound
 
@@ -232,7 +310,9 @@ class _Story:
         return Order.BEFORE if one.time < read.start - self.skew_ns else Order.UNKNOWN
 
     def _gap(self, one: Sighting) -> str:
-        """``14 ms ``: the time between a record and the read, or nothing if it is unknown or zero."""
+        """``14 ms ``: the time between a record and the read, or nothing if it is unknown or
+        zero.
+        """
         is_own = self.served is not None and self.served.log == one.log
         is_after = self._order(one) is Order.AFTER
         if self.served and is_own:
@@ -251,8 +331,12 @@ class _Story:
 
     def _add(self, one: Sighting, call: Call | None = None, *, is_late: bool = False) -> None:
         what = _name(call) if call else self.write
-        text = f"{STEP.get(one.stage, 'records')} {what}" + (f" to {one.peer}" if one.stage is Stage.SENT else "")
-        self._add_step(one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late)
+        text = f"{STEP.get(one.stage, 'records')} {what}" + (
+            f" to {one.peer}" if one.stage is Stage.SENT else ""
+        )
+        self._add_step(
+            one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late
+        )
 
     def _add_row(self, row: int) -> None:
         self.before.append((time_at(self.execution.trace, row), self.execution.witness([row])[0]))
@@ -265,12 +349,22 @@ class _Story:
             self.before.append((one.time, event))
         self.involved.add(one.server)
         if one.row is None:
-            self.unmapped[event.event] = {**one.as_event(text), **self.unmapped.get(event.event, {})}
+            self.unmapped[event.event] = {
+                **one.as_event(text),
+                **self.unmapped.get(event.event, {}),
+            }
 
     def _add_message(self, source: Evidence, arrival: Sighting, everywhere: list[Sighting]) -> str:
-        """Adds the send that brought the write to the server. Returns a sentence about how long it took, or nothing."""
+        """Adds the send that brought the write to the server.
+
+        Returns a sentence about how long it took, or nothing.
+        """
         sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
-        sends = [one for one in sends if one.message == arrival.message or None in (one.message, arrival.message)]
+        sends = [
+            one
+            for one in sends
+            if one.message == arrival.message or None in (one.message, arrival.message)
+        ]
         if len(sends) == 1:
             send = sends[0]
         elif isinstance(source, Events):
@@ -285,29 +379,53 @@ class _Story:
         if send.row is not None and arrival.row is not None:
             self.edges.append(self.execution.edge(send.row, arrival.row))
         else:
-            reason = Statement(Link.MESSAGE, f"message {send.message}" if send.message else "a message")
+            reason = Statement(
+                Link.MESSAGE, f"message {send.message}" if send.message else "a message"
+            )
             self.edges.append(
-                Edge(send.event.event, arrival.event.event, reason, (send.event.event, arrival.event.event))
+                Edge(
+                    send.event.event,
+                    arrival.event.event,
+                    reason,
+                    (send.event.event, arrival.event.event),
+                )
             )
             for one, kind, peer in ((send, "send", arrival), (arrival, "receive", send)):
                 name = one.event.event
-                ends = {"kind": kind, "message": send.event.event, "peer": peer.event.event.rpartition(":")[0]}
+                ends = {
+                    "kind": kind,
+                    "message": send.event.event,
+                    "peer": peer.event.event.rpartition(":")[0],
+                }
                 self.unmapped[name] = {**self.unmapped.get(name, {}), **ends}
         if is_after_read:
             return f" {send.server} did not send it until after the read."
-        took = None if self.skew_ns is None or send.time is None or arrival.time is None else arrival.time - send.time
-        return f" The message from {send.server} took {duration(took)}." if took and took > 0 else ""
+        took = (
+            None
+            if self.skew_ns is None or send.time is None or arrival.time is None
+            else arrival.time - send.time
+        )
+        return (
+            f" The message from {send.server} took {duration(took)}." if took and took > 0 else ""
+        )
 
     def _is_sent_after_read(self, send: Sighting) -> bool:
         end = self.miss.read.end
-        return None not in (self.skew_ns, send.time, end) and (send.time or 0) > (end or 0) + (self.skew_ns or 0)
+        return None not in (self.skew_ns, send.time, end) and (send.time or 0) > (end or 0) + (
+            self.skew_ns or 0
+        )
 
     def cause(self, code: str, summary: str) -> Cause:
-        """Puts the steps among those of the witness: by time if there is one, and else just before the read."""
+        """Puts the steps among those of the witness: by time if there is one, and else just before
+        the read.
+        """
         trace = self.execution.trace
         *witness, culprit = self.violation.events
         write = self.miss.write
-        is_write = [write is not None and trace.find(e.event) in (write.invoke, write.completion) for e in witness]
+        is_write = [
+            write is not None and trace.find(e.event) in (write.invoke, write.completion)
+            for e in witness
+        ]
         times = [
             write.start if write and own else _time_of(self.execution, e)
             for e, own in zip(witness, is_write, strict=True)
@@ -315,22 +433,35 @@ class _Story:
         steps = list(zip(times, witness, strict=True))
         for time, event in self.before:
             is_timed = time is not None and all(other is not None for other, _ in steps)
-            later = [at for at, (other, _) in enumerate(steps) if is_timed and (other or 0) > (time or 0)]
-            earliest = 0 if event.event.startswith("nemesis:") or not any(is_write) else self._after_write(steps)
+            later = [
+                at for at, (other, _) in enumerate(steps) if is_timed and (other or 0) > (time or 0)
+            ]
+            earliest = (
+                0
+                if event.event.startswith("nemesis:") or not any(is_write)
+                else self._after_write(steps)
+            )
             steps.insert(max(later[0] if later else len(steps), earliest), (time, event))
         events = [event for _, event in steps]
         if self.served and self.served.event.event != culprit.event:
             self._add_step(self.served, "serves the read")
             events.append(self.before[-1][1])
-            if self.served.row is not None and self.execution.carrier(self.served.row, self.miss.read.completion):
+            if self.served.row is not None and self.execution.carrier(
+                self.served.row, self.miss.read.completion
+            ):
                 self.edges.append(self.execution.edge(self.served.row, self.miss.read.completion))
         unique = {event.event: event for event in (*events, culprit, *self.after)}
         edges = (*self.violation.edges, *self.edges)
-        return Cause(code, summary, self.server, tuple(unique.values()), edges, tuple(self.unmapped.values()))
+        return Cause(
+            code, summary, self.server, tuple(unique.values()), edges, tuple(self.unmapped.values())
+        )
 
     def _after_write(self, steps: Sequence[tuple[int | None, WitnessEvent]]) -> int:
         assert self.miss.write is not None, "only a missed write is followed"
-        names = {self.execution.trace.event(row) for row in (self.miss.write.invoke, self.miss.write.completion)}
+        names = {
+            self.execution.trace.event(row)
+            for row in (self.miss.write.invoke, self.miss.write.completion)
+        }
         return 1 + next(at for at, (_, event) in enumerate(steps) if event.event in names)
 
 

@@ -1,4 +1,7 @@
-"""Reads what a server's message says about its data, its leader or a fault. The result is only drawn, never checked."""
+"""Reads what a server's message says about its data, its leader or a fault.
+
+The result is only drawn, never checked.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +12,13 @@ from enum import IntEnum
 from tracekit.formats.leftovers import has_words, signs_in
 from tracekit.inputs.server_line import SPEAKER, Stage, stage_of
 
-# These stand for a key of the run and for its value, so that lines about different writes are read only once.
+# These stand for a key of the run and for its value, so that lines about different writes are read
+# only once.
 KEY = "\x01"
 VALUE = "\x02"
 LEADERSHIP, NETWORK, OUTAGE = TOPICS = ("leadership", "network", "crash, pause or restart")
-"""What a line may be about. Words alone do not prove what happened, so the line itself is always shown too."""
+"""What a line may be about. Words alone do not prove what happened, so the line itself is always
+shown too."""
 _JSON_LABEL = re.compile(r'"[^"]*"\s*:')
 _KEY_LABEL = re.compile(r'\bkey(?:=|":)')
 
@@ -27,7 +32,8 @@ class Effect(IntEnum):
     """It sends or receives a write, which does not show that the server holds it."""
     UNCLEAR = 3
     STORES = 4
-    """It stores or commits a write. That counts as applying it, unless the server also logs what it applies."""
+    """It stores or commits a write. That counts as applying it, unless the server also logs what it
+    applies."""
     APPLIES = 5
 
 

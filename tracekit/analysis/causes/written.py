@@ -34,12 +34,15 @@ _PLACES = (
 
 
 class Written:
-    """The distinct writes to the keys that are registers. Other updates, such as appends, do not tell the value.
+    """The distinct writes to the keys that are registers.
+
+    Other updates, such as appends, do not tell the value.
 
     Attributes
     ----------
     keys: all keys that are searched for.
-    values, is_unique: for each write, its value as JSON, and whether only one call wrote it to its key.
+    values, is_unique: for each write, its value as JSON, and whether only one call wrote it to its
+        key.
     """
 
     def __init__(self, operations: Operations) -> None:
@@ -47,31 +50,46 @@ class Written:
         f = _as_texts(operations.f, size)
         key = _as_texts(operations.key, size)
         has_invocation = operations.invoke >= 0
-        value = pc.if_else(has_invocation, _as_texts(operations.invoked, size), _as_texts(operations.returned, size))
+        value = pc.if_else(
+            has_invocation,
+            _as_texts(operations.invoked, size),
+            _as_texts(operations.returned, size),
+        )
         self.keys: list[str] = list(filter(is_searchable, pc.unique(key)[:MAX_KEYS].to_pylist()))
         code = _find_in(key, pa.array(self.keys, pa.string()))
         is_register = ~isin(code, code[~matching(f, f"^(?:{_WRITES}|read|get|delete)$")])
-        is_write = (code >= 0) & is_register & matching(f, f"^(?:{_WRITES})$") & matching(value, ".")
-        value = pc.if_else(pc.equal(f, "cas"), extract(value, r"^\[[^,]*, ?", r"[^,]*", r"\]$"), value)
+        is_write = (
+            (code >= 0) & is_register & matching(f, f"^(?:{_WRITES})$") & matching(value, ".")
+        )
+        value = pc.if_else(
+            pc.equal(f, "cas"), extract(value, r"^\[[^,]*, ?", r"[^,]*", r"\]$"), value
+        )
         value = value.filter(is_write)
         names = _join(code[is_write], pc.utf8_trim(value, '"'))
         self._names = pc.unique(names)
-        _, first, counts = np.unique(_find_in(names, self._names), return_index=True, return_counts=True)
+        _, first, counts = np.unique(
+            _find_in(names, self._names), return_index=True, return_counts=True
+        )
         self.values = value.take(first)
         self.is_unique = counts == 1
 
     def find(self, lines: pa.Array) -> tuple[Int64, Int64, pa.Array]:
-        """For each line: its key, its write or -1, and its text with `KEY` and `VALUE` in their places."""
+        """For each line: its key, its write or -1, and its text with `KEY` and `VALUE` in their
+        places.
+        """
         key, lines = self._find_keys(pc.replace_substring_regex(lines, f"[{KEY}{VALUE}]", " "))
         has_one_value = ~matching(lines, f"{_LABEL}.*{_LABEL}")
         value = pa.repeat("", len(lines))
         for before, after in _PLACES:
             is_open = (key >= 0) & ~matching(value, ".")
             some = lines.filter(is_open)
-            marked = pc.replace_substring_regex(some, f"({before}){_TEXT}({after})", rf"\1{VALUE}\2")
+            marked = pc.replace_substring_regex(
+                some, f"({before}){_TEXT}({after})", rf"\1{VALUE}\2"
+            )
             value = pc.replace_with_mask(value, is_open, extract(some, before, _TEXT, after))
             lines = pc.replace_with_mask(lines, is_open, marked)
-        is_whole = ~matching(lines, rf"""["']{VALUE}[^"'\\]""")  # Otherwise it is the first word of a string.
+        # Otherwise it is the first word of a string.
+        is_whole = ~matching(lines, rf"""["']{VALUE}[^"'\\]""")
         write = _find_in(_join(key, value), self._names)
         return key, np.where(has_one_value & is_whole & matching(value, "."), write, -1), lines
 
@@ -81,7 +99,10 @@ class Written:
         words = [key for key in self.keys if not key.lstrip("-").isdecimal()]
         end = r"[.:/]?(?:[^\w.:/-]|$)"
         key = np.full(len(lines), NO_KEY, np.int64)
-        for start, keys in ((r"^|[^\w.:-]|key:", words), (rf"\b(?i:{KEY_LABELS}){BETWEEN}", numbers)):
+        for start, keys in (
+            (r"^|[^\w.:-]|key:", words),
+            (rf"\b(?i:{KEY_LABELS}){BETWEEN}", numbers),
+        ):
             if not keys:
                 continue
             names = "|".join(map(re.escape, sorted(keys, key=len, reverse=True)))
@@ -96,11 +117,17 @@ class Written:
 
 def extract(lines: pa.Array, before: str, wanted: str, after: str = "") -> pa.Array:
     """The first match of an RE2 expression between two others in each line, or an empty string."""
-    return pc.extract_regex(lines, f"(?:{before})(?P<text>{wanted})(?:{after})").flatten()[0].fill_null("")
+    return (
+        pc.extract_regex(lines, f"(?:{before})(?P<text>{wanted})(?:{after})")
+        .flatten()[0]
+        .fill_null("")
+    )
 
 
 def _as_texts(column: Column | None, size: int) -> pa.Array:
-    return pa.repeat("", size) if column is None else column.to_arrow().cast(pa.string()).fill_null("")
+    return (
+        pa.repeat("", size) if column is None else column.to_arrow().cast(pa.string()).fill_null("")
+    )
 
 
 def _find_in(texts: pa.Array, known: pa.Array) -> Int64:

@@ -1,8 +1,9 @@
 """Judges a growing run, and decides which of its violations are certain.
 
-Rows wait in the backlog until every log has passed them, and then make a window. The windows' results add up to the
-verdict. So that no violation has to wait for a full window, the backlog is also judged *ahead*, on a copy. What that
-finds is certain if no line that is still to come can precede it, or if it stands although the logs' ends are missing.
+Rows wait in the backlog until every log has passed them, and then make a window. The windows'
+results add up to the verdict. So that no violation has to wait for a full window, the backlog is
+also judged *ahead*, on a copy. What that finds is certain if no line that is still to come can
+precede it, or if it stands although the logs' ends are missing.
 
 A short run never makes a window. At its end it is analyzed whole.
 """
@@ -18,9 +19,24 @@ from math import ceil
 import numpy as np
 
 from tracekit.analysis.follow.backlog import ENOUGH, LOGICAL, Backlog, Past, may_have_calls
-from tracekit.analysis.follow.groups import MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
+from tracekit.analysis.follow.groups import (
+    MORE_MEMORY,
+    Collected,
+    Group,
+    assign,
+    best_cut,
+    copy_of,
+    look_ahead,
+)
 from tracekit.analysis.follow.inputs import Arrival
-from tracekit.analysis.follow.logs import Log, freeze, while_growing, whole_run, with_servers_joined, with_unknown_calls
+from tracekit.analysis.follow.logs import (
+    Log,
+    freeze,
+    while_growing,
+    whole_run,
+    with_servers_joined,
+    with_unknown_calls,
+)
 from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.cut import InTime
@@ -81,7 +97,9 @@ class Progress:
 
 
 class Checker:
-    """Takes the rows of growing logs, and returns the violations that are certain. Some are returned again.
+    """Takes the rows of growing logs, and returns the violations that are certain.
+
+    Some are returned again.
 
     Attributes
     ----------
@@ -107,12 +125,17 @@ class Checker:
     @property
     def has_work(self) -> bool:
         """Whether `advance` may find something new."""
-        is_due = Windows in self._outdated or (bool(self._outdated) and time.monotonic() >= self._collected_due)
+        is_due = Windows in self._outdated or (
+            bool(self._outdated) and time.monotonic() >= self._collected_due
+        )
         return is_due and any(log.events for log in self.progress.logs)
 
     def receive(self, log: Log, arrival: Arrival) -> None:
         """Takes what has been read of a log."""
-        if arrival.rows is not None or (log.has_ended, log.has_more) != (arrival.has_ended, arrival.has_more):
+        if arrival.rows is not None or (log.has_ended, log.has_more) != (
+            arrival.has_ended,
+            arrival.has_more,
+        ):
             self._outdated = {Windows, Collected}
         if arrival.rows is not None:
             self._excuse_by_late_rows(arrival.rows)
@@ -121,7 +144,9 @@ class Checker:
         log.add(arrival)
 
     def _excuse_by_loss(self, why: str) -> None:
-        """Withdraws the violations that were found before it was known that lines are missing among their events."""
+        """Withdraws the violations that were found before it was known that lines are missing among
+        their events.
+        """
         self.progress.certain.clear()
         for group in self.progress.groups:
             for merged in group.findings.values():
@@ -130,20 +155,33 @@ class Checker:
     def _excuse_by_late_rows(self, rows: Trace) -> None:
         """A window's violation stands only if its log was in order."""
         clock = self.progress.past.clock
-        violated = [(one, merged) for one in self.progress.groups for merged in one.findings.values() if merged.moments]
+        violated = [
+            (one, merged)
+            for one in self.progress.groups
+            for merged in one.findings.values()
+            if merged.moments
+        ]
         if clock is None or clock in LOGICAL or not violated:
             return
         times = readings(rows, clock)
         for group, merged in violated:
-            late = np.flatnonzero((times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows))
+            late = np.flatnonzero(
+                (times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows)
+            )
             if len(late):
-                why = f"{rows.event(int(late[0]))} happened earlier than the violation but was logged later"
+                why = (
+                    f"{rows.event(int(late[0]))} happened earlier than the violation but was "
+                    "logged later"
+                )
                 merged.excuse(Statement(Why.ORDER_UNKNOWN, why))
 
     def advance(self) -> tuple[list[Violation], bool]:
         """Judges what can be judged now. Also returns whether that made a window."""
         backlog = self.backlog()
-        if any(log.is_reread for log in backlog.logs) and len(backlog) > self._capacity(backlog) // 4:
+        if (
+            any(log.is_reread for log in backlog.logs)
+            and len(backlog) > self._capacity(backlog) // 4
+        ):
             freeze(self.progress.logs)
             backlog = self.backlog()
         job = self.plan(backlog)
@@ -152,9 +190,15 @@ class Checker:
         count = self._size_of_window(backlog)
         violations = []
         groups: list[Group] = []
-        if Collected in self._outdated and time.monotonic() >= self._collected_due and (has_caught_up or count):
+        if (
+            Collected in self._outdated
+            and time.monotonic() >= self._collected_due
+            and (has_caught_up or count)
+        ):
             started = time.monotonic()
-            violations += self.judge_ahead([one for one in progress.groups if isinstance(one, Collected)], backlog, job)
+            violations += self.judge_ahead(
+                [one for one in progress.groups if isinstance(one, Collected)], backlog, job
+            )
             self._collected_due = time.monotonic() + REST * (time.monotonic() - started)
             self._outdated.discard(Collected)
         if count:
@@ -180,20 +224,29 @@ class Checker:
     # Choosing
 
     def plan(self, backlog: Backlog) -> Job:
-        """Gives each required check a group. Returns the job for a run that goes on, so that no end marker is due."""
+        """Gives each required check a group.
+
+        Returns the job for a run that goes on, so that no end marker is due.
+        """
         progress = self.progress
         settings = self.settings
-        outline = replace(backlog.outline, sample=replace(backlog.outline.sample, complete=True), events={})
+        outline = replace(
+            backlog.outline, sample=replace(backlog.outline.sample, complete=True), events={}
+        )
         sample = Execution(replace(outline.sample, outline=outline), settings.options)
         request = Request.of(settings.check, settings.expect, settings.all, sample)
         applicable = request.applicable(sample)
         chosen, required = request.choose(applicable, sample)
-        self.measuring = frozenset(name for name in required if not settings.all and chosen[name].only_measures(sample))
+        self.measuring = frozenset(
+            name for name in required if not settings.all and chosen[name].only_measures(sample)
+        )
         names = set(chosen) if settings.all else required - self.measuring
         if progress.past.sample is None:
             progress.groups = []
         elif set(sample.trace.byzantine) != set(progress.past.sample.byzantine):
-            for merged in (merged for group in progress.groups for merged in group.findings.values()):
+            for merged in (
+                merged for group in progress.groups for merged in group.findings.values()
+            ):
                 merged.excuse(Statement(Why.OTHER_PART, "a process was declared Byzantine later"))
         weaker = names & ladder.implied(LINEARIZABLE)
         if weaker and LINEARIZABLE in applicable and _decides_weaker_models(backlog, sample):
@@ -201,16 +254,25 @@ class Checker:
         assign(progress.groups, names, sample, progress.past.sample, self.horizon)
         running = [group for group in progress.groups if not group.stopped]
         for group in running:
-            if isinstance(group, WindowsByKey) and progress.past.sample is None:  # The horizon counts all events.
-                share = backlog.weights[group.cut.rows(outline.sample)].sum() / max(1, backlog.weights.sum())
-                group.horizon = min(self.horizon, MIN_CALLS * ceil(self.horizon * share / MIN_CALLS) or MIN_CALLS)
+            # The horizon counts all events.
+            if isinstance(group, WindowsByKey) and progress.past.sample is None:
+                share = backlog.weights[group.cut.rows(outline.sample)].sum() / max(
+                    1, backlog.weights.sum()
+                )
+                group.horizon = min(
+                    self.horizon, MIN_CALLS * ceil(self.horizon * share / MIN_CALLS) or MIN_CALLS
+                )
             if isinstance(group, Windows):
                 group.max_kept = self._capacity(backlog) // (4 * len(running))
             else:
-                group.max_bytes = self.room // (1 + sum(isinstance(other, Collected) for other in running))
+                group.max_bytes = self.room // (
+                    1 + sum(isinstance(other, Collected) for other in running)
+                )
         options = replace(settings.options, listed=LISTED)
         self.required = frozenset(required)
-        return Job(outline, options, self.required | (names & {LINEARIZABLE}), request.asked, settings.all)
+        return Job(
+            outline, options, self.required | (names & {LINEARIZABLE}), request.asked, settings.all
+        )
 
     def _capacity(self, backlog: Backlog) -> int:
         """How many of the run's rows can be analyzed at once."""
@@ -218,13 +280,18 @@ class Checker:
         return self.room * int(backlog.weights.sum()) // max(1, needed)
 
     def _size_of_window(self, backlog: Backlog) -> int:
-        """How many rows make the next window, or 0. If too many wait, the logs that are behind no longer count."""
+        """How many rows make the next window, or 0.
+
+        If too many wait, the logs that are behind no longer count.
+        """
         most = min(max(MAX_BACKLOG, 2 * FIRST_WINDOW * self.horizon), self._capacity(backlog) // 4)
         if any(log.is_reread for log in backlog.logs):
             return 0
         if len(backlog) > most:
             for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
-                if backlog.ready() >= (len(backlog) - self.horizon) // 2 or (log.has_more and backlog.clock):
+                if backlog.ready() >= (len(backlog) - self.horizon) // 2 or (
+                    log.has_more and backlog.clock
+                ):
                     break
                 log.is_left_behind = True
         least = self.horizon * (1 if self.progress.past.sample is not None else FIRST_WINDOW)
@@ -234,16 +301,24 @@ class Checker:
     # Windows
 
     def _make_window(self, backlog: Backlog, count: int, job: Job) -> list[Violation]:
-        job = with_open_ends(job, [log for log in backlog.logs if log.is_left_behind and not log.has_ended])
+        job = with_open_ends(
+            job, [log for log in backlog.logs if log.is_left_behind and not log.has_ended]
+        )
         chosen = backlog.consistent(count)
-        window = backlog.rows.select(slice(0, count) if chosen[:count].all() else np.flatnonzero(chosen))
+        window = backlog.rows.select(
+            slice(0, count) if chosen[:count].all() else np.flatnonzero(chosen)
+        )
         violations = []
         for group in self.progress.groups:
             before = copy_of(group) if isinstance(group, Windows) else group
             if fresh := feed(group, window, job, False):
-                later = _look_ahead(replace(before, names=sorted({one.check for one in fresh})), backlog.rows, job)
+                later = _look_ahead(
+                    replace(before, names=sorted({one.check for one in fresh})), backlog.rows, job
+                )
                 violations += _confirm(group, fresh, later, window)
-            if isinstance(before, WindowsByKey) and any(merged.moments for merged in group.findings.values()):
+            if isinstance(before, WindowsByKey) and any(
+                merged.moments for merged in group.findings.values()
+            ):
                 violations += self._further_culprits(before, backlog, job)
         backlog.hand_on(chosen, window)
         for name in {violation.check for violation in violations}:
@@ -258,29 +333,49 @@ class Checker:
         job = replace(job, options=replace(job.options, budget_s=budget_s))
         violations = []
         for group in groups:
-            if group.stopped or not (names := [name for name in group.names if name in self.required]):
+            if group.stopped or not (
+                names := [name for name in group.names if name in self.required]
+            ):
                 continue
             for name in () if any(log.lost for log in backlog.logs) else names:
                 self.progress.certain.pop(name, None)
-            for name, result in self._certain_results(replace(group, names=names), backlog, job).items():
+            for name, result in self._certain_results(
+                replace(group, names=names), backlog, job
+            ).items():
                 self.progress.certain[name] = result
                 if result.implied_by not in self.required:
-                    violations += [replace(violation, check=name) for violation in result.violations]
-            if isinstance(group, WindowsByKey) and (LINEARIZABLE in self.progress.certain or self.progress.culprits):
+                    violations += [
+                        replace(violation, check=name) for violation in result.violations
+                    ]
+            if isinstance(group, WindowsByKey) and (
+                LINEARIZABLE in self.progress.certain or self.progress.culprits
+            ):
                 violations += self._further_culprits(group, backlog, job)
         return violations
 
-    def _further_culprits(self, windows: WindowsByKey, backlog: Backlog, job: Job) -> list[Violation]:
-        """Returns the violations that remain if the responses which have been blamed count as unknown."""
+    def _further_culprits(
+        self, windows: WindowsByKey, backlog: Backlog, job: Job
+    ) -> list[Violation]:
+        """Returns the violations that remain if the responses which have been blamed count as
+        unknown.
+        """
         progress = self.progress
         violations: list[Violation] = []
         for _ in range(min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})
-            found = self._certain_results(excused, backlog, job).get(LINEARIZABLE, CheckResult()).violations
-            fresh = [one for one in found if one.events and one.events[-1].event not in progress.culprits]
+            found = (
+                self._certain_results(excused, backlog, job)
+                .get(LINEARIZABLE, CheckResult())
+                .violations
+            )
+            fresh = [
+                one for one in found if one.events and one.events[-1].event not in progress.culprits
+            ]
             if not fresh:
                 return violations
-            progress.culprits = [*progress.culprits, *(one.events[-1].event for one in fresh)][-MAX_CULPRITS:]
+            progress.culprits = [*progress.culprits, *(one.events[-1].event for one in fresh)][
+                -MAX_CULPRITS:
+            ]
             violations += fresh
         progress.has_more_culprits = True
         return violations
@@ -288,38 +383,67 @@ class Checker:
     def _certain_results(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         are_servers = all(log.is_of_server for log in backlog.logs if log.summary)
         found = (self._judge_servers if are_servers else self._judge_backlog)(group, backlog, job)
-        results = {name: _with_only(one, _proven(one.violations, one, group)) for name, one in found.items()}
+        results = {
+            name: _with_only(one, _proven(one.violations, one, group))
+            for name, one in found.items()
+        }
         return {name: result for name, result in results.items() if result.violations}
 
     def _judge_servers(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
-        """Judges logs that are reread as a whole, where the other readings of their guesses can be tried."""
+        """Judges logs that are reread as a whole, where the other readings of their guesses can be
+        tried.
+        """
         unended = partial(_unended, [log for log in backlog.logs if not log.has_ended])
-        run = in_every_reading(unended, whole_run(list(map(while_growing, self.progress.logs)), self.config))
-        return {} if _may_have_traitors(run) else judge(Execution(run, job.options), job, group.names)
+        run = in_every_reading(
+            unended, whole_run(list(map(while_growing, self.progress.logs)), self.config)
+        )
+        return (
+            {} if _may_have_traitors(run) else judge(Execution(run, job.options), job, group.names)
+        )
 
     def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
-        found = {name: one for name, one in _look_ahead(group, backlog.rows, job).items() if one.violations}
-        certain = {name: _settled(name, result, backlog) for name, result in found.items() if name in group.names}
-        doubtful = [name for name, some in certain.items() if len(some) < len(found[name].violations)]
+        found = {
+            name: one
+            for name, one in _look_ahead(group, backlog.rows, job).items()
+            if one.violations
+        }
+        certain = {
+            name: _settled(name, result, backlog)
+            for name, result in found.items()
+            if name in group.names
+        }
+        doubtful = [
+            name for name, some in certain.items() if len(some) < len(found[name].violations)
+        ]
         if doubtful and not _may_have_traitors(job.outline.sample):
             open_job = with_open_ends(job, [log for log in backlog.logs if not log.has_ended])
-            for name, result in _look_ahead(replace(group, names=doubtful), backlog.rows, open_job).items():
-                is_guessed = has_code(result.rests_on, Assumed.NEW_VALUES) and not _has_examined_enough(result)
+            for name, result in _look_ahead(
+                replace(group, names=doubtful), backlog.rows, open_job
+            ).items():
+                is_guessed = has_code(
+                    result.rests_on, Assumed.NEW_VALUES
+                ) and not _has_examined_enough(result)
                 if name in doubtful and not is_guessed:
                     known = set(map(identity, certain[name]))
-                    certain[name] += [one for one in result.violations if identity(one) not in known]
+                    certain[name] += [
+                        one for one in result.violations if identity(one) not in known
+                    ]
                     found[name] = found[name] if known else result
         return {name: _with_only(found[name], some) for name, some in certain.items()}
 
 
 def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:
-    """Whether windows can show that the run is linearizable, and thereby that the weaker models hold."""
+    """Whether windows can show that the run is linearizable, and thereby that the weaker models
+    hold.
+    """
     models = comparable_models(backlog.outline, backlog.numbering.in_order, sample)
     return LINEARIZABLE in models and isinstance(best_cut(LINEARIZABLE, sample), InTime)
 
 
 def _may_have_traitors(sample: Trace) -> bool:
-    """Whether a line that is still to come may declare a process Byzantine, which excuses whatever it did."""
+    """Whether a line that is still to come may declare a process Byzantine, which excuses whatever
+    it did.
+    """
     return bool(sample.byzantine) or any(
         name.startswith(BYZANTINE_DOMAINS) for name in (*sample.names, *sample.columns)
     )
@@ -343,11 +467,16 @@ def _look_ahead(group: Group, rows: Trace, job: Job) -> dict[str, CheckResult]:
 
 def _described(rows: Trace, job: Job) -> Trace:
     """The rows with the job's view of what the run lacks."""
-    return replace(rows, run=job.outline.sample.run, complete=job.outline.sample.complete, outline=job.outline)
+    return replace(
+        rows, run=job.outline.sample.run, complete=job.outline.sample.complete, outline=job.outline
+    )
 
 
 def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
-    """The job in which the rest of some logs is missing. Only violations that it could not explain are found."""
+    """The job in which the rest of some logs is missing.
+
+    Only violations that it could not explain are found.
+    """
     if not logs:
         return job
     outline = job.outline
@@ -355,7 +484,12 @@ def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
     names = _writers(logs)
     if clients := next((log for log in logs if may_have_calls(log)), None):
         sample = with_unknown_calls(sample, f"operations in {clients.name} may be still to come")
-    return replace(job, outline=replace(outline, sample=sample, missing={**dict.fromkeys(names, 1), **outline.missing}))
+    return replace(
+        job,
+        outline=replace(
+            outline, sample=sample, missing={**dict.fromkeys(names, 1), **outline.missing}
+        ),
+    )
 
 
 def _writers(logs: Collection[Log]) -> list[str]:
@@ -370,7 +504,8 @@ def _unended(logs: Collection[Log], trace: Trace) -> Trace:
 def _settled(name: str, result: CheckResult, backlog: Backlog) -> list[Violation]:
     """The violations whose events precede all that is still to come.
 
-    That is not enough for a model that ignores real time, because a much later write may explain a read.
+    That is not enough for a model that ignores real time, because a much later write may explain a
+    read.
     """
     if name.partition(".")[0] in ladder.FAMILIES and name != LINEARIZABLE:
         return []
@@ -389,30 +524,47 @@ def _has_examined_enough(result: CheckResult) -> bool:
 
 def _proven(violations: Sequence[Violation], result: CheckResult, group: Group) -> list[Violation]:
     """Leaves out the violations of a convention that too few cases have shown."""
-    return [one for one in violations if one.anomaly not in group.cut.contingent or _has_examined_enough(result)]
+    return [
+        one
+        for one in violations
+        if one.anomaly not in group.cut.contingent or _has_examined_enough(result)
+    ]
 
 
 def _with_only(result: CheckResult, violations: Sequence[Violation]) -> CheckResult:
-    return replace(result, violations=tuple(violations), violations_total=len(violations), reasons=(), tried=())
+    return replace(
+        result, violations=tuple(violations), violations_total=len(violations), reasons=(), tried=()
+    )
 
 
 def _confirm(
     group: Group, fresh: Sequence[Violation], later: Mapping[str, CheckResult], window: Trace
 ) -> list[Violation]:
-    """Returns a window's violations that the rows after it do not explain, and takes the others back.
+    """Returns a window's violations that the rows after it do not explain, and takes the others
+    back.
 
     later: the results of the same window together with those rows.
     """
-    found = {(name, *identity(violation)) for name, result in later.items() for violation in result.violations}
-    confirmed = [violation for violation in fresh if (violation.check, *identity(violation)) in found]
+    found = {
+        (name, *identity(violation))
+        for name, result in later.items()
+        for violation in result.violations
+    }
+    confirmed = [
+        violation for violation in fresh if (violation.check, *identity(violation)) in found
+    ]
     for name in dict.fromkeys(violation.check for violation in fresh):
         own = [violation for violation in fresh if violation.check == name]
         merged = group.findings[name]
         result = later.get(name, CheckResult(reasons=("",)))
-        if len(result.violations) >= LISTED or any(violation.check == name for violation in confirmed):
+        if len(result.violations) >= LISTED or any(
+            violation.check == name for violation in confirmed
+        ):
             continue  # The verdict is the same.
         _take_back(merged, own)
-        culprits = (violation.events[-1].event for violation in result.violations if violation.events)
+        culprits = (
+            violation.events[-1].event for violation in result.violations if violation.events
+        )
         if result.reasons or any(window.find(event) is not None for event in culprits):
             why = Statement(Why.OTHER_PART, "But the events after it may explain it.")
             merged.doubt(why.after_finding(own[0].summary), "keep more events with --horizon")
@@ -422,7 +574,13 @@ def _confirm(
 def _take_back(merged: Merged, violations: Sequence[Violation]) -> None:
     wrong = set(map(identity, violations))
     sums = merged.sums
-    kept = [pair for pair in zip(merged.moments, sums.violations, strict=True) if identity(pair[1]) not in wrong]
+    kept = [
+        pair
+        for pair in zip(merged.moments, sums.violations, strict=True)
+        if identity(pair[1]) not in wrong
+    ]
     total = max(len(kept), sums.violations_total - len(wrong)) if kept else 0
     merged.moments = [moment for moment, _ in kept]
-    merged.sums = replace(sums, violations=tuple(violation for _, violation in kept), violations_total=total)
+    merged.sums = replace(
+        sums, violations=tuple(violation for _, violation in kept), violations_total=total
+    )

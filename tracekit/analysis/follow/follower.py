@@ -30,16 +30,19 @@ POLL_S = 0.1
 REST = 1
 """After judging ahead, the follower rests this many times as long as that took."""
 MAX_READ = 24 << 20
-"""The most bytes that one round reads. The allocator would get fresh pages for every block of 32 MiB."""
+"""The most bytes that one round reads. The allocator would get fresh pages for every block of 32
+MiB."""
 MIN_OVERLAPPED = 1 << 20
 """After a round with this many bytes, the next is read in a thread."""
 GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
-# Two saves are this many seconds apart, unless something was printed, and this many times as long as one takes.
+# Two saves are this many seconds apart, unless something was printed, and this many times as long
+# as one takes.
 SAVE_S = 1.0
 SAVE_REST = 50
 RELEASE_S = 3.0
-"""A follower that keeps up gives freed memory back this often. It would otherwise stay as large as its worst burst."""
+"""A follower that keeps up gives freed memory back this often. It would otherwise stay as large as
+its worst burst."""
 MAX_PRINTED = 100_000
 """The ids of this many printed violations are remembered."""
 
@@ -85,8 +88,12 @@ class Display(Protocol):
 
 
 def id_of(violation: Violation) -> str:
-    """Names a violation by its check and by the event that breaks the rule, so that every reading gives the same."""
-    return hashlib.sha256(f"{violation.check}\n{identity(violation)[1]}".encode("utf-8", "replace")).hexdigest()[:16]
+    """Names a violation by its check and by the event that breaks the rule, so that every reading
+    gives the same.
+    """
+    return hashlib.sha256(
+        f"{violation.check}\n{identity(violation)[1]}".encode("utf-8", "replace")
+    ).hexdigest()[:16]
 
 
 def _describe_loss(log: Log) -> str:
@@ -94,9 +101,14 @@ def _describe_loss(log: Log) -> str:
 
 
 class Follower:
-    """Follows the logs of one run. inputs: one for each of the checker's logs."""
+    """Follows the logs of one run.
 
-    def __init__(self, inputs: Sequence[Input], checker: Checker, display: Display, state: StateFile | None) -> None:
+    inputs: one for each of the checker's logs.
+    """
+
+    def __init__(
+        self, inputs: Sequence[Input], checker: Checker, display: Display, state: StateFile | None
+    ) -> None:
         self.checker = checker
         self.display = display
         self.state = state
@@ -110,17 +122,25 @@ class Follower:
         self._frozen_after: set[bool] = set()
 
     def stop(self) -> None:
-        """Makes `follow` return once it has read what is there. A signal handler or another thread may call this."""
+        """Makes `follow` return once it has read what is there.
+
+        A signal handler or another thread may call this.
+        """
         self._stopped = min(self._stopped, time.monotonic())
 
     def follow(self) -> bool:
-        """Returns True when all logs have ended, or False after `stop`. Raises TracekitError for an unreadable log."""
+        """Returns True when all logs have ended, or False after `stop`.
+
+        Raises TracekitError for an unreadable log.
+        """
         self._save()
         reading: Task[_Round] | None = None
         try:
             while True:
                 latest = reading.result() if reading else self._read()
-                is_busy = sum(arrival.size for arrival in latest.arrivals.values()) >= MIN_OVERLAPPED
+                is_busy = (
+                    sum(arrival.size for arrival in latest.arrivals.values()) >= MIN_OVERLAPPED
+                )
                 self._receive(latest.arrivals)
                 is_behind = any(log.has_more for log in self.logs)
                 if all(log.has_ended for log in self.logs):
@@ -147,7 +167,8 @@ class Follower:
         left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
         arrivals = {}
         names.sort(key=[log.name for log in self.logs if log.has_more].__contains__)
-        for done, name in enumerate(names):  # What a short log leaves of its share goes to the others.
+        # What a short log leaves of its share goes to the others.
+        for done, name in enumerate(names):
             arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))
             left -= arrivals[name].size
         return _Round(arrivals, started)
@@ -157,7 +178,9 @@ class Follower:
         for log in self.logs:
             arrival = arrivals.pop(log.name, None)
             if arrival is not None:
-                is_first |= arrival.position is not None and (log.position is None or not log.events)
+                is_first |= arrival.position is not None and (
+                    log.position is None or not log.events
+                )
                 self.checker.receive(log, arrival)
                 self._is_saved &= arrival.position is None
         if is_first:  # Without its first bytes, a file could not be found again after a rotation.
@@ -167,7 +190,9 @@ class Follower:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
             violations, made_window = self._advance()
-            self._judge_due = 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
+            self._judge_due = (
+                0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
+            )
             self._is_saved = False
             self._print(violations)
             self._collect_garbage(made_window)
@@ -181,20 +206,27 @@ class Follower:
             self.display.status(self._status(is_behind))
 
     def _advance(self) -> tuple[list[Violation], bool]:
-        """A name that makes no sense so far may be that of a process whose first line is still to come."""
+        """A name that makes no sense so far may be that of a process whose first line is still to
+        come.
+        """
         try:
             return self.checker.advance()
         except TracekitError as error:
             if error.code != "TK213":
                 raise
-            self._tell_once(f"checking waits for more lines, because {error.summary} so far ({error.at})")
+            self._tell_once(
+                f"checking waits for more lines, because {error.summary} so far ({error.at})"
+            )
             self.checker.postpone()
             return [], False
 
     def _collect_garbage(self, made_window: bool) -> None:
-        """What is derived from a window refers back to it, and has too few objects for the collector to start."""
+        """What is derived from a window refers back to it, and has too few objects for the
+        collector to start.
+        """
         gc.collect()
-        if made_window not in self._frozen_after:  # The first rounds import much, which need not be looked at again.
+        # The first rounds import much, which need not be looked at again.
+        if made_window not in self._frozen_after:
             self._frozen_after.add(made_window)
             gc.freeze()
 
@@ -231,35 +263,58 @@ class Follower:
             if log.lost:
                 self._tell_once(_describe_loss(log))
             if log.is_left_behind:
-                self._tell_once(f"too many events are waiting for {log.name}, so they are checked without it")
+                self._tell_once(
+                    f"too many events are waiting for {log.name}, so they are checked without it"
+                )
         for group in self.checker.progress.groups:
-            if group.stopped and (names := [name for name in group.names if name in self.checker.required]):
+            if group.stopped and (
+                names := [name for name in group.names if name in self.checker.required]
+            ):
                 sums = group.findings[names[0]].sums
                 steps = "".join(f". Try: {step}" for step in sums.tried[:1])
-                what = listed(names) if len(names) < 4 else f"{names[0]} and {count(len(names) - 1, 'other check')}"
+                what = (
+                    listed(names)
+                    if len(names) < 4
+                    else f"{names[0]} and {count(len(names) - 1, 'other check')}"
+                )
                 self._tell_once(f"{what} will be UNKNOWN from here on: {sums.reasons[0]}{steps}")
 
     def _status(self, is_behind: bool) -> Status:
-        going = {log.name: self.inputs[log.name] for log in self.logs if not log.has_ended and not log.has_more}
+        going = {
+            log.name: self.inputs[log.name]
+            for log in self.logs
+            if not log.has_ended and not log.has_more
+        }
         return Status(
             sum(log.events for log in self.logs),
             len(self.checker.progress.printed),
             is_behind,
             tuple(name for name, one in going.items() if not one.source.exists),
-            {name: one.silent_s for name, one in going.items() if one.silent_s and one.source.exists},
+            {
+                name: one.silent_s
+                for name, one in going.items()
+                if one.silent_s and one.source.exists
+            },
             self.checker.holding_back,
         )
 
     # The end
 
     def finish(self) -> RunResult:
-        """Judges the rest, prints the violations that had to wait for the end, and returns the result."""
+        """Judges the rest, prints the violations that had to wait for the end, and returns the
+        result.
+        """
         status = self._status(False)
         notes = [f"{name} did not exist" for name in status.missing]
-        notes += [f"{name} had been silent for {seconds:,.0f} s" for name, seconds in status.silent.items()]
+        notes += [
+            f"{name} had been silent for {seconds:,.0f} s"
+            for name, seconds in status.silent.items()
+        ]
         is_cut_short = False
         for log, one in zip(self.logs, self.inputs.values(), strict=True):
-            if log.has_more or (one.is_being_written and not log.has_ended and not self.checker.settings.complete):
+            if log.has_more or (
+                one.is_being_written and not log.has_ended and not self.checker.settings.complete
+            ):
                 is_cut_short = True
                 if one.drop_unfinished_line() and not log.has_more:
                     notes.append(f"the last line of {log.name} was only half written")
@@ -271,7 +326,8 @@ class Follower:
         violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
         for name in sorted(set(self.checker.progress.printed.values()) - violated):
             notes.append(
-                f"the violation of {name} printed above is withdrawn, because later lines explain it or put it in doubt"
+                f"the violation of {name} printed above is withdrawn, because later lines explain "
+                "it or put it in doubt"
             )
         notes += [_describe_loss(log) for log in self.logs if log.lost]
         for note in (*result.notes, *notes):

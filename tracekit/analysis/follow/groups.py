@@ -1,4 +1,7 @@
-"""Gives each check of a growing run a cut. The checks that share one are judged together, as a group."""
+"""Gives each check of a growing run a cut.
+
+The checks that share one are judged together, as a group.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,15 @@ from tracekit.analysis.parts.dealing import part_of
 from tracekit.analysis.parts.estimate import analysis_bytes
 from tracekit.analysis.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.merging import Merged
-from tracekit.analysis.parts.rows import LOST, compacted, conform, stack, where, with_columns, without_columns
+from tracekit.analysis.parts.rows import (
+    LOST,
+    compacted,
+    conform,
+    stack,
+    where,
+    with_columns,
+    without_columns,
+)
 from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import size
@@ -28,7 +39,9 @@ MORE_MEMORY = "raise --max-memory"
 
 @dataclass
 class Collected:
-    """Keeps all rows of checks that have no cut in time, as long as they fit. It is used like `Windows`.
+    """Keeps all rows of checks that have no cut in time, as long as they fit.
+
+    It is used like `Windows`.
 
     max_bytes: the memory that the analysis of its rows may take.
     """
@@ -52,8 +65,8 @@ class Collected:
         self.largest = self.largest + len(new)
         if self.needed_bytes > self.max_bytes:
             why = (
-                f"this check cannot be split into time windows, and its {self.largest:,} events need more than "
-                f"{size(self.max_bytes)}"
+                f"this check cannot be split into time windows, and its {self.largest:,} events "
+                f"need more than {size(self.max_bytes)}"
             )
             self.stop(Statement(Why.MEMORY, why), MORE_MEMORY, AFTERWARDS)
         elif final:
@@ -70,14 +83,18 @@ class Collected:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
 
     def look_ahead(self, piece: Trace, job: Job) -> dict[str, CheckResult]:
-        """Judges the rows so far and some more as a run that was stopped there, before anything had to be over."""
+        """Judges the rows so far and some more as a run that was stopped there, before anything had
+        to be over.
+        """
         part = self._part([*self.pieces, self._choose(piece, job)], job)
         coverage = {
             name: {end: covered for end, covered in ends.items() if end != "end" or not covered}
             for name, ends in part.run.coverage.items()
         }
         bounds = {name: bound for name, bound in part.run.bounds.items() if name != "settle_ns"}
-        part = replace(part, run=replace(part.run, quiescent=False, coverage=coverage, bounds=bounds))
+        part = replace(
+            part, run=replace(part.run, quiescent=False, coverage=coverage, bounds=bounds)
+        )
         try:
             return judge(Execution(part, job.options), job, self.names)
         finally:
@@ -86,14 +103,21 @@ class Collected:
     def _choose(self, piece: Trace, job: Job) -> Trace:
         chosen = self.cut.rows(piece)
         if isinstance(self.cut, ByColumn):
-            chosen = chosen & (self.cut.label(replace(piece, outline=job.outline), False).values != UNREAD)
+            chosen = chosen & (
+                self.cut.label(replace(piece, outline=job.outline), False).values != UNREAD
+            )
         return where(
-            without_columns(piece, piece.columns.keys() - {LOST, *self.cut.columns(job.outline.sample)}), chosen
+            without_columns(
+                piece, piece.columns.keys() - {LOST, *self.cut.columns(job.outline.sample)}
+            ),
+            chosen,
         )
 
     def _part(self, pieces: Sequence[Trace], job: Job) -> Trace:
         rows = stack(pieces)
-        conformed = conform(rows, job.outline.sample, [name for name in pieces[-1].columns if name != LOST])
+        conformed = conform(
+            rows, job.outline.sample, [name for name in pieces[-1].columns if name != LOST]
+        )
         lost = {LOST: rows.columns[LOST]} if LOST in rows else {}
         return part_of(with_columns(conformed, **lost), self.cut, job)
 
@@ -108,7 +132,10 @@ def look_ahead(group: Group, piece: Trace, job: Job) -> dict[str, CheckResult]:
     trial = copy_of(group)
     fresh = trial.feed(piece, job, False)
     return {
-        name: replace(merged.sums, violations=tuple(violation for violation in fresh if violation.check == name))
+        name: replace(
+            merged.sums,
+            violations=tuple(violation for violation in fresh if violation.check == name),
+        )
         for name, merged in trial.findings.items()
     }
 
@@ -116,37 +143,56 @@ def look_ahead(group: Group, piece: Trace, job: Job) -> dict[str, CheckResult]:
 def copy_of(windows: Windows) -> Windows:
     """Returns windows that can be fed without changing these. What is immutable is shared."""
     shelf = windows.shelf if isinstance(windows, WindowsByKey) else ()
-    shared = (windows.cut, windows.kept, *shelf, *(merged.sums for merged in windows.findings.values()))
+    shared = (
+        windows.cut,
+        windows.kept,
+        *shelf,
+        *(merged.sums for merged in windows.findings.values()),
+    )
     return deepcopy(windows, {id(value): value for value in shared})
 
 
 def best_cut(name: str, sample: Execution) -> Cut:
     """A cut in time, or else the first cut that can show that the check holds."""
-    cuts = sorted((cut for cut in cuts_of(name) if cut.proves), key=lambda cut: not isinstance(cut, InTime))
+    cuts = sorted(
+        (cut for cut in cuts_of(name) if cut.proves), key=lambda cut: not isinstance(cut, InTime)
+    )
     return next(cut for cut in cuts if cut.fits(sample))
 
 
-def assign(groups: list[Group], names: Collection[str], sample: Execution, seen: Trace | None, horizon: int) -> None:
-    """Adds the checks that are in no group yet, and stops the groups whose cut does not fit the run after all.
+def assign(
+    groups: list[Group], names: Collection[str], sample: Execution, seen: Trace | None, horizon: int
+) -> None:
+    """Adds the checks that are in no group yet, and stops the groups whose cut does not fit the run
+    after all.
 
     seen: the sample of the rows that the groups have been fed, if any.
     """
     for group in groups:
         if not group.stopped and not group.cut.fits(sample):
             why = Statement(
-                Why.OTHER_PART, "later events show that the run cannot be split in the way that its start suggested"
+                Why.OTHER_PART,
+                "later events show that the run cannot be split in the way that its start "
+                "suggested",
             )
             for merged in group.findings.values():
                 merged.excuse(why)
             group.stop(why, AFTERWARDS)
-    late = Statement(Why.OTHER_PART, "this check may depend on events that were discarded before its own events began")
+    late = Statement(
+        Why.OTHER_PART,
+        "this check may depend on events that were discarded before its own events began",
+    )
     for name in sorted(set(names).difference(*(group.names for group in groups))):
         cut = best_cut(name, sample)
         has_missed = seen is not None and bool(cut.rows(seen).any())
         own = next((group for group in groups if group.cut is cut and not group.stopped), None)
         if own is None:
             windows = WindowsByKey if name == LINEARIZABLE else Windows
-            groups.append(windows(cut, [name], horizon, 0) if isinstance(cut, InTime) else Collected(cut, [name]))
+            groups.append(
+                windows(cut, [name], horizon, 0)
+                if isinstance(cut, InTime)
+                else Collected(cut, [name])
+            )
             if has_missed:
                 groups[-1].stop(late, AFTERWARDS)
             continue

@@ -1,4 +1,7 @@
-"""Turns the new bytes of one log into rows. This may run in a thread, while earlier rows are judged."""
+"""Turns the new bytes of one log into rows.
+
+This may run in a thread, while earlier rows are judged.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +80,9 @@ class Input:
         self.heard = time.monotonic()
         state = position and position["reader"]
         self._reader: LogReader | Rereader = (
-            Rereader(path, formats, max_text, state) if state and "kept" in state else LogReader(path, formats, state)
+            Rereader(path, formats, max_text, state)
+            if state and "kept" in state
+            else LogReader(path, formats, state)
         )
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
         self._has_position = self._has_caught_up = self._has_grown = self._is_closed = False
@@ -104,9 +109,15 @@ class Input:
         self._has_caught_up |= not chunk.has_more
         data = self._unread + chunk.data
         self._unread = b""
-        if data.startswith(MAGIC) and isinstance(self._reader, LogReader) and not self._reader.consumed:
+        if (
+            data.startswith(MAGIC)
+            and isinstance(self._reader, LogReader)
+            and not self._reader.consumed
+        ):
             hint = "remove --follow, or record JSON Lines"
-            raise TracekitError("TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint)
+            raise TracekitError(
+                "TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint
+            )
         if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
             data = b"\n"
         rows = self._feed(data, chunk.is_closed)
@@ -125,8 +136,12 @@ class Input:
         rows = self._feed(b"", True)
         has_ended = self._reader.ended and not has_more
         # No line has followed a truncation or a deletion, so no chunk has reported it.
-        lost = self.source.describe_loss() if isinstance(self.source, Tail) and not has_ended else ""
-        return replace(self._arrival(rows, Chunk(has_more=has_more, lost=lost)), has_ended=has_ended)
+        lost = (
+            self.source.describe_loss() if isinstance(self.source, Tail) and not has_ended else ""
+        )
+        return replace(
+            self._arrival(rows, Chunk(has_more=has_more, lost=lost)), has_ended=has_ended
+        )
 
     def _feed(self, data: bytes, is_last: bool) -> Trace | None:
         self._is_closed = is_last
@@ -150,7 +165,8 @@ class Input:
             return known.name
         error.help = (
             "name a mapping with --from, or let --from infer draft one from the first lines. "
-            "For a server that has not logged an election yet, name its format (tracekit list formats)"
+            "For a server that has not logged an election yet, name its format (tracekit list "
+            "formats)"
         )
         raise error
 
@@ -170,11 +186,16 @@ class Input:
         position = None
         lost = chunk.lost
         is_reread = isinstance(reader, Rereader)
-        has_moved = rows is not None or bool(chunk.file or (chunk.data and not is_reread))  # Its state is all its text.
+        # Its state is all its text.
+        has_moved = rows is not None or bool(chunk.file or (chunk.data and not is_reread))
         if isinstance(self.source, Tail) and (has_moved or not self._has_position):
             self._has_position = True
             held_back = reader.held_back.decode("latin-1")
-            position = {"source": self.source.state(), "reader": reader.state(), "held_back": held_back}
+            position = {
+                "source": self.source.state(),
+                "reader": reader.state(),
+                "held_back": held_back,
+            }
         # Through a pipe, another log may follow an end marker.
         may_end = isinstance(self.source, Tail) or bool(self.silent_s)
         is_marked = reader.ended and may_end and not chunk.has_more and not reader.held_back.strip()

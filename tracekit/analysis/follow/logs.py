@@ -43,7 +43,8 @@ class Log:
     lost: why lines may have been lost.
     maybe_lost: the same, until the next row shows by its `seq` that none was.
     is_left_behind: whether windows no longer wait for it.
-    is_reread: whether its rows are still replaced by later readings, so that no window can have them.
+    is_reread: whether its rows are still replaced by later readings, so that no window can have
+        them.
     is_frozen: whether they were, and later readings are now ignored.
     """
 
@@ -76,11 +77,16 @@ class Log:
     @property
     def has_calls(self) -> bool:
         """Whether it has recorded a client's operation."""
-        return self.summary is not None and bool(self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any())
+        return self.summary is not None and bool(
+            self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any()
+        )
 
     @property
     def is_of_server(self) -> bool:
-        """Whether it is reread and has no calls. Such a log may have a line about elections once in a month."""
+        """Whether it is reread and has no calls.
+
+        Such a log may have a line about elections once in a month.
+        """
         return self.is_reread and not self.has_calls
 
     def add(self, arrival: Arrival) -> None:
@@ -94,7 +100,8 @@ class Log:
         elif arrival.rows is not None and arrival.summary is not None:
             self._add_rows(arrival.rows, arrival.summary)
         self.maybe_lost = self.maybe_lost or arrival.lost
-        if arrival.is_loss_earlier or self.has_ended:  # No later row can show that nothing was lost.
+        # No later row can show that nothing was lost.
+        if arrival.is_loss_earlier or self.has_ended:
             self.lost = self.lost or self.maybe_lost
 
     def _replace_rows(self, arrival: Arrival) -> None:
@@ -108,7 +115,9 @@ class Log:
 
     def _add_rows(self, rows: Trace, piece: Piece) -> None:
         if len(rows):
-            self.lost = self.lost or ("" if not self.maybe_lost or self._goes_on_with(rows) else self.maybe_lost)
+            self.lost = self.lost or (
+                "" if not self.maybe_lost or self._goes_on_with(rows) else self.maybe_lost
+            )
             self.maybe_lost = ""
             self.is_left_behind = False
         self.events += len(rows)
@@ -124,7 +133,11 @@ class Log:
         """Whether the log has one process, whose recorded `seq` continues in these rows."""
         if not self.events or not rows.numbered:
             return False
-        names = {trace.processes[code] for trace in (self.sample, rows) for code in set(trace.process.tolist())}
+        names = {
+            trace.processes[code]
+            for trace in (self.sample, rows)
+            for code in set(trace.process.tolist())
+        }
         return len(names) == 1 and int(rows.seq[0]) == int(self.sample.seq.max()) + 1
 
     def rows(self) -> Trace:
@@ -134,7 +147,10 @@ class Log:
 
 
 def while_growing(log: Log) -> Log:
-    """Returns a log without what only the end of the run can link. Logs that have any such thing are reread."""
+    """Returns a log without what only the end of the run can link.
+
+    Logs that have any such thing are reread.
+    """
     if not log.is_reread or not is_unlinked(log.sample):
         return log
     rows = in_every_reading(without_open_links, log.rows())
@@ -142,7 +158,9 @@ def while_growing(log: Log) -> Log:
 
 
 def require_templates(logs: Sequence[Log], config: Config) -> None:
-    """Raises TracekitError TK212 if a template has matched no line, although all lines were read."""
+    """Raises TracekitError TK212 if a template has matched no line, although all lines were
+    read.
+    """
     if any(log.has_more or log.lost for log in logs):
         return
     read = [log for log in logs if log.summary]
@@ -151,11 +169,16 @@ def require_templates(logs: Sequence[Log], config: Config) -> None:
         from tracekit.inputs.described import require_matches
 
         own = [log for log in read if format in config.settings(log.name).from_]
-        require_matches(mapping_in(format).lines, (account for log in own for account in log.sample.accounts))
+        require_matches(
+            mapping_in(format).lines, (account for log in own for account in log.sample.accounts)
+        )
 
 
 def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
-    """Puts one log in the place of the servers' logs that are reread. Joining may change their names and times."""
+    """Puts one log in the place of the servers' logs that are reread.
+
+    Joining may change their names and times.
+    """
     logs = list(map(while_growing, logs))
     servers = [log for log in logs if log.is_of_server and not is_unlinked(log.sample)]
     if len(servers) < 2:
@@ -181,7 +204,10 @@ def freeze(logs: Sequence[Log]) -> None:
         log.events = own.events
         log.pieces = own.pieces
         log.summary = own.summary
-        log.lost = log.lost or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
+        log.lost = (
+            log.lost
+            or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
+        )
         log.is_reread = False
         log.is_frozen = True
 
@@ -189,16 +215,22 @@ def freeze(logs: Sequence[Log]) -> None:
 def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
     """Joins the samples of the logs that have a summary. Raises TracekitError like `join`."""
     samples = {
-        log.name: replace(log.sample, inferred=(*log.sample.inferred, *log.repeats)) for log in logs if log.summary
+        log.name: replace(log.sample, inferred=(*log.sample.inferred, *log.repeats))
+        for log in logs
+        if log.summary
     }
     return _join(samples, logs, config)
 
 
 def whole_run(logs: Sequence[Log], config: Config) -> Trace:
-    """Joins logs of which no row has been handed to the windows, as if they had been read at once."""
+    """Joins logs of which no row has been handed to the windows, as if they had been read at
+    once.
+    """
 
     def read_at_once(rows: Trace) -> Trace:
-        inferred = tuple(phrase for phrase in rows.inferred if facts_of(phrase).get("about") != "repeats")
+        inferred = tuple(
+            phrase for phrase in rows.inferred if facts_of(phrase).get("about") != "repeats"
+        )
         return without_repetitions(replace(rows, inferred=inferred))
 
     return _join({log.name: read_at_once(log.rows()) for log in logs if log.summary}, logs, config)
@@ -213,7 +245,9 @@ def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> T
     for log in logs:
         if log.lost:
             entry = SetAside(log.name, LOST_LINES, log.lost)
-            run = replace(with_unknown_calls(run, log.lost), set_aside=SetAsides.of([entry]) + run.set_aside)
+            run = replace(
+                with_unknown_calls(run, log.lost), set_aside=SetAsides.of([entry]) + run.set_aside
+            )
     return run
 
 

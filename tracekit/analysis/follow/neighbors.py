@@ -21,7 +21,10 @@ Listing = dict[Path, os.stat_result]
 
 
 class Neighbors:
-    """The folder of a log at one moment. If the log is a symbolic link, this is the folder of its target."""
+    """The folder of a log at one moment.
+
+    If the log is a symbolic link, this is the folder of its target.
+    """
 
     def __init__(self, log: Path) -> None:
         self.is_link = log.is_symlink()
@@ -30,7 +33,9 @@ class Neighbors:
         self._live_names = (self.target, self.target.parent / log.name)
         self._entries: list[Path] = []
         with suppress(OSError):
-            self._entries = [path for path in self.target.parent.iterdir() if path not in self._live_names]
+            self._entries = [
+                path for path in self.target.parent.iterdir() if path not in self._live_names
+            ]
 
     @cached_property
     def namesakes(self) -> Listing:
@@ -45,12 +50,18 @@ class Neighbors:
 
     @cached_property
     def rotated(self) -> dict[Path, int]:
-        """The files that are named like rotated files of the log, with their inodes, oldest name first."""
+        """The files that are named like rotated files of the log, with their inodes, oldest name
+        first.
+        """
         finished = [path for path in self.namesakes if not self._is_being_compressed(path)]
         for live in self._live_names:
             for log in named_alike({str(path): path for path in (*finished, live)}):
                 if log.live == live:
-                    return {path: self.namesakes[path].st_ino for path in log.files.values() if path != live}
+                    return {
+                        path: self.namesakes[path].st_ino
+                        for path in log.files.values()
+                        if path != live
+                    }
         return {}
 
     def list_after(self, own: Path) -> list[Path]:
@@ -59,7 +70,9 @@ class Neighbors:
         return rotated[rotated.index(own) + 1 :]
 
     def has_gap_after(self, own: Path) -> bool:
-        """Whether the numbers of the rotated files show that one between this file and the live one is gone."""
+        """Whether the numbers of the rotated files show that one between this file and the live one
+        is gone.
+        """
         if own not in self.rotated:
             return False
         # As a number, the live file comes after the newest rotated file.
@@ -68,16 +81,22 @@ class Neighbors:
         return any(log.missing for log in named_alike(later))
 
     def list_similar(self, own: Path) -> list[Path]:
-        """Returns the files that whatever gave a former log this name may have named too, even by an unknown scheme.
+        """Returns the files that whatever gave a former log this name may have named too, even by
+        an unknown scheme.
 
-        They have as many words in their names, and start with the words that it shares with the live file.
+        They have as many words in their names, and start with the words that it shares with the
+        live file.
         """
         words = _split_words(own)
         shared = os.path.commonprefix([words, _split_words(self.target)])  # noqa: RUF071 (these are lists)
         similar = []
         for path in self.candidates:
             other = _split_words(path)
-            is_similar = own not in self.rotated and len(other) == len(words) and other[: len(shared)] == shared
+            is_similar = (
+                own not in self.rotated
+                and len(other) == len(words)
+                and other[: len(shared)] == shared
+            )
             if path in self.rotated or (is_similar and not self._is_being_compressed(path)):
                 similar.append(path)
         return similar
@@ -91,7 +110,10 @@ def _split_words(path: Path) -> list[str]:
 
 
 def stat_files(paths: Iterable[Path]) -> Listing:
-    """Returns the status of those paths that are regular files. Any of them may have just been renamed."""
+    """Returns the status of those paths that are regular files.
+
+    Any of them may have just been renamed.
+    """
     listing = {}
     for path in paths:
         with suppress(OSError):
@@ -100,10 +122,16 @@ def stat_files(paths: Iterable[Path]) -> Listing:
 
 
 def fingerprint(path: Path) -> int | None:
-    """Identifies a file by its first lines, which survive renaming and compression. Returns None if it is unreadable.
+    """Identifies a file by its first lines, which survive renaming and compression.
+
+    Returns None if it is unreadable.
 
     The fingerprint of an empty file is 0.
     """
-    with suppress(OSError, TracekitError), open_shared(path) as file, decompressed(file, str(path)) as stream:
+    with (
+        suppress(OSError, TracekitError),
+        open_shared(path) as file,
+        decompressed(file, str(path)) as stream,
+    ):
         return zlib.crc32(stream.read(HEAD))
     return None

@@ -1,4 +1,6 @@
-"""Follows a log that cannot be read in pieces: it keeps the lines, and reads them all again when there are more."""
+"""Follows a log that cannot be read in pieces: it keeps the lines, and reads them all again when
+there are more.
+"""
 
 from __future__ import annotations
 
@@ -33,11 +35,17 @@ class Rereader:
     logs_calls_at_end = True  # It may, for all that is known of the format.
 
     def __init__(
-        self, path: Path, formats: Sequence[str], max_bytes: float, state: Mapping[str, Any] | None = None
+        self,
+        path: Path,
+        formats: Sequence[str],
+        max_bytes: float,
+        state: Mapping[str, Any] | None = None,
     ) -> None:
         self.max_bytes = max_bytes
         self.is_full = bool(state and state["is_full"])
-        self._lines = KeptLines.restored(path, formats, state["kept"]) if state else KeptLines(path, formats)
+        self._lines = (
+            KeptLines.restored(path, formats, state["kept"]) if state else KeptLines(path, formats)
+        )
         self._is_outdated = True
         self._due = 0.0
 
@@ -66,7 +74,10 @@ class Rereader:
             self._is_outdated |= b"\n" in data
 
     def feed(self, data: bytes, last: bool = False) -> Trace | None:
-        """Takes the next bytes. Returns the log, unless that is unchanged, has no event, or was read just now."""
+        """Takes the next bytes.
+
+        Returns the log, unless that is unchanged, has no event, or was read just now.
+        """
         self.add(data)
         if not last and not (self._is_outdated and time.monotonic() >= self._due):
             return None
@@ -83,7 +94,11 @@ class Rereader:
 
     def _only(self, traces: Sequence[Trace]) -> Trace:
         if len(traces) != 1:
-            raise not_in_pieces(str(self._lines.path), "several runs in one file", "name the log of one run")
+            raise not_in_pieces(
+                str(self._lines.path), "several runs in one file", "name the log of one run"
+            )
         if "span.trace" in traces[0]:
-            raise not_in_pieces(str(self._lines.path), "spans, which may be in any order and in any file")
+            raise not_in_pieces(
+                str(self._lines.path), "spans, which may be in any order and in any file"
+            )
         return traces[0]

@@ -1,4 +1,7 @@
-"""Windows over many registers. A long run leaves most of its keys behind, and need not judge those again and again."""
+"""Windows over many registers.
+
+A long run leaves most of its keys behind, and need not judge those again and again.
+"""
 
 from __future__ import annotations
 
@@ -26,10 +29,13 @@ CHEAPER = 4
 
 @dataclass
 class WindowsByKey(Windows):
-    """Puts the kept rows of an idle key on a shelf until that key is used again. Linearizability is local to a key.
+    """Puts the kept rows of an idle key on a shelf until that key is used again.
+
+    Linearizability is local to a key.
 
     shelf: each trace has all the kept rows of its keys, and is more than twice as long as the next.
-    excused: responses that count as unknown. The check describes only one violation of each key, which hides the next.
+    excused: responses that count as unknown. The check describes only one violation of each key,
+        which hides the next.
     """
 
     shelf: list[Trace] = field(default_factory=list)
@@ -60,7 +66,8 @@ class WindowsByKey(Windows):
         rows = sum(map(len, self.shelf))
         if rows > CHEAPER * self.max_kept:
             why = (
-                f"later events may depend on {rows:,} earlier ones, but only {CHEAPER * self.max_kept:,} fit in memory"
+                f"later events may depend on {rows:,} earlier ones, but only "
+                f"{CHEAPER * self.max_kept:,} fit in memory"
             )
             self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
         self.shelf = [] if self.stopped else self.shelf
@@ -71,7 +78,8 @@ class WindowsByKey(Windows):
         taken = []
         left = []
         for rows in self.shelf:
-            labels = labels_of(conform(rows, piece, ["key"]), "key")  # Numbers become strings if a later key is one.
+            # Numbers become strings if a later key is one.
+            labels = labels_of(conform(rows, piece, ["key"]), "key")
             chosen = isin(labels, wanted[wanted >= 0])
             if chosen.any():
                 invoke, completion = pair_calls(rows, ProgramOrder.of(rows))[:2]
@@ -91,8 +99,12 @@ class WindowsByKey(Windows):
         start = np.where(invoke >= 0, invoke, completion)
         end = np.where(completion >= 0, completion, invoke)
         key = np.where(labels[start] >= 0, labels[start], labels[end])
-        is_busy = (start == end) | doubtful | (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
-        is_busy |= (np.maximum(start, end) >= len(kept) - max(1, self.horizon)) | (state.values[end] == OPEN)
+        is_busy = (
+            (start == end) | doubtful | (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
+        )
+        is_busy |= (np.maximum(start, end) >= len(kept) - max(1, self.horizon)) | (
+            state.values[end] == OPEN
+        )
         idle[start] = idle[end] = ~isin(key, key[is_busy]) & (not doubtful.any())
         return idle
 
@@ -100,8 +112,12 @@ class WindowsByKey(Windows):
 def _excuse(rows: Trace, events: Sequence[str]) -> Trace:
     """Returns the rows with an unknown outcome in place of some responses."""
     names = (event.rpartition(":") for event in events)
-    wanted = np.array([(rows.process_code(process) << 40) + int(seq) for process, _, seq in names], np.int64)
-    chosen = isin((rows.process.astype(np.int64) << 40) + rows.seq, wanted) & rows.is_kind(Kind.OK, Kind.FAIL)
+    wanted = np.array(
+        [(rows.process_code(process) << 40) + int(seq) for process, _, seq in names], np.int64
+    )
+    chosen = isin((rows.process.astype(np.int64) << 40) + rows.seq, wanted) & rows.is_kind(
+        Kind.OK, Kind.FAIL
+    )
     return replace(rows, kind=np.where(chosen, np.int8(Kind.INFO), rows.kind))
 
 
@@ -109,5 +125,8 @@ def _reword(violation: Violation) -> Violation:
     """A window cannot tell a value that nobody wrote from one that it has forgotten."""
     if violation.anomaly != "unwritten-value":
         return violation
-    sentence = "Only recent operations were kept. If an older one wrote this value, it has since been overwritten."
+    sentence = (
+        "Only recent operations were kept. If an older one wrote this value, "
+        "it has since been overwritten."
+    )
     return replace(violation, summary=f"{violation.summary} {sentence}")

@@ -53,21 +53,29 @@ class Chunk:
 class Tail:
     """Reads a file, and then the files that take its place. state: what `state` has returned.
 
-    When it leaves a file, it must find where that file went. Each newer file of the log there is either read or
-    reported as lost.
+    When it leaves a file, it must find where that file went. Each newer file of the log there is
+    either read or reported as lost.
     """
 
     def __init__(self, path: Path, state: Mapping[str, Any] | None = None) -> None:
-        state = state or {"offset": 0, "mark": "", "inode": 0, "modified": time.time_ns(), "lost": ""}
+        state = state or {
+            "offset": 0,
+            "mark": "",
+            "inode": 0,
+            "modified": time.time_ns(),
+            "lost": "",
+        }
         self.path = path
         self._mark = str(state["mark"]).encode("latin-1")
         self._offset: int = state["offset"]
         self._inode: int = state["inode"]
         self._modified: int = state["modified"]
         self._lost: str = state["lost"]
-        self._older: set[int | None] = set(state.get("older", ()))  # The fingerprints of files before the open one.
+        # The fingerprints of files before the open one.
+        self._older: set[int | None] = set(state.get("older", ()))
         self._file: IO[bytes] | None = None
-        self._left: tuple[IO[bytes], int] | None = None  # The previous file, and how much of it was read.
+        # The previous file, and how much of it was read.
+        self._left: tuple[IO[bytes], int] | None = None
         self._later: tuple[object, list[Path]] = (None, [])
 
     def state(self) -> dict[str, Any]:
@@ -87,7 +95,9 @@ class Tail:
         return bool(self._inode or self._mark) or self._file is not None
 
     def describe_loss(self) -> str:
-        """Why lines may be missing after those that were read last; empty if nothing suggests that."""
+        """Why lines may be missing after those that were read last; empty if nothing suggests
+        that.
+        """
         if self._lost or self._is_live():
             return self._lost
         # A file that is being renamed or compressed can slip through one search.
@@ -110,7 +120,9 @@ class Tail:
         return ""
 
     def _explains_empty_file(self, neighbors: Neighbors, later: list[Path]) -> bool:
-        """Whether a file that has no mark to be recognized by is still in place, or is the first of the later ones."""
+        """Whether a file that has no mark to be recognized by is still in place, or is the first of
+        the later ones.
+        """
         live = _stat(self.path)
         if not later:
             return not self.exists or (live is not None and live.st_ino == self._inode)
@@ -128,7 +140,9 @@ class Tail:
             return self._read(size)
         except OSError as error:
             at = str(error.filename or self.path)
-            raise TracekitError("TK101", "cannot read the log", at=at, found=error.strerror) from None
+            raise TracekitError(
+                "TK101", "cannot read the log", at=at, found=error.strerror
+            ) from None
 
     def _read(self, size: int) -> Chunk:
         if self._file is None and not self.find_position():
@@ -137,7 +151,8 @@ class Tail:
             self._offset = 0
         if lost := self._written_late():
             return Chunk(has_more=True, lost=lost, is_loss_earlier=True)
-        following = self._open_following()  # A writer that has begun the next file is done with this one.
+        # A writer that has begun the next file is done with this one.
+        following = self._open_following()
         if self._file is not None and not self._mark:
             self._offset = measure_hole(self._file)
         data = b"" if self._file is None else _read_at(self._file, self._offset, size)
@@ -164,12 +179,14 @@ class Tail:
         is_start = not self._mark.strip(b"\0")
         self._offset = self._offset + len(data)
         self._mark = (self._mark + data[-MARK:])[-MARK:]
-        # A decompressed copy has a new time. It has no name, except on Windows, where it is wrapped.
+        # A decompressed copy has a new time. It has no name, except on Windows, where it is
+        # wrapped.
         own = os.fstat(self._file.fileno())
         if own.st_nlink and isinstance(self._file, io.FileIO):
             self._modified = own.st_mtime_ns
             self._inode = own.st_ino
-        return data.lstrip(b"\0") if is_start else data  # The hole may have appeared since it was measured.
+        # The hole may have appeared since it was measured.
+        return data.lstrip(b"\0") if is_start else data
 
     def _switch(self, path: Path, file: IO[bytes], neighbors: Neighbors) -> Chunk:
         lost = self.describe_loss()
@@ -190,11 +207,17 @@ class Tail:
         return Chunk(has_more=True, file=path, lost=lost)
 
     def _note_older(self, neighbors: Neighbors) -> None:
-        """Remembers the files that were there before the live one, since their names and times may say otherwise."""
+        """Remembers the files that were there before the live one, since their names and times may
+        say otherwise.
+        """
         recent = [path for path, status in neighbors.candidates.items() if self._is_recent(status)]
         prints = {path: fingerprint(path) for path in {*neighbors.rotated, *recent}}
         # A rotation since the listing would have put newer files under these names.
-        unmoved = [path for path, now in stat_files(prints).items() if now.st_ino == neighbors.candidates[path].st_ino]
+        unmoved = [
+            path
+            for path, now in stat_files(prints).items()
+            if now.st_ino == neighbors.candidates[path].st_ino
+        ]
         self._older = {prints[path] for path in unmoved}
 
     def _copied_unread(self) -> str:
@@ -216,12 +239,19 @@ class Tail:
     def _is_live(self) -> bool:
         """Whether the open file still has the log's name."""
         live = _stat(self.path)
-        return self._file is not None and live is not None and os.path.samestat(live, os.fstat(self._file.fileno()))
+        return (
+            self._file is not None
+            and live is not None
+            and os.path.samestat(live, os.fstat(self._file.fileno()))
+        )
 
     # Finding files
 
     def find_position(self) -> bool:
-        """After a restart, opens the file that has the bytes which were read last. Returns False if there is none."""
+        """After a restart, opens the file that has the bytes which were read last.
+
+        Returns False if there is none.
+        """
         if not self._mark or self._file is not None:
             return True
         live = _stat(self.path)
@@ -244,13 +274,26 @@ class Tail:
         return path
 
     def _find_copy(self, neighbors: Neighbors, *more: Path) -> tuple[Path | None, IO[bytes] | None]:
-        """The file that has the bytes which were read last: the same one under another name, or else the oldest."""
-        same = {path: status for path, status in neighbors.candidates.items() if status.st_ino == self._inode}
+        """The file that has the bytes which were read last: the same one under another name, or
+        else the oldest.
+        """
+        same = {
+            path: status
+            for path, status in neighbors.candidates.items()
+            if status.st_ino == self._inode
+        }
         files = neighbors.namesakes | same | stat_files(more)
         recent = [path for path, status in files.items() if self._is_recent(status)]
-        recent.sort(key=lambda path: (files[path].st_ino != self._inode, path in more, files[path].st_mtime_ns))
+        recent.sort(
+            key=lambda path: (
+                files[path].st_ino != self._inode,
+                path in more,
+                files[path].st_mtime_ns,
+            )
+        )
         for path in recent if self._mark else ():
-            with suppress(OSError, TracekitError):  # It may be half compressed, or belong to somebody else.
+            # It may be half compressed, or belong to somebody else.
+            with suppress(OSError, TracekitError):
                 file = _open(path)
                 if self._has_mark(file):
                     return path, file
@@ -270,18 +313,26 @@ class Tail:
 
     def _select_newer(self, paths: Iterable[Path]) -> list[Path]:
         """Returns the files that may have lines from after those that were read last."""
-        changed = [path for path, status in stat_files(paths).items() if status.st_mtime_ns >= self._modified]
+        changed = [
+            path
+            for path, status in stat_files(paths).items()
+            if status.st_mtime_ns >= self._modified
+        ]
         return [path for path in changed if not self._is_older(path)]
 
     def _list_later(self, neighbors: Neighbors, own: Path | None) -> list[Path]:
-        """Returns the rotated files that are to be read after the open one, whose present name is `own`."""
+        """Returns the rotated files that are to be read after the open one, whose present name is
+        `own`.
+        """
         if own is None or own not in neighbors.rotated:
             newer = self._select_newer(neighbors.rotated)
             times = [neighbors.namesakes[path].st_mtime_ns for path in newer]
             is_ordered = all(before < after for before, after in pairwise(times))
-            return newer if is_ordered else newer[-1:]  # Lines in the wrong order would be worse than a loss.
+            # Lines in the wrong order would be worse than a loss.
+            return newer if is_ordered else newer[-1:]
         later = []
-        for path in neighbors.list_after(own):  # Log4j counts upward, so these names may be those of older files.
+        # Log4j counts upward, so these names may be those of older files.
+        for path in neighbors.list_after(own):
             has_changed = neighbors.namesakes[path].st_mtime_ns > self._modified
             if has_changed or not self._is_older(path):
                 later.append(path)
@@ -293,12 +344,17 @@ class Tail:
             return None
         neighbors = Neighbors(self.path)
         if self._later[0] != neighbors.rotated:
-            self._later = neighbors.rotated, self._list_later(neighbors, self._locate_own(neighbors))
+            self._later = (
+                neighbors.rotated,
+                self._list_later(neighbors, self._locate_own(neighbors)),
+            )
         for path in (*self._later[1], self.path):
             with suppress(FileNotFoundError):
                 file = _open(path) if path != self.path else open_shared(path)
                 is_first = self._file is None and path == self.path
-                if (is_first or _read_at(file, 0, 1)) and Neighbors(self.path).rotated == neighbors.rotated:
+                if (is_first or _read_at(file, 0, 1)) and Neighbors(
+                    self.path
+                ).rotated == neighbors.rotated:
                     self._later = None, []
                     return path, file, neighbors
                 file.close()
@@ -324,7 +380,8 @@ def _open(path: Path) -> IO[bytes]:
         return file
     unpacked = tempfile.TemporaryFile(buffering=0)  # noqa: SIM115 (the caller closes it)
     try:
-        with decompressed(file, str(path), keep_hole=True) as stream:  # Offsets must stay those of the original.
+        # Offsets must stay those of the original.
+        with decompressed(file, str(path), keep_hole=True) as stream:
             shutil.copyfileobj(stream, unpacked)
     except BaseException:
         unpacked.close()
@@ -333,7 +390,10 @@ def _open(path: Path) -> IO[bytes]:
 
 
 class Feed:
-    """A log that another thread writes into memory. limit: the writer waits while this many bytes are unread."""
+    """A log that another thread writes into memory.
+
+    limit: the writer waits while this many bytes are unread.
+    """
 
     exists = True
 

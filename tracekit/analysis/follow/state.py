@@ -1,9 +1,11 @@
 """Saves the progress of following in a file, so that a process that was killed can resume.
 
-The file has a line of JSON that says what is followed, the progress as JSON, and its rows as Arrow streams. These are
-replaced together and atomically. Then comes a line for each violation that has been printed since.
+The file has a line of JSON that says what is followed, the progress as JSON, and its rows as Arrow
+streams. These are replaced together and atomically. Then comes a line for each violation that has
+been printed since.
 
-`state_task` defines the first line, `state_encoding` the rest, and `state_1` how the earlier format differs.
+`state_task` defines the first line, `state_encoding` the rest, and `state_1` how the earlier format
+differs.
 """
 
 from __future__ import annotations
@@ -28,7 +30,15 @@ from tracekit.errors import TracekitError
 from tracekit.trace.output import unwritable, write_whole
 from tracekit.trace.recovery import lock
 
-UNUSABLE = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError, pa.ArrowException)
+UNUSABLE = (
+    ValueError,
+    LookupError,
+    TypeError,
+    AttributeError,
+    OverflowError,
+    RecursionError,
+    pa.ArrowException,
+)
 """What reading a damaged or unknown state may raise."""
 
 
@@ -55,17 +65,23 @@ class StateFile:
             raise self._refusal(
                 "another tracekit process is using this state file", "stop it, or name another file"
             ) from None
-        for partial in path.parent.glob(f"{escape(path.name[:50])}.????????.partial"):  # from a kill while saving
+        # from a kill while saving
+        for partial in path.parent.glob(f"{escape(path.name[:50])}.????????.partial"):
             partial.unlink(missing_ok=True)
 
     def load(self) -> Progress | None:
-        """Returns None if nothing is saved. Raises TracekitError TK347 if the file is damaged or of another task."""
+        """Returns None if nothing is saved.
+
+        Raises TracekitError TK347 if the file is damaged or of another task.
+        """
         try:
             data = self.path.read_bytes()
         except FileNotFoundError:
             return None
         except OSError as error:
-            raise self._refusal("cannot read the state file", "name another file", error.strerror) from None
+            raise self._refusal(
+                "cannot read the state file", "name another file", error.strerror
+            ) from None
         if not data:
             return None
         line, _, rest = data.partition(b"\n")
@@ -73,12 +89,16 @@ class StateFile:
         try:
             blocks, printed = _split(rest, head["sizes"], head["checksum"])
         except UNUSABLE:
-            raise self._refusal("the state file is damaged", "delete it to start from the beginning") from None
+            raise self._refusal(
+                "the state file is damaged", "delete it to start from the beginning"
+            ) from None
         try:
             progress = _decode_progress(blocks)
         except UNUSABLE:
             hint = "resume with the version that saved it, or delete it to start from the beginning"
-            raise self._refusal("the state has data that this version of tracekit does not know", hint) from None
+            raise self._refusal(
+                "the state has data that this version of tracekit does not know", hint
+            ) from None
         progress.printed |= printed
         return progress
 
@@ -91,9 +111,13 @@ class StateFile:
         hint = "repeat the command that saved it, or delete it to start from the beginning"
         expected = self.task.get(str(head["schema"]))
         if expected is None:
-            raise self._refusal("the state was saved in another format", hint, json.dumps(head["schema"])[:300])
+            raise self._refusal(
+                "the state was saved in another format", hint, json.dumps(head["schema"])[:300]
+            )
         if head.get("logs") != expected["logs"]:
-            raise self._refusal("the state was saved for other logs", hint, json.dumps(head.get("logs"))[:300])
+            raise self._refusal(
+                "the state was saved for other logs", hint, json.dumps(head.get("logs"))[:300]
+            )
         if head.get("settings") != expected["settings"]:
             raise self._refusal("the state was saved with other settings", hint)
         return head
@@ -108,7 +132,9 @@ class StateFile:
         checksum = 0
         for block in blocks:
             checksum = zlib.crc32(block, checksum)
-        head = json.dumps({**self.task[SCHEMA], "sizes": list(map(len, blocks)), "checksum": checksum}).encode()
+        head = json.dumps(
+            {**self.task[SCHEMA], "sizes": list(map(len, blocks)), "checksum": checksum}
+        ).encode()
         write_whole(self.path, lambda file: file.writelines([head, b"\n", *blocks]), "the state")
 
     def note_printed(self, id: str, check: str) -> None:
@@ -120,7 +146,10 @@ class StateFile:
             raise unwritable("the state", self.path, error) from None
 
     def close(self, remove: bool) -> None:
-        """Lets other processes use the file. remove: there is nothing to resume."""
+        """Lets other processes use the file.
+
+        remove: there is nothing to resume.
+        """
         with suppress(OSError):
             if remove:
                 self.path.unlink(missing_ok=True)
@@ -131,8 +160,12 @@ class StateFile:
                 self._lock_path.unlink()
 
 
-def _split(data: bytes, sizes: Sequence[int], checksum: int) -> tuple[list[memoryview], dict[str, str]]:
-    """Returns the blocks that `StateFile.save` wrote, and the violations that have been printed since."""
+def _split(
+    data: bytes, sizes: Sequence[int], checksum: int
+) -> tuple[list[memoryview], dict[str, str]]:
+    """Returns the blocks that `StateFile.save` wrote, and the violations that have been printed
+    since.
+    """
     view = memoryview(data)
     ends = np.cumsum(sizes).tolist()
     if zlib.crc32(view[: ends[-1]]) != checksum:

@@ -1,7 +1,9 @@
-"""What is needed to resume from ``tracekit.state/1``, which tracekit 0.1.0 wrote. Nothing here may change.
+"""What is needed to resume from ``tracekit.state/1``, which tracekit 0.1.0 wrote.
 
-That format differs from the next in two ways: it names classes by their import paths of the time, and it identifies
-the settings by a digest of their `repr`.
+Nothing here may change.
+
+That format differs from the next in two ways: it names classes by their import paths of the time,
+and it identifies the settings by a digest of their `repr`.
 """
 
 from __future__ import annotations
@@ -54,7 +56,10 @@ CLASS_NAMES = {
 def describe_task(
     logs: Sequence[str], settings: Sequence[Settings], horizon: int, files: Iterable[bytes]
 ) -> dict[str, Any]:
-    """Returns the task as the file's first line has it. files: the contents of those that the settings name."""
+    """Returns the task as the file's first line has it.
+
+    files: the contents of those that the settings name.
+    """
     text = f"([{', '.join(map(_spell, settings))}], {horizon})"
     digest = hashlib.sha256(text.encode("utf-8", "replace"))
     for contents in files:
@@ -63,7 +68,10 @@ def describe_task(
 
 
 def _spell(settings: Settings) -> str:
-    """Returns the `repr` that these settings had. If one that was added later is in use, no state matches."""
+    """Returns the `repr` that these settings had.
+
+    If one that was added later is in use, no state matches.
+    """
     values = {name: getattr(settings, name) for name in SETTINGS}
     if replace(Settings(), **values) != settings:
         return "later settings"

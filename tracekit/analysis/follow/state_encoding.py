@@ -1,6 +1,7 @@
 """Turns the progress of following into plain JSON and Arrow streams, and back.
 
-Decoding builds only the classes that `state_names` lists. It imports nothing, and runs nothing that a file names.
+Decoding builds only the classes that `state_names` lists. It imports nothing, and runs nothing that
+a file names.
 """
 
 from __future__ import annotations
@@ -41,7 +42,10 @@ def stored_fields(kind: type[Any]) -> list[str]:
 
 
 def encode(value: Any, tables: list[pa.Buffer]) -> Any:
-    """Returns plain JSON in which each object has its kind as its only key. The rows of traces go to `tables`."""
+    """Returns plain JSON in which each object has its kind as its only key.
+
+    The rows of traces go to `tables`.
+    """
 
     def each(values: Iterable[Any]) -> list[Any]:
         return [encode(one, tables) for one in values]
@@ -53,7 +57,14 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
         return value
     match value:
         case Guess():
-            parts = (value.code, value.chosen, value.evidence, value.declare, value.frozen().alternatives, value.facts)
+            parts = (
+                value.code,
+                value.chosen,
+                value.evidence,
+                value.declare,
+                value.frozen().alternatives,
+                value.facts,
+            )
             return {"guess": each(parts)}
         case Statement():
             return {"statement": each((value.code, str(value), value.facts))}
@@ -71,14 +82,21 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
         case Mapping():
             return {"mapping": [each(pair) for pair in value.items()]}
         case tuple() | frozenset() | set():
-            return {next(kind.__name__ for kind in (tuple, frozenset, set) if isinstance(value, kind)): each(value)}
+            return {
+                next(
+                    kind.__name__ for kind in (tuple, frozenset, set) if isinstance(value, kind)
+                ): each(value)
+            }
         case list():
             return each(value)
     return {"object": [name_of_class(type(value)), members()]} if is_dataclass(value) else value
 
 
 def decode(value: Any, tables: Sequence[memoryview]) -> Any:
-    """The inverse of `encode`. Raises LookupError, ValueError or TypeError for what this version does not know."""
+    """The inverse of `encode`.
+
+    Raises LookupError, ValueError or TypeError for what this version does not know.
+    """
 
     def each(values: Iterable[Any]) -> list[Any]:
         return [decode(one, tables) for one in values]
@@ -121,16 +139,22 @@ def _as_stream(rows: Trace) -> pa.Buffer:
     """The rows in their order, followed by their numbers in their logs."""
     numbers = np.arange(len(rows))
     table = to_table(replace(rows, kept=numbers))
-    table = table.append_column("tracekit.kept", pa.array(numbers if rows.kept is None else rows.kept))
+    table = table.append_column(
+        "tracekit.kept", pa.array(numbers if rows.kept is None else rows.kept)
+    )
     sink = pa.BufferOutputStream()
     with pa.ipc.new_stream(sink, table.schema) as stream:
-        stream.write_batch(pa.record_batch([column.chunk(0) for column in table.columns], schema=table.schema))
+        stream.write_batch(
+            pa.record_batch([column.chunk(0) for column in table.columns], schema=table.schema)
+        )
     return sink.getvalue()
 
 
 def _from_stream(data: memoryview, metadata: Mapping[str, Any]) -> Trace:
     table = pa.ipc.open_stream(bytes(data)).read_all()
     nothing = np.empty(0, np.int64)
-    like = Trace(process=nothing.astype(np.int32), seq=nothing, kind=nothing.astype(np.int8), **metadata)
+    like = Trace(
+        process=nothing.astype(np.int32), seq=nothing, kind=nothing.astype(np.int8), **metadata
+    )
     rows = from_tables([table.drop_columns("tracekit.kept")], like)
     return replace(rows, kept=np.array(table["tracekit.kept"], np.int64))

@@ -1,6 +1,9 @@
-"""The names by which a saved state refers to classes and cuts. They never change, wherever the code moves.
+"""The names by which a saved state refers to classes and cuts.
 
-tests/released/test_state_format.py fails if a class that can be stored is missing here, or if its fields change.
+They never change, wherever the code moves.
+
+tests/released/test_state_format.py fails if a class that can be stored is missing here, or if its
+fields change.
 """
 
 from __future__ import annotations
@@ -60,7 +63,8 @@ CLASSES: Mapping[str, type[Any]] = {
     "witness-event": WitnessEvent,
 }
 UNLISTED = "unlisted"
-"""The name of any other class, such as a plugin's. Following goes on, but the state cannot be loaded."""
+"""The name of any other class, such as a plugin's. Following goes on, but the state cannot be
+loaded."""
 
 _NAMES = {kind: name for name, kind in CLASSES.items()}
 
@@ -76,7 +80,10 @@ def class_named(name: str) -> type[Any]:
 
 
 def name_of_cut(cut: Cut) -> str:
-    """Returns the name under which a cut is stored. It has the words that JSON results use for the cut."""
+    """Returns the name under which a cut is stored.
+
+    It has the words that JSON results use for the cut.
+    """
     return f"{cut.name}: {', '.join(cut.checks)}"
 
 

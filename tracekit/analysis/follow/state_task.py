@@ -1,4 +1,6 @@
-"""Identifies what is being followed, so that a state is resumed only with the same logs and settings."""
+"""Identifies what is being followed, so that a state is resumed only with the same logs and
+settings.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,8 @@ from tracekit.inputs.settings import Settings
 SCHEMA = "tracekit.state/2"
 
 Task = Mapping[str, Mapping[str, Any]]
-"""For each format that can be read, what the first line of a state must say about the logs and the settings."""
+"""For each format that can be read, what the first line of a state must say about the logs and the
+settings."""
 
 
 def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:
@@ -48,7 +51,10 @@ def _read_files(settings: Sequence[Settings]) -> dict[str, bytes]:
 
 
 def _without_defaults(settings: Settings) -> dict[str, Any]:
-    """Returns the settings that the user has changed. A new option therefore does not change the digest."""
+    """Returns the settings that the user has changed.
+
+    A new option therefore does not change the digest.
+    """
     defaults = Settings()
     values = {field.name: getattr(settings, field.name) for field in fields(settings)}
     return {name: value for name, value in values.items() if value != getattr(defaults, name)}

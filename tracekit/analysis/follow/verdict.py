@@ -7,7 +7,14 @@ from dataclasses import replace
 
 from tracekit.analysis.analyst import check_whole
 from tracekit.analysis.follow.backlog import Backlog
-from tracekit.analysis.follow.checker import LISTED, MAX_CULPRITS, Checker, Progress, feed, with_open_ends
+from tracekit.analysis.follow.checker import (
+    LISTED,
+    MAX_CULPRITS,
+    Checker,
+    Progress,
+    feed,
+    with_open_ends,
+)
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
 from tracekit.analysis.follow.logs import Log, require_templates, whole_run
 from tracekit.analysis.follow.shelf import WindowsByKey
@@ -41,20 +48,33 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     require_templates(logs, checker.config)
     if not any(log.events for log in logs):
         return _without_events(logs)
-    is_whole = not is_cut_short and all(log.summary and log.sample.complete and not log.lost for log in logs)
+    is_whole = not is_cut_short and all(
+        log.summary and log.sample.complete and not log.lost for log in logs
+    )
     result = _analyze_whole(checker, is_cut_short) if progress.past.sample is None else None
-    if result is not None and is_whole and all(violation.check != LINEARIZABLE for violation in result.violations):
+    if (
+        result is not None
+        and is_whole
+        and all(violation.check != LINEARIZABLE for violation in result.violations)
+    ):
         return result
     backlog = checker.backlog()
     job = checker.plan(backlog)
-    # An end marker that is missing excuses more than it can explain, so what is certain without one is noted first.
+    # An end marker that is missing excuses more than it can explain, so what is certain without one
+    # is noted first.
     groups = [group for group in progress.groups if not is_whole or isinstance(group, WindowsByKey)]
     ahead = checker.judge_ahead(groups, backlog, job)
     running = {name for group in progress.groups if not group.stopped for name in group.names}
-    certain = {name: found for name, found in progress.certain.items() if not is_whole or name not in running}
+    certain = {
+        name: found
+        for name, found in progress.certain.items()
+        if not is_whole or name not in running
+    }
     result = _finish_windows(checker, backlog, job, is_cut_short) if result is None else result
     checks = (_doubt_pass(_with_certain(check, certain), logs) for check in result.checks)
-    return replace(result, checks=tuple(_with_all_culprits(check, ahead, progress) for check in checks))
+    return replace(
+        result, checks=tuple(_with_all_culprits(check, ahead, progress) for check in checks)
+    )
 
 
 def _without_events(logs: Sequence[Log]) -> RunResult:
@@ -63,13 +83,24 @@ def _without_events(logs: Sequence[Log]) -> RunResult:
 
 
 def _as_it_stands(run: Trace, logs: Sequence[Log], is_cut_short: bool) -> Trace:
-    """The run with what it lacks: the rest of logs that go on, and those that have never had a line."""
-    absent = {log.name: {"start": False, "end": False} for log in logs if not log.summary and not log.has_ended}
+    """The run with what it lacks: the rest of logs that go on, and those that have never had a
+    line.
+    """
+    absent = {
+        log.name: {"start": False, "end": False}
+        for log in logs
+        if not log.summary and not log.has_ended
+    }
     run = replace(run, run=replace(run.run, coverage={**run.run.coverage, **absent}))
     if not is_cut_short:
         return run
     bounds = {name: bound for name, bound in run.run.bounds.items() if name != "settle_ns"}
-    return replace(run, run=replace(run.run, quiescent=False, bounds=bounds), complete=False, closed=frozenset())
+    return replace(
+        run,
+        run=replace(run.run, quiescent=False, bounds=bounds),
+        complete=False,
+        closed=frozenset(),
+    )
 
 
 def _analyze_whole(checker: Checker, is_cut_short: bool) -> RunResult:
@@ -83,7 +114,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     settings = checker.settings
     groups = checker.progress.groups
     logs = checker.progress.logs
-    outline = replace(backlog.outline, sample=_as_it_stands(backlog.outline.sample, logs, is_cut_short))
+    outline = replace(
+        backlog.outline, sample=_as_it_stands(backlog.outline.sample, logs, is_cut_short)
+    )
     job = with_open_ends(replace(job, outline=outline), [log for log in logs if log.has_more])
     for group in groups:
         feed(group, backlog.rows, job, True)
@@ -92,7 +125,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     applicable = request.applicable(sample)
     required = request.choose(applicable, sample)[1]
     results = _weigh_again(_results_of(groups), sample)
-    decided = {name: result for name, result in results.items() if result.verdict is not Verdict.UNKNOWN}
+    decided = {
+        name: result for name, result in results.items() if result.verdict is not Verdict.UNKNOWN
+    }
     models = comparable_models(outline, backlog.numbering.in_order, sample)
     for name in (applicable.keys() & models) - decided.keys():
         answer = ladder.follows(name, decided, models)
@@ -101,27 +136,48 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     left_out = sorted(applicable.keys() - results.keys() - (required - checker.measuring))
     results |= dict.fromkeys(checker.measuring & required, CheckResult(applicable=False))
     why = Statement(
-        Why.OTHER_PART, "when following a long run, this check can only be derived from consistency.linearizable"
+        Why.OTHER_PART,
+        "when following a long run, this check can only be derived from consistency.linearizable",
     )
-    results |= {name: CheckResult(reasons=(why,), tried=(AFTERWARDS,)) for name in required - results.keys()}
+    results |= {
+        name: CheckResult(reasons=(why,), tried=(AFTERWARDS,)) for name in required - results.keys()
+    }
     phrases = [f"{', '.join(left_out)} (optional, so not followed without --all)"]
     not_checked = (*(phrases if left_out else ()), *describe_unchecked(applicable, sample, [], 0))
     result = conclude(request, sample, request.label(results, required, sample), not_checked, "")
     events = sum(log.events for log in logs)
-    return replace(result, trace=replace(result.trace, events=events), cuts=tuple(map(_cutting, groups)))
+    return replace(
+        result, trace=replace(result.trace, events=events), cuts=tuple(map(_cutting, groups))
+    )
 
 
 def _results_of(groups: Sequence[Group]) -> dict[str, CheckResult]:
     merged = {name: group.findings.get(name, Merged()) for group in groups for name in group.names}
-    return {name: one.result() for name, one in merged.items() if not one.skipped or one.sums.violations}
+    return {
+        name: one.result() for name, one in merged.items() if not one.skipped or one.sums.violations
+    }
 
 
 def _weigh_again(results: Mapping[str, CheckResult], sample: Execution) -> dict[str, CheckResult]:
-    """What the readers have guessed by now also concerns earlier windows. The checks' own guesses have been weighed."""
-    decided = [replace(result, check=name, rests_on=()) for name, result in results.items() if not result.reasons]
-    decided += [replace(r, check=name, rests_on=()) for name, r in results.items() if r.reasons and r.violations]
+    """What the readers have guessed by now also concerns earlier windows.
+
+    The checks' own guesses have been weighed.
+    """
+    decided = [
+        replace(result, check=name, rests_on=())
+        for name, result in results.items()
+        if not result.reasons
+    ]
+    decided += [
+        replace(r, check=name, rests_on=())
+        for name, r in results.items()
+        if r.reasons and r.violations
+    ]
     weighed = weigh(decided, sample, lambda other, only: [])
-    return {**results, **{one.check: replace(one, rests_on=results[one.check].rests_on) for one in weighed}}
+    return {
+        **results,
+        **{one.check: replace(one, rests_on=results[one.check].rests_on) for one in weighed},
+    }
 
 
 def _cutting(group: Group) -> Cutting:
@@ -131,32 +187,53 @@ def _cutting(group: Group) -> Cutting:
 
 
 def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> CheckResult:
-    """A violation that was certain stands where the end leaves the check undecided, unless a guess is in doubt."""
+    """A violation that was certain stands where the end leaves the check undecided, unless a guess
+    is in doubt.
+    """
     earlier = certain.get(check.check)
-    if earlier is None or check.verdict is not Verdict.UNKNOWN or has_code(check.reasons, Why.AMBIGUOUS):
+    if (
+        earlier is None
+        or check.verdict is not Verdict.UNKNOWN
+        or has_code(check.reasons, Why.AMBIGUOUS)
+    ):
         return check
-    return replace(earlier, check=check.check, required=True, examined=check.examined or earlier.examined)
+    return replace(
+        earlier, check=check.check, required=True, examined=check.examined or earlier.examined
+    )
 
 
-def _with_all_culprits(check: CheckResult, ahead: Sequence[Violation], progress: Progress) -> CheckResult:
+def _with_all_culprits(
+    check: CheckResult, ahead: Sequence[Violation], progress: Progress
+) -> CheckResult:
     """Lists the further violations of a key, and counts each response once."""
     if check.check != LINEARIZABLE or not check.violations or not progress.culprits:
         return check
-    own = (*check.violations, *(violation for violation in ahead if violation.check == LINEARIZABLE))
+    own = (
+        *check.violations,
+        *(violation for violation in ahead if violation.check == LINEARIZABLE),
+    )
     first: dict[str, Violation] = {}
     for violation in own:
         first.setdefault(identity(violation)[1], violation)
     total = len({*first, *progress.culprits})
-    is_exact = progress.past.sample is not None and not progress.has_more_culprits and total < MAX_CULPRITS
+    is_exact = (
+        progress.past.sample is not None and not progress.has_more_culprits and total < MAX_CULPRITS
+    )
     total = total if is_exact else max(total, check.violations_total)
     return replace(check, violations=tuple(first.values()), violations_total=total)
 
 
 def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
     """No check holds for a run of which some lines have not been read."""
-    reasons = [Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.lost}") for log in logs if log.lost]
+    reasons = [
+        Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.lost}")
+        for log in logs
+        if log.lost
+    ]
     if unread := [log.name for log in logs if log.has_more]:
-        reasons.append(Statement(Why.INTERRUPTED, f"interrupted before the end of {listed(unread)} was read"))
+        reasons.append(
+            Statement(Why.INTERRUPTED, f"interrupted before the end of {listed(unread)} was read")
+        )
     if absent := [log.name for log in logs if not log.summary and not log.has_ended]:
         reasons.append(Statement(Why.EVENTS_MISSING, f"no event was read from {listed(absent)}"))
     if check.verdict is not Verdict.HOLDS or not reasons:
@@ -166,5 +243,7 @@ def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
 
 def with_fewer_listed(result: RunResult) -> RunResult:
     """Returns the result with as many violations of each check as other results list."""
-    checks = (replace(check, violations=check.violations[: Options.listed]) for check in result.checks)
+    checks = (
+        replace(check, violations=check.violations[: Options.listed]) for check in result.checks
+    )
     return replace(result, checks=tuple(checks))

@@ -1,8 +1,8 @@
 """Analyzes a run that does not fit in memory, part by part.
 
-A part is a small whole run that is made of the large run's own rows. A family's *cut* says which rows belong together,
-and never how to judge them: the checks are the usual ones. Merged, a check is violated if it is in one part, else
-unknown if it is in one, and else it holds.
+A part is a small whole run that is made of the large run's own rows. A family's *cut* says which
+rows belong together, and never how to judge them: the checks are the usual ones. Merged, a check is
+violated if it is in one part, else unknown if it is in one, and else it holds.
 
     splits.py, survey.py    read the input piece by piece, and find out what is true of the whole run
     cut.py, cuts/           what a cut is; the cuts of each family

@@ -24,10 +24,15 @@ from tracekit.inputs.settings import Settings
 from tracekit.trace.trace import Outline
 
 
-def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes: Sizes, place: Workplace) -> RunResult:
-    """Checks a large run. With `Workplace.for_report`, the result's execution is the part with the first violation.
+def analyze_in_parts(
+    run: LargeRun, settings: Settings, options: Options, sizes: Sizes, place: Workplace
+) -> RunResult:
+    """Checks a large run.
 
-    Raises like `tracekit.analysis.whole.analyze`, and TracekitError TK109 if scratch files cannot be written.
+    With `Workplace.for_report`, the result's execution is the part with the first violation.
+
+    Raises like `tracekit.analysis.whole.analyze`, and TracekitError TK109 if scratch files cannot
+    be written.
     """
     started = time.perf_counter()
     digest = Task(lambda: run.outline.sample.digest)
@@ -47,12 +52,15 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
         place.for_report,
         run.events,
     )
-    schedule = Schedule(run, job, place, sizes, comparable_models(run.outline, run.in_program_order, sample))
+    schedule = Schedule(
+        run, job, place, sizes, comparable_models(run.outline, run.in_program_order, sample)
+    )
     if clocks_may_differ(schedule, sample):
         schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))
     if LINEARIZABLE in applicable and schedule.needs_help(sample):
         chosen[LINEARIZABLE] = applicable[LINEARIZABLE]
-        schedule.job = replace(schedule.job, required=job.required | {LINEARIZABLE})  # It must not be skipped.
+        # It must not be skipped.
+        schedule.job = replace(schedule.job, required=job.required | {LINEARIZABLE})
     schedule.work(list(chosen), sample)
     results = request.label(schedule.results, required, sample)
     not_checked = _describe_skipped(schedule.skipped) + describe_unchecked(
@@ -62,13 +70,19 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
         len(applicable) - len(chosen),
     )
     result = conclude(request, sample, results, not_checked, digest.result())
-    result = replace(result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.cuts))
+    result = replace(
+        result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.cuts)
+    )
     result = _with_part_to_draw(result, schedule) if place.for_report else result
     return replace(result, seconds=time.perf_counter() - started)
 
 
-def comparable_models(outline: Outline, in_program_order: bool, sample: Execution) -> frozenset[str]:
-    """As `ladder.comparable`: linearizability implies the others only if each client's calls follow each other."""
+def comparable_models(
+    outline: Outline, in_program_order: bool, sample: Execution
+) -> frozenset[str]:
+    """As `ladder.comparable`: linearizability implies the others only if each client's calls follow
+    each other.
+    """
     overlap = outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
     in_turn = in_program_order and overlap < 0 and sample.options.causality == "sessions"
     return ladder.RELATED if in_turn else ladder.RELATED - {LINEARIZABLE}
@@ -76,14 +90,18 @@ def comparable_models(outline: Outline, in_program_order: bool, sample: Executio
 
 def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:
     names = [name for name, why in skipped.items() if why is Why.MEMORY]
-    return (f"{', '.join(sorted(names))} (optional, and too large to fit in memory)",) if names else ()
+    return (
+        (f"{', '.join(sorted(names))} (optional, and too large to fit in memory)",) if names else ()
+    )
 
 
 def _with_part_to_draw(result: RunResult, schedule: Schedule) -> RunResult:
     """Gives the result the part with the first violation, or else the first piece of the run."""
     outline = schedule.job.outline
     blocks = [
-        schedule.shown[check.check] for check in result.required if check.violations and check.check in schedule.shown
+        schedule.shown[check.check]
+        for check in result.required
+        if check.violations and check.check in schedule.shown
     ]
     if blocks:
         part = schedule.place.scratch.read(blocks[:1], outline.sample)
@@ -92,4 +110,6 @@ def _with_part_to_draw(result: RunResult, schedule: Schedule) -> RunResult:
         part = next(schedule.run.sources[0].pieces(outline, outline.sample.columns))
         which = "the start of the run"
     note = f"the report shows only {which} ({len(part):,} of {result.trace.events:,} events)"
-    return replace(result, execution=Execution(part, schedule.job.options), notes=(*result.notes, note))
+    return replace(
+        result, execution=Execution(part, schedule.job.options), notes=(*result.notes, note)
+    )

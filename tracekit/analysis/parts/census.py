@@ -77,15 +77,23 @@ class Census:
         )
 
     def later_by(self, offsets: Int64) -> Census:
-        """The census of the same piece if each process's `seq` is higher by an offset. It must have no gaps."""
+        """The census of the same piece if each process's `seq` is higher by an offset.
+
+        It must have no gaps.
+        """
         checksum = self.checksum + offsets * self.events * (self.first + self.last + offsets)
-        return replace(self, first=self.first + offsets, last=self.last + offsets, checksum=checksum)
+        return replace(
+            self, first=self.first + offsets, last=self.last + offsets, checksum=checksum
+        )
 
 
 def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]:
-    """By clock, how far a call began before its client's previous one ended, at most. It is negative if none did.
+    """By clock, how far a call began before its client's previous one ended, at most.
 
-    earlier, later: pairs of rows that follow each other among the clients' rows, if they have the same process.
+    It is negative if none did.
+
+    earlier, later: pairs of rows that follow each other among the clients' rows, if they have the
+        same process.
     """
     begins = (trace.kind[later] == Kind.INVOKE) & (trace.process[earlier] == trace.process[later])
     pairs = np.flatnonzero(begins & (trace.kind[earlier] != Kind.INFO))
@@ -96,7 +104,9 @@ def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]
     for name in CLOCKS[:-1]:
         clock = trace.get(name)
         if clock is not None and clock.texts is None:
-            ahead = (clock.values[earlier] - clock.values[later])[clock.has(earlier) & clock.has(later)]
+            ahead = (clock.values[earlier] - clock.values[later])[
+                clock.has(earlier) & clock.has(later)
+            ]
             overlap[name] = int(ahead.max(initial=still_open))
     return overlap | {"": still_open}
 
@@ -122,12 +132,18 @@ class Piece:
 
 
 def untriable(inferred: Iterable[str]) -> tuple[str, ...]:
-    """The statements, with guesses whose other readings cannot be tried. A verdict that one may change is unknown."""
+    """The statements, with guesses whose other readings cannot be tried.
+
+    A verdict that one may change is unknown.
+    """
     return tuple(phrase.frozen() if isinstance(phrase, Guess) else phrase for phrase in inferred)
 
 
 def count_on(pieces: Sequence[Piece]) -> tuple[list[Piece], list[Int64]]:
-    """Continues a `seq` that was counted from 0 in each piece. Also returns the offsets, like `Census.events`."""
+    """Continues a `seq` that was counted from 0 in each piece.
+
+    Also returns the offsets, like `Census.events`.
+    """
     seen = Counter[str]()
     counted = []
     all_offsets = []
@@ -150,9 +166,11 @@ def by_row(trace: Trace, processes: Sequence[str], numbers: Int64) -> Int64:
 
 
 def sample_of_log(pieces: Sequence[Piece]) -> tuple[Trace, dict[str, int]]:
-    """Returns the sample of a log, with the last piece's metadata, and the `client_overlap` of the log.
+    """Returns the sample of a log, with the last piece's metadata, and the `client_overlap` of the
+    log.
 
-    Each piece's sample has the first and last row of every process, so it shows what happens between the pieces.
+    Each piece's sample has the first and last row of every process, so it shows what happens
+    between the pieces.
     """
     sample = stack(
         [
@@ -168,18 +186,26 @@ def sample_of_log(pieces: Sequence[Piece]) -> tuple[Trace, dict[str, int]]:
         rows = rows[order_by(sample.process[rows])]
         earlier = rows[:-1]
         later = rows[1:]
-        crosses = (sample.process[earlier] == sample.process[later]) & number.differs(earlier, later)
+        crosses = (sample.process[earlier] == sample.process[later]) & number.differs(
+            earlier, later
+        )
         return earlier[crosses], later[crosses]
 
     overlaps = [piece.census.overlap for piece in pieces]
     overlaps.append(client_overlap(sample, *across_pieces(np.flatnonzero(client_rows(sample)))))
     guesses = _guess_repeats(sample, *across_pieces(np.arange(len(sample))))
-    return replace(sample_of(sample, RUN_SAMPLE), inferred=(*sample.inferred, *guesses)), largest(overlaps)
+    return replace(sample_of(sample, RUN_SAMPLE), inferred=(*sample.inferred, *guesses)), largest(
+        overlaps
+    )
 
 
 def largest(overlaps: Sequence[Mapping[str, int]]) -> dict[str, int]:
     """The largest overlap by each clock."""
-    return {name: max(one.get(name, NO_OVERLAP) for one in overlaps) for some in overlaps for name in some}
+    return {
+        name: max(one.get(name, NO_OVERLAP) for one in overlaps)
+        for some in overlaps
+        for name in some
+    }
 
 
 def _guess_repeats(sample: Trace, earlier: Int64, later: Int64) -> list[Guess]:
@@ -189,12 +215,19 @@ def _guess_repeats(sample: Trace, earlier: Int64, later: Int64) -> list[Guess]:
     suspects = equal_rows(without_columns(sample, [WEIGHT]), (earlier, later))[1]
     time = sample.get("time_ns")
     if time is not None:
-        goes_back = time.has(earlier) & time.has(later) & (time.values[later] < time.values[earlier])
+        goes_back = (
+            time.has(earlier) & time.has(later) & (time.values[later] < time.values[earlier])
+        )
         suspects = np.append(suspects, later[goes_back])
-    return [guess_separate_events(f"{sample.place(int(row))} may repeat an earlier line") for row in suspects[:1]]
+    return [
+        guess_separate_events(f"{sample.place(int(row))} may repeat an earlier line")
+        for row in suspects[:1]
+    ]
 
 
-def with_metadata_of_all(sample: Trace, pieces: Sequence[Trace], source: str, earlier: SetAsides) -> Trace:
+def with_metadata_of_all(
+    sample: Trace, pieces: Sequence[Trace], source: str, earlier: SetAsides
+) -> Trace:
     """Adds up the metadata of the pieces of a table.
 
     earlier: what was skipped before the table was written, which every piece repeats.
@@ -202,20 +235,34 @@ def with_metadata_of_all(sample: Trace, pieces: Sequence[Trace], source: str, ea
     first = pieces[0]
     known = len(earlier.first)
     own = (
-        SetAsides(dict(Counter(piece.set_aside.counts) - Counter(earlier.counts)), piece.set_aside.first[known:])
+        SetAsides(
+            dict(Counter(piece.set_aside.counts) - Counter(earlier.counts)),
+            piece.set_aside.first[known:],
+        )
         for piece in pieces
     )
     accounts = [piece.accounts[-1] for piece in pieces]
     shapes: dict[str, Shape] = {}
     for shape in (shape for account in accounts for shape in account.shapes):
         before = shapes.get(shape.example)
-        shapes[shape.example] = replace(before, count=before.count + shape.count) if before else shape
-    total, used = (sum(getattr(account, name) for account in accounts) for name in ("total", "used"))
+        shapes[shape.example] = (
+            replace(before, count=before.count + shape.count) if before else shape
+        )
+    total, used = (
+        sum(getattr(account, name) for account in accounts) for name in ("total", "used")
+    )
     return replace(
         sample,
         run=first.run,
         complete=all(piece.complete for piece in pieces),
         set_aside=reduce(add, own, earlier),
-        accounts=(*first.accounts[:-1], Account(source, "parquet", "row", total, used, 0, tuple(shapes.values()))),
-        inferred=tuple(dict.fromkeys([*(phrase for piece in pieces for phrase in piece.inferred), *sample.inferred])),
+        accounts=(
+            *first.accounts[:-1],
+            Account(source, "parquet", "row", total, used, 0, tuple(shapes.values())),
+        ),
+        inferred=tuple(
+            dict.fromkeys(
+                [*(phrase for piece in pieces for phrase in piece.inferred), *sample.inferred]
+            )
+        ),
     )

@@ -1,7 +1,7 @@
 """Decides once for a large run whether its messages refute that all processes share a clock.
 
-A part without the messages cannot tell (`tracekit.order.real_time`). If no message arrives before it was sent, no chain
-of messages does either, as long as each process's own clock goes forward.
+A part without the messages cannot tell (`tracekit.order.real_time`). If no message arrives before
+it was sent, no chain of messages does either, as long as each process's own clock goes forward.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ BY_MESSAGE = ByColumn(
 
 
 def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
-    """Whether checks must not assume one clock. That takes a pass over the messages, unless something is declared."""
+    """Whether checks must not assume one clock.
+
+    That takes a pass over the messages, unless something is declared.
+    """
     trace = sample.trace
     is_used = "time_ns" in trace and not {"index", "true_time_ns"} & trace.columns.keys()
     if not is_used or not ("vclock" in trace or trace.is_kind(Kind.RECEIVE).any()):
@@ -40,7 +43,8 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     clocks = compare_clocks(trace, processes, sample.options.skew_ns, lambda: sample.happens_before)
     if clocks.basis is Basis.DECLARED or sample.options.skew_ns or len(processes) < 2:
         return False
-    if "message" not in trace:  # Only all events together show which ones vector clocks or channels link.
+    # Only all events together show which ones vector clocks or channels link.
+    if "message" not in trace:
         return "vclock" in trace or bool(trace.run.channels)
     deal, parts = schedule.deal(BY_MESSAGE)
     tasks = [(blocks, schedule.job) for blocks in parts]
@@ -61,4 +65,8 @@ def arrives_early(messages: Messages, time: Column) -> bool:
     """Whether a message was received before it was sent, or lacks a time."""
     receives = np.flatnonzero(messages.send_of >= 0)
     sends = messages.send_of[receives]
-    return bool((~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])).any())
+    return bool(
+        (
+            ~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])
+        ).any()
+    )

@@ -1,4 +1,7 @@
-"""The engine for a Dask cluster. Workers exchange rows through files, so all that it needs from Dask are retries."""
+"""The engine for a Dask cluster.
+
+Workers exchange rows through files, so all that it needs from Dask are retries.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,10 @@ WORKER = 80_000_000
 
 @immutable
 class Cluster:
-    """See `Engine`. at: the option that names it."""
+    """See `Engine`.
+
+    at: the option that names it.
+    """
 
     client: Any
     at: str
@@ -50,7 +56,10 @@ class Cluster:
 
         wanted = installation.describe_installation()
         run = _runner(wanted)
-        submitted = (self.client.submit(run, cloudpickle.dumps((function, task)), pure=False) for task in tasks)
+        submitted = (
+            self.client.submit(run, cloudpickle.dumps((function, task)), pure=False)
+            for task in tasks
+        )
         with _failing_as(self.at):
             futures = deque(islice(submitted, TASKS_PER_WORKER * self.workers))
         while futures:
@@ -86,7 +95,10 @@ class Cluster:
 
 
 def _runner(wanted: str) -> Callable[[bytes], tuple[str, bool, Any]]:
-    """What a worker is sent. It is sent as code, so that it can say which tracekit the worker has, if any."""
+    """What a worker is sent.
+
+    It is sent as code, so that it can say which tracekit the worker has, if any.
+    """
     import cloudpickle
 
     cloudpickle.register_pickle_by_value(installation)
@@ -113,18 +125,23 @@ def _failing_as(at: str) -> Iterator[None]:
         yield
     except KilledWorker:
         hint = "they may have run out of memory, so give them more, or lower --max-memory"
-        raise TracekitError("TK116", "several workers died on the same task", at=at, help=hint) from None
+        raise TracekitError(
+            "TK116", "several workers died on the same task", at=at, help=hint
+        ) from None
     except (OSError, CancelledError, RuntimeError, ValueError) as error:
         hint = "check that the scheduler is running there, and that it has workers"
         found = str(error).partition("\n")[0] or "the connection to the scheduler was lost"
-        raise TracekitError("TK116", "cannot use the cluster", at=at, found=found, help=hint) from None
+        raise TracekitError(
+            "TK116", "cannot use the cluster", at=at, found=found, help=hint
+        ) from None
 
 
 @contextmanager
 def dask_engine(name: str, memory: int, is_asked: bool) -> Iterator[Cluster]:
     """Starts a local cluster (``dask``, ``dask:4``), or connects to one (``dask:tcp://HOST:PORT``).
 
-    memory: for all processes of a local cluster together. If it `is_asked` for, it also limits each remote task.
+    memory: for all processes of a local cluster together. If it `is_asked` for, it also limits each
+        remote task.
 
     Raises
     ------
@@ -135,19 +152,28 @@ def dask_engine(name: str, memory: int, is_asked: bool) -> Iterator[Cluster]:
     try:
         from distributed import Client
     except ImportError:
-        raise TracekitError("TK116", "Dask is not installed", at=at, help="pip install 'tracekit[cluster]'") from None
+        raise TracekitError(
+            "TK116", "Dask is not installed", at=at, help="pip install 'tracekit[cluster]'"
+        ) from None
     with ExitStack() as stack:
-        for logger in map(logging.getLogger, ("distributed", "distributed.client")):  # Failures become errors.
+        # Failures become errors.
+        for logger in map(logging.getLogger, ("distributed", "distributed.client")):
             stack.callback(logger.setLevel, logger.level)
             logger.setLevel(logging.CRITICAL)
         with _failing_as(at):
             if not address or address.isdecimal():
-                workers = int(address or max(1, min(os.cpu_count() or 1, (memory - CLIENT) // (4 * MINIMUM))))
+                workers = int(
+                    address or max(1, min(os.cpu_count() or 1, (memory - CLIENT) // (4 * MINIMUM)))
+                )
                 each = _share(memory, workers, at)
-                client = stack.enter_context(Client(stack.enter_context(_local(workers)), set_as_default=False))
+                client = stack.enter_context(
+                    Client(stack.enter_context(_local(workers)), set_as_default=False)
+                )
                 client.register_plugin(_local_worker(each + WORKER))
             else:
-                client = stack.enter_context(Client(address, timeout=CONNECT_S, set_as_default=False))
+                client = stack.enter_context(
+                    Client(address, timeout=CONNECT_S, set_as_default=False)
+                )
                 client.wait_for_workers(1, timeout=WORKERS_S)
                 workers, each = _capacity(client, memory if is_asked else None)
         yield Cluster(client, at, workers, max(each, MINIMUM) - BASE)
@@ -181,22 +207,33 @@ def _local(workers: int) -> Any:
 
 
 def _local_worker(memory: int) -> Any:
-    """Sets up each local worker, also one that replaces another. Ctrl-C reaches them all, but the client stops them."""
+    """Sets up each local worker, also one that replaces another.
+
+    Ctrl-C reaches them all, but the client stops them.
+    """
     from distributed import WorkerPlugin
 
     class LocalWorker(WorkerPlugin):  # type: ignore[misc]  # Dask's types are not followed
         def setup(self, worker: Any) -> None:
             set_limit(memory)
-            keep_freed()  # Dask makes the allocator give back every freed array, and fresh pages are slow.
+            # Dask makes the allocator give back every freed array, and fresh pages are slow.
+            keep_freed()
             signal.signal(signal.SIGINT, signal.SIG_IGN)
 
     return LocalWorker()
 
 
 def _capacity(client: Any, asked: int | None) -> tuple[int, int]:
-    """How many tasks an existing cluster does at once, and the memory of each. A worker's threads share its memory."""
+    """How many tasks an existing cluster does at once, and the memory of each.
+
+    A worker's threads share its memory.
+    """
     workers = client.scheduler_info(n_workers=-1)["workers"].values()
     limits = [
-        round(USABLE * worker["memory_limit"] / worker["nthreads"]) for worker in workers if worker["memory_limit"]
+        round(USABLE * worker["memory_limit"] / worker["nthreads"])
+        for worker in workers
+        if worker["memory_limit"]
     ]
-    return sum(worker["nthreads"] for worker in workers), min([*limits, *filter(None, [asked])], default=4 * MINIMUM)
+    return sum(worker["nthreads"] for worker in workers), min(
+        [*limits, *filter(None, [asked])], default=4 * MINIMUM
+    )

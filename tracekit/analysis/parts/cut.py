@@ -1,7 +1,7 @@
 """What a cut is. It chooses rows and never judges them.
 
-A part is judged as a whole run, so its cut *vouches* that the rows which it leaves out hide nothing from its checks.
-Every cut is compared with the whole analysis in ``tests/analysis/parts``.
+A part is judged as a whole run, so its cut *vouches* that the rows which it leaves out hide nothing
+from its checks. Every cut is compared with the whole analysis in ``tests/analysis/parts``.
 """
 
 from __future__ import annotations
@@ -23,7 +23,8 @@ from tracekit.execution import Execution
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
 
-# In place of a label: the row goes into every part; into none; or its label depends on rows of other pieces.
+# In place of a label: the row goes into every part; into none; or its label depends on rows of
+# other pieces.
 SHARED = -1
 UNREAD = -2
 LATER = -3
@@ -40,7 +41,10 @@ def all_columns(sample: Trace) -> Collection[str]:
 
 
 def without_clocks(sample: Trace) -> Collection[str]:
-    """Chooses all columns but logical clocks. Vector clocks stay if no message ids can take their place."""
+    """Chooses all columns but logical clocks.
+
+    Vector clocks stay if no message ids can take their place.
+    """
     return sample.columns.keys() - {"lamport", *(["vclock"] if "message" in sample else [])}
 
 
@@ -61,7 +65,8 @@ class Cut:
     proves: if not, the cut can find violations, but cannot show that a check holds.
     agree: the assumptions that all parts must share, or else their results cannot be added up.
     contingent: the anomalies that are violations only if the parts agree.
-    needs_all_sends: whether a send that is missing in any part casts doubt on a violation (`Outline.lost_send`).
+    needs_all_sends: whether a send that is missing in any part casts doubt on a violation
+        (`Outline.lost_send`).
     """
 
     name: str
@@ -82,9 +87,11 @@ class Labels:
 
     Attributes
     ----------
-    values: for each row a number from 0, or `SHARED`, `UNREAD` or `LATER`. Rows with equal numbers go into one part.
+    values: for each row a number from 0, or `SHARED`, `UNREAD` or `LATER`. Rows with equal numbers
+        go into one part.
     doubts: why the rows cannot be cut reliably. The checks are then unknown.
-    excuses: what may explain a violation, although a part may not see it. They do not affect a pass.
+    excuses: what may explain a violation, although a part may not see it. They do not affect a
+        pass.
     """
 
     values: Int64
@@ -98,9 +105,9 @@ class ByColumn(Cut):
 
     Attributes
     ----------
-    label: labels all rows of a piece, whose `outline` describes the run. Labels of rows that `rows` does not choose are
-        ignored. The rows of all pieces that are `LATER` are then put together and labeled again, with True as the
-        second argument.
+    label: labels all rows of a piece, whose `outline` describes the run. Labels of rows that `rows`
+        does not choose are ignored. The rows of all pieces that are `LATER` are then put together
+        and labeled again, with True as the second argument.
     """
 
     label: Callable[[Trace, bool], Labels] = field(kw_only=True)
@@ -134,13 +141,17 @@ class Window:
 
 @immutable_value
 class Forgotten:
-    """Something that a window may lack. A new event that touches it prevents a pass of all checks of the cut.
+    """Something that a window may lack.
+
+    A new event that touches it prevents a pass of all checks of the cut.
 
     Attributes
     ----------
     what: how a reason calls it, such as ``an old entry``.
-    exempt: the checks that can do without it, by their full names. Each needs an argument and a test.
-    may_explain: globs of the checks whose violation at such an event does not count. Other violations stand.
+    exempt: the checks that can do without it, by their full names. Each needs an argument and a
+        test.
+    may_explain: globs of the checks whose violation at such an event does not count. Other
+        violations stand.
     """
 
     what: str
@@ -154,17 +165,23 @@ class Forgotten:
 
 @immutable
 class Carry:
-    """What a window hands on. The kept rows are all the state that there is. Each array is a mask of rows.
+    """What a window hands on.
+
+    The kept rows are all the state that there is. Each array is a mask of rows.
 
     Attributes
     ----------
     keep: the rows that later events may depend on.
-    open: the rows that a later event has yet to settle, such as a send in flight. They are kept, and judged again.
+    open: the rows that a later event has yet to settle, such as a send in flight. They are kept,
+        and judged again.
     touches: the rows that refer to each thing that is not in the window.
-    spare: kept rows that may explain a later event, but may also have had their effect already. They are consulted
-        only if there is a violation without them. If they explain it, the result is unknown.
-    blank: by column of single values, the kept rows that lose their value, because it would mislead out of context.
-    retract: by a glob of checks, the old rows whose violations the new rows may explain; None for all earlier ones.
+    spare: kept rows that may explain a later event, but may also have had their effect already.
+        They are consulted only if there is a violation without them. If they explain it, the result
+        is unknown.
+    blank: by column of single values, the kept rows that lose their value, because it would mislead
+        out of context.
+    retract: by a glob of checks, the old rows whose violations the new rows may explain; None for
+        all earlier ones.
     doubts: by a glob of checks, why windows cannot show that they hold. Their violations stand.
     """
 
@@ -184,10 +201,13 @@ class InTime(Cut):
     Attributes
     ----------
     carry: says what each one hands on to the next.
-    keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among them counts.
+    keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among
+        them counts.
         One at an open row then waits for the next window.
-    count: gives what the checks would examine in such rows, so that these need not be judged on their own.
-    forgets_messages: whether the results are right only if no id of a forgotten message is used again.
+    count: gives what the checks would examine in such rows, so that these need not be judged on
+        their own.
+    forgets_messages: whether the results are right only if no id of a forgotten message is used
+        again.
     """
 
     carry: Callable[[Window], Carry] = field(kw_only=True)
@@ -197,7 +217,9 @@ class InTime(Cut):
 
 
 def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
-    """Labels rows by the value of a column. Equal values have equal labels in all pieces. O(n + characters).
+    """Labels rows by the value of a column.
+
+    Equal values have equal labels in all pieces. O(n + characters).
 
     absent: the label of the rows without a value.
     """
@@ -208,7 +230,11 @@ def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
 
 
 def _hashes(column: Column) -> Int64:
-    numbers = column.values if column.texts is None else np.append(hash_strings(column.texts), 0)[column.values]
+    numbers = (
+        column.values
+        if column.texts is None
+        else np.append(hash_strings(column.texts), 0)[column.values]
+    )
     mixed = numbers.astype(np.int64).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     hashes: Int64 = (mixed >> np.uint64(33)).view(np.int64)
     return hashes
@@ -222,14 +248,19 @@ def hash_strings(texts: pa.StringArray) -> Int64:
     offsets = np.frombuffer(offset_bytes, np.int32)[texts.offset : texts.offset + len(texts) + 1]
     characters = np.frombuffer(data, np.uint8)[offsets[0] : offsets[-1]]
     offsets = offsets - offsets[0]
-    position = np.arange(len(characters), dtype=np.int32) - np.repeat(offsets[:-1], np.diff(offsets))
+    position = np.arange(len(characters), dtype=np.int32) - np.repeat(
+        offsets[:-1], np.diff(offsets)
+    )
     sums = np.append(0, np.cumsum(splitmix64(64)[position & 63] * characters))
     hashes: Int64 = np.diff(sums[offsets])
     return hashes
 
 
 def last_of_each(chosen: Bool, *groups: NDArray[Any]) -> Bool:
-    """The last chosen row of each group, such as the last send of each process. O(n) for small codes."""
+    """The last chosen row of each group, such as the last send of each process.
+
+    O(n) for small codes.
+    """
     return _one_of_each(chosen, groups, slice(None))
 
 
@@ -241,10 +272,15 @@ def first_of_each(chosen: Bool, *groups: NDArray[Any]) -> Bool:
 def _one_of_each(chosen: Bool, groups: tuple[NDArray[Any], ...], direction: slice) -> Bool:
     rows = np.flatnonzero(chosen)
     columns = [codes if len(rows) == len(chosen) else codes[rows] for codes in groups]
-    group = columns[0] if len(columns) == 1 and columns[0].min(initial=0) >= 0 else combine_codes(*columns)
+    group = (
+        columns[0]
+        if len(columns) == 1 and columns[0].min(initial=0) >= 0
+        else combine_codes(*columns)
+    )
     group = group if group.max(initial=0) <= 4 * len(rows) else factorize(group)[1]
     row_of = np.full(int(group.max(initial=-1)) + 1, -1)
     found = np.zeros(len(chosen), np.bool_)
-    row_of[group[direction]] = rows[direction]  # Of several assignments to a cell, the last one stays.
+    # Of several assignments to a cell, the last one stays.
+    row_of[group[direction]] = rows[direction]
     found[row_of[row_of >= 0]] = True
     return found

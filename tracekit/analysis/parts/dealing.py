@@ -1,4 +1,6 @@
-"""Cuts by a column. One round of tasks deals the rows out to buckets, and another judges a few buckets at a time.
+"""Cuts by a column.
+
+One round of tasks deals the rows out to buckets, and another judges a few buckets at a time.
 
 Every task may be repeated, and only the places of rows go back to the client.
 """
@@ -10,7 +12,16 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import LATER, SHARED, UNREAD, ByColumn, Cut, Labels, all_columns, all_rows
+from tracekit.analysis.parts.cut import (
+    LATER,
+    SHARED,
+    UNREAD,
+    ByColumn,
+    Cut,
+    Labels,
+    all_columns,
+    all_rows,
+)
 from tracekit.analysis.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.large_run import Source
 from tracekit.analysis.parts.rows import LOST, as_part, without_columns
@@ -57,14 +68,25 @@ def deal_source(source: Source, outline: Outline, cut: Cut, buckets: int, scratc
     """A task: deals out the pieces of a source."""
     deal = Deal()
     for piece in source.pieces(outline, cut.columns(outline.sample)):
-        labels = cut.label(piece, False) if isinstance(cut, ByColumn) else Labels(np.zeros(len(piece), np.int64))
+        labels = (
+            cut.label(piece, False)
+            if isinstance(cut, ByColumn)
+            else Labels(np.zeros(len(piece), np.int64))
+        )
         deal.add(
-            deal_out(piece, replace(labels, values=np.where(cut.rows(piece), labels.values, UNREAD)), buckets, scratch)
+            deal_out(
+                piece,
+                replace(labels, values=np.where(cut.rows(piece), labels.values, UNREAD)),
+                buckets,
+                scratch,
+            )
         )
     return deal
 
 
-def deal_later(blocks: Sequence[Block], outline: Outline, cut: ByColumn, buckets: int, scratch: Scratch) -> Deal:
+def deal_later(
+    blocks: Sequence[Block], outline: Outline, cut: ByColumn, buckets: int, scratch: Scratch
+) -> Deal:
     """A task: deals out the rows whose labels depend on other pieces."""
     rows = scratch.read(blocks, outline.sample)
     labels = cut.label(as_part(rows, outline), True)
@@ -76,9 +98,13 @@ def deal_out(rows: Trace, labels: Labels, buckets: int, scratch: Scratch) -> Dea
     """Writes rows to one file, with a block for each bucket."""
     read = np.flatnonzero(labels.values != UNREAD)
     label: Int64 = labels.values if len(read) == len(rows) else labels.values[read]
-    slot = (np.where(label < 0, label, label % buckets) - LATER).astype(np.uint16 if buckets < 65_000 else np.int64)
+    slot = (np.where(label < 0, label, label % buckets) - LATER).astype(
+        np.uint16 if buckets < 65_000 else np.int64
+    )
     blocks = (
-        scratch.write(rows.select(read[np.argsort(slot, kind="stable")]), np.cumsum([0, *np.bincount(slot)]))
+        scratch.write(
+            rows.select(read[np.argsort(slot, kind="stable")]), np.cumsum([0, *np.bincount(slot)])
+        )
         if len(read)
         else []
     )
@@ -87,8 +113,13 @@ def deal_out(rows: Trace, labels: Labels, buckets: int, scratch: Scratch) -> Dea
 
 
 def pack_buckets(deal: Deal, rows: int) -> list[list[Block]]:
-    """Returns the blocks of each part. Buckets are put together until they have about this many rows of their own."""
-    buckets = sorted((blocks for number, blocks in deal.buckets.items() if number >= 0), key=rows_in)
+    """Returns the blocks of each part.
+
+    Buckets are put together until they have about this many rows of their own.
+    """
+    buckets = sorted(
+        (blocks for number, blocks in deal.buckets.items() if number >= 0), key=rows_in
+    )
     parts: list[list[Block]] = [[]]
     size = 0
     for blocks in buckets:
@@ -116,13 +147,20 @@ def load_part(blocks: Sequence[Block], cut: Cut, job: Job) -> Trace:
 
 
 def part_of(rows: Trace, cut: Cut, job: Job) -> Trace:
-    """Makes rows a part. A process whose `seq` has a gap after its last row here is declared to end early."""
+    """Makes rows a part.
+
+    A process whose `seq` has a gap after its last row here is declared to end early.
+    """
     if cut.rows is all_rows and cut.columns is all_columns:  # It is the run itself.
         return without_columns(rows, [LOST])
     if job.outline.missing and (lost := rows.get(LOST)) is not None:
         seen = np.zeros(len(rows.processes), np.int64)
         np.maximum.at(seen, rows.process, lost.values)
-        early = (name for name, events in job.outline.missing.items() if seen[rows.process_code(name)] < events)
+        early = (
+            name
+            for name, events in job.outline.missing.items()
+            if seen[rows.process_code(name)] < events
+        )
         ends = {name: {**rows.run.coverage.get(name, {}), "end": False} for name in early}
         rows = replace(rows, run=replace(rows.run, coverage={**rows.run.coverage, **ends}))
     return as_part(rows, replace(job.outline, by_column=isinstance(cut, ByColumn)), cut.closes_gaps)

@@ -47,14 +47,19 @@ class Local:
 
 @immutable
 class Workplace:
-    """Where and how the work on large runs is done. for_report: keep a part to draw."""
+    """Where and how the work on large runs is done.
+
+    for_report: keep a part to draw.
+    """
 
     engine: Engine
     scratch: Scratch
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
 
-    def tasks(self, what: str, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+    def tasks(
+        self, what: str, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]
+    ) -> Iterator[R]:
         """Has the engine do some tasks, and reports the progress."""
         self.progress(what, 0, len(tasks))
         for done, result in enumerate(self.engine.starmap(function, tasks), 1):

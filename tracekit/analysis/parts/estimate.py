@@ -26,7 +26,8 @@ PER_VALUE = 14
 PER_CLOCK_ENTRY = 6
 PER_STEP = 100
 PER_ABSENT_VALUE = 2
-# How many times larger than its file a compressed text may be, and how many times its size reading it may take.
+# How many times larger than its file a compressed text may be, and how many times its size reading
+# it may take.
 COMPRESSION = 15
 TEXT_EXTRA = 5
 TEXT_FACTOR = 25
@@ -34,19 +35,34 @@ TEXT_FACTOR = 25
 TINY = 2000
 
 
-def analysis_bytes(sample: Trace, weights: Int64 | None = None, columns: Collection[str] | None = None) -> int:
-    """The memory for analyzing some columns of a trace. weights: how many rows each of its rows stands for."""
+def analysis_bytes(
+    sample: Trace, weights: Int64 | None = None, columns: Collection[str] | None = None
+) -> int:
+    """The memory for analyzing some columns of a trace.
+
+    weights: how many rows each of its rows stands for.
+    """
     weights = np.broadcast_to(np.int64(1), len(sample)) if weights is None else weights
-    chosen = (column for name, column in sample.columns.items() if columns is None or name in columns)
-    return round(PER_EVENT * int(weights.sum()) + sum(_column_bytes(column, weights) for column in chosen))
+    chosen = (
+        column for name, column in sample.columns.items() if columns is None or name in columns
+    )
+    return round(
+        PER_EVENT * int(weights.sum()) + sum(_column_bytes(column, weights) for column in chosen)
+    )
 
 
 def _column_bytes(column: AnyColumn, weights: Int64) -> float:
     values = float(weights.sum(where=column.present))
     own = PER_ABSENT_VALUE * float(weights.sum()) + PER_VALUE * values
     if isinstance(column, Column):
-        is_varied = column.texts is not None and 2 * len(column.texts) > np.count_nonzero(column.present)
-        return own + (3 * values * column.texts.nbytes / max(1, len(column.texts)) if is_varied and column.texts else 0)
+        is_varied = column.texts is not None and 2 * len(column.texts) > np.count_nonzero(
+            column.present
+        )
+        return own + (
+            3 * values * column.texts.nbytes / max(1, len(column.texts))
+            if is_varied and column.texts
+            else 0
+        )
     members = float(np.dot(np.diff(column.offsets), weights))
     if not isinstance(column.items, Column):
         return own + PER_STEP * members
@@ -55,7 +71,10 @@ def _column_bytes(column: AnyColumn, weights: Int64) -> float:
 
 @immutable
 class FileBytes:
-    """The memory for a file's trace, and what reading or checking it takes in addition. rows: 0 if not known."""
+    """The memory for a file's trace, and what reading or checking it takes in addition.
+
+    rows: 0 if not known.
+    """
 
     loaded: int
     extra: int
@@ -63,14 +82,22 @@ class FileBytes:
 
 
 def file_bytes(file: Path, room: int) -> FileBytes:
-    """Estimates the memory for a file or folder without reading it. It is 0 if reading will report an error.
+    """Estimates the memory for a file or folder without reading it.
+
+    It is 0 if reading will report an error.
 
     room: a Parquet file that is tiny in comparison is not even opened.
     """
     try:
         if file.is_dir():
-            each = [file_bytes(entry, room // TINY) for entry in file.iterdir() if not entry.is_symlink()]
-            loaded, extra, rows = (sum(vars(one)[name] for one in each) for name in ("loaded", "extra", "rows"))
+            each = [
+                file_bytes(entry, room // TINY)
+                for entry in file.iterdir()
+                if not entry.is_symlink()
+            ]
+            loaded, extra, rows = (
+                sum(vars(one)[name] for one in each) for name in ("loaded", "extra", "rows")
+            )
             return FileBytes(loaded, extra, rows)
         with file.open("rb") as stream:
             start = stream.read(10)
@@ -92,9 +119,15 @@ def _table_bytes(file: Path) -> FileBytes:
         for chunk in map(group.column, range(meta.num_columns)):
             name = chunk.path_in_schema.partition(".list.")[0]
             stats = chunk.statistics
-            present = chunk.num_values - (stats.null_count if stats is not None and stats.has_null_count else 0)
-            values += {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}.get(name, PER_VALUE) * present
-            values += 3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0
+            present = chunk.num_values - (
+                stats.null_count if stats is not None and stats.has_null_count else 0
+            )
+            values += {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}.get(
+                name, PER_VALUE
+            ) * present
+            values += (
+                3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0
+            )
     total = meta.num_rows * (PER_EVENT + PER_ABSENT_VALUE * meta.num_columns) + round(values)
     return FileBytes(total // 3, total - total // 3, meta.num_rows)
 

@@ -1,4 +1,7 @@
-"""A compact set of message ids. Most ids end with a counter, so they form a few ranges of consecutive numbers."""
+"""A compact set of message ids.
+
+Most ids end with a counter, so they form a few ranges of consecutive numbers.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ COUNTER = r"(?s)^(?P<stem>.*?)(?P<counter>(?:[1-9][0-9]{0,17})?)$"
 
 
 def number_ids(ids: Column, rows: Int64) -> Int64:
-    """A number for the id of each row. A string gets the hash of its stem, plus the counter at its end."""
+    """A number for the id of each row.
+
+    A string gets the hash of its stem, plus the counter at its end.
+    """
     if ids.texts is None:
         return ids.values[rows].astype(np.int64)
     import pyarrow.compute as pc
@@ -25,10 +31,15 @@ def number_ids(ids: Column, rows: Int64) -> Int64:
 
 
 def are_in_ranges(numbers: Int64, ranges: Int64) -> Bool:
-    """Which numbers lie in one of the ranges. ranges: the first and last number of each, in ascending order."""
+    """Which numbers lie in one of the ranges.
+
+    ranges: the first and last number of each, in ascending order.
+    """
     firsts = ranges[::2]
     lasts = ranges[1::2]
-    return np.searchsorted(firsts, numbers, side="right") > np.searchsorted(lasts, numbers, side="left")
+    return np.searchsorted(firsts, numbers, side="right") > np.searchsorted(
+        lasts, numbers, side="left"
+    )
 
 
 def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:
@@ -40,4 +51,6 @@ def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:
     firsts = np.insert(ranges[::2], places, numbers)
     lasts = np.insert(ranges[1::2], places, numbers)
     is_apart = firsts[1:] != lasts[:-1] + 1
-    return np.column_stack([firsts[np.append(True, is_apart)], lasts[np.append(is_apart, True)]]).reshape(-1)
+    return np.column_stack(
+        [firsts[np.append(True, is_apart)], lasts[np.append(is_apart, True)]]
+    ).reshape(-1)

@@ -22,7 +22,8 @@ from tracekit.results import CheckResult, Violation
 from tracekit.trace.trace import RUN_SEQ, Outline, Trace
 
 MIN_COLLECTED = 20_000
-"""After a part with this many events, its garbage is collected at once. Views refer back to their execution."""
+"""After a part with this many events, its garbage is collected at once. Views refer back to their
+execution."""
 
 Findings = dict[str, Merged]
 """By check."""
@@ -60,9 +61,16 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
 
     def run(other: Execution, only: Collection[str] | None) -> list[CheckResult]:
         chosen = {name: check for name, check in checks.items() if only is None or name in only}
-        spare_s = float("inf") if job.everything else effort.allowance(job.required & chosen.keys(), other, share)
+        spare_s = (
+            float("inf")
+            if job.everything
+            else effort.allowance(job.required & chosen.keys(), other, share)
+        )
         results = run_checks(chosen, other, job.required, job.asked, spare_s, None)[0]
-        return [replace(result, check=name, required=name in job.required) for name, result in results.items()]
+        return [
+            replace(result, check=name, required=name in job.required)
+            for name, result in results.items()
+        ]
 
     weighed = weigh(run(execution, None), execution, run)
     return {result.check: replace(result, rests_on=frozen(result.rests_on)) for result in weighed}
@@ -73,7 +81,9 @@ def _find_checks(names: Sequence[str], options: Options) -> dict[str, Check]:
     return {name: check for name in names if (check := monitors.get(name) or find_check(name))}
 
 
-def findings_of(part: Trace, results: Mapping[str, CheckResult], names: Sequence[str], cut: Cut, job: Job) -> Findings:
+def findings_of(
+    part: Trace, results: Mapping[str, CheckResult], names: Sequence[str], cut: Cut, job: Job
+) -> Findings:
     """Prepares the results of a part for merging."""
     findings = {name: Merged(skipped=True) for name in names}
     for name, result in results.items():
@@ -91,7 +101,10 @@ def _moment(part: Trace, violation: Violation) -> int:
     if row is None:
         return 0
     times = (clock.at(row) for clock in map(part.get, CLOCKS) if clock is not None)
-    return next((time for time in times if isinstance(time, int)), row if part.kept is None else int(part.kept[row]))
+    return next(
+        (time for time in times if isinstance(time, int)),
+        row if part.kept is None else int(part.kept[row]),
+    )
 
 
 def _store(part: Trace, job: Job) -> Block | None:

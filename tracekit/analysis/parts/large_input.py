@@ -1,7 +1,7 @@
 """Finds the runs in files that do not fit in memory, or that a cluster is to check.
 
-Each log is surveyed, and its sample stands in for it. `read_runs` then groups and joins the samples, and applies what
-the user declares, exactly as it would with the logs themselves.
+Each log is surveyed, and its sample stands in for it. `read_runs` then groups and joins the
+samples, and applies what the user declares, exactly as it would with the logs themselves.
 """
 
 from __future__ import annotations
@@ -74,7 +74,10 @@ def large_input(
     progress: Progress,
     for_report: bool,
 ) -> Iterator[LargeInput]:
-    """Makes the scratch folder and starts the engine. Raises TracekitError TK109, TK115 or TK116."""
+    """Makes the scratch folder and starts the engine.
+
+    Raises TracekitError TK109, TK115 or TK116.
+    """
     with ExitStack() as stack:
         folder = stack.enter_context(scratch_folder(scratch))
         chosen: Engine = Local(memory - BASE)
@@ -100,7 +103,9 @@ class LargeInput:
     # Reading
 
     def read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
-        """Does what `read_runs` does, but returns samples in place of the runs that can be read in pieces."""
+        """Does what `read_runs` does, but returns samples in place of the runs that can be read in
+        pieces.
+        """
         self._files = files
         self._config = config
         formats = formats_by_file(files.paths, config)
@@ -127,7 +132,9 @@ class LargeInput:
             failure = next((outcome for outcome in own if isinstance(outcome, TracekitError)), None)
             log = failure or log_of([surveyed for outcome in own for surveyed in outcome], file)
             self._outcomes[key] = (
-                replace(log, sample=replace(log.sample, path=str(file))) if isinstance(log, Log) else log
+                replace(log, sample=replace(log.sample, path=str(file)))
+                if isinstance(log, Log)
+                else log
             )
 
     def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
@@ -159,10 +166,16 @@ class LargeInput:
         return min(PIECE_BYTES, self.place.engine.memory // TEXT_FACTOR)
 
     def _piece_rows(self, row_bytes: float) -> int:
-        return max(1000, min(PIECE_ROWS, int(self.place.engine.memory / PIECES_IN_MEMORY / max(1.0, row_bytes))))
+        return max(
+            1000,
+            min(PIECE_ROWS, int(self.place.engine.memory / PIECES_IN_MEMORY / max(1.0, row_bytes))),
+        )
 
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
-        """A `Reader`. A file that cannot be read in pieces is read whole, if the lines that matter fit."""
+        """A `Reader`.
+
+        A file that cannot be read in pieces is read whole, if the lines that matter fit.
+        """
         key = _key(file, formats)
         if key not in self._outcomes or isinstance(file, JoinedPath):
             self._survey([(file, formats)])
@@ -171,19 +184,27 @@ class LargeInput:
             return [without_columns(log.sample, [WEIGHT])]
         if isinstance(log, Log):
             self.logs.append(log)
-            sample = with_missing_parts(log.sample, file.live if isinstance(file, JoinedPath) else file)
-            return [with_columns(sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
+            sample = with_missing_parts(
+                log.sample, file.live if isinstance(file, JoinedPath) else file
+            )
+            return [
+                with_columns(sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})
+            ]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
         needed = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file])
         memory = self.place.engine.memory
         with suppress(MemoryError):
-            if file.is_file() and (traces := read_sifted(file, formats, self._piece_bytes, self._progress_in(file))):
+            if file.is_file() and (
+                traces := read_sifted(file, formats, self._piece_bytes, self._progress_in(file))
+            ):
                 return traces
             if needed <= memory:
                 return read(file, formats)
         log.found = "\n".join(
-            filter(None, (log.found, f"reading it all at once needs more than {size(needed + BASE)}"))
+            filter(
+                None, (log.found, f"reading it all at once needs more than {size(needed + BASE)}")
+            )
         )
         raise log
 
@@ -196,11 +217,16 @@ class LargeInput:
     def _is_small(self, sample: Trace) -> bool:
         weights = sample.get(WEIGHT)
         assert weights is not None, "it is a sample"
-        return analysis_bytes(sample, np.where(weights.present, weights.values, 1)) <= self.place.engine.memory
+        return (
+            analysis_bytes(sample, np.where(weights.present, weights.values, 1))
+            <= self.place.engine.memory
+        )
 
     def _own_files(self, sample: Trace) -> Files:
         names = self._origins[sample]
-        return Files({name: self._files.paths[name] for name in names}, self._files.named.intersection(names))
+        return Files(
+            {name: self._files.paths[name] for name in names}, self._files.named.intersection(names)
+        )
 
     def _can_read_alone(self, sample: Trace) -> bool:
         """Templates name the processes, and must match, among the files of all runs."""
@@ -229,7 +255,9 @@ class LargeInput:
         _refuse_moved_times(sample, logs)
         _refuse_shared_processes(sample, logs)
         run = LargeRun.of(sample, logs)
-        rows = self._piece_rows(analysis_bytes(run.outline.sample, run.weights) / max(1, run.events))
+        rows = self._piece_rows(
+            analysis_bytes(run.outline.sample, run.weights) / max(1, run.events)
+        )
         return analyze_in_parts(run, settings, options, Sizes(rows, self.horizon), self.place)
 
     def check_loaded(self, trace: Trace, settings: Settings, options: Options) -> RunResult:
@@ -237,16 +265,27 @@ class LargeInput:
         place = replace(self.place, engine=Local(self.place.engine.memory // 2))
         rows = self._piece_rows(2 * analysis_bytes(trace) / len(trace))
         log = log_in_memory(trace, rows)
-        return analyze_in_parts(LargeRun.of(log.sample, [log]), settings, options, Sizes(rows, self.horizon), place)
+        return analyze_in_parts(
+            LargeRun.of(log.sample, [log]), settings, options, Sizes(rows, self.horizon), place
+        )
 
-    def spread(self, runs: Mapping[Trace, Sequence[str]], config: Config) -> dict[Trace, Callable[[], RunResult]]:
-        """If there are workers and several runs, makes a task of each small run. Call the results in order."""
+    def spread(
+        self, runs: Mapping[Trace, Sequence[str]], config: Config
+    ) -> dict[Trace, Callable[[], RunResult]]:
+        """If there are workers and several runs, makes a task of each small run.
+
+        Call the results in order.
+        """
         if not self.place.engine.workers or len(runs) < 2 or self.place.for_report:
             return {}
         tasks = {
             sample: (
                 _check_files,
-                (_files_everywhere(self._own_files(sample)), _portable(config.settings(*paths)), sample.inferred),
+                (
+                    _files_everywhere(self._own_files(sample)),
+                    _portable(config.settings(*paths)),
+                    sample.inferred,
+                ),
             )
             for sample, paths in runs.items()
             if self.stands_for_run(sample) and self._can_read_alone(sample)
@@ -258,18 +297,25 @@ class LargeInput:
             result: RunResult | TracekitError = next(outcomes)
             if isinstance(result, TracekitError):
                 raise result
-            return replace(result, trace=replace(result.trace, path=sample.path or ""), notes=sample.notes)
+            return replace(
+                result, trace=replace(result.trace, path=sample.path or ""), notes=sample.notes
+            )
 
         return {sample: partial(result_of, sample) for sample in tasks}
 
 
 def _key(file: Path, formats: Sequence[str]) -> Key:
-    processes = (names.get(str(file)) or names.get(file.name) for names in map(file_names_of, formats))
+    processes = (
+        names.get(str(file)) or names.get(file.name) for names in map(file_names_of, formats)
+    )
     return str(file), tuple(formats), tuple(processes)
 
 
 def _attempt(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
-    """A task that returns its error, which concerns only its own file. Without scratch, nothing can go on."""
+    """A task that returns its error, which concerns only its own file.
+
+    Without scratch, nothing can go on.
+    """
     try:
         return function(*arguments)
     except TracekitError as error:
@@ -279,28 +325,42 @@ def _attempt(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
 
 
 def _read_whole(files: Files, config: Config, inferred: Sequence[str]) -> Trace:
-    """Reads the one run in some files. inferred: what was guessed when all files were seen together."""
+    """Reads the one run in some files.
+
+    inferred: what was guessed when all files were seen together.
+    """
     inputs = read_runs(files, config, merge_spans=True)
     for error in inputs.errors.values():
         raise error
     if len(inputs.runs) != 1:
-        raise TracekitError("TK206", "it is unclear which logs belong together", help="add --join or --separate")
+        raise TracekitError(
+            "TK206", "it is unclear which logs belong together", help="add --join or --separate"
+        )
     trace = next(iter(inputs.runs))
     apart = [
-        guess for guess in guesses_among(inferred) if guess.declare == "--separate" and guess not in trace.inferred
+        guess
+        for guess in guesses_among(inferred)
+        if guess.declare == "--separate" and guess not in trace.inferred
     ]
     return replace(trace, inferred=(*trace.inferred, *apart))
 
 
 def _check_files(files: Files, settings: Settings, inferred: Sequence[str]) -> RunResult:
     """A task: checks a run that fits in memory."""
-    execution = Execution(_read_whole(files, Config(given=vars(settings)), inferred), settings.options)
-    return whole.analyze(execution, check=settings.check, expect=settings.expect, everything=settings.all)
+    execution = Execution(
+        _read_whole(files, Config(given=vars(settings)), inferred), settings.options
+    )
+    return whole.analyze(
+        execution, check=settings.check, expect=settings.expect, everything=settings.all
+    )
 
 
 def _refuse_moved_times(sample: Trace, logs: Sequence[Log]) -> None:
     if has_moved_times(sample, [log.sample for log in logs]):
-        error = too_large(sample.path or "the run", "logs whose times lack a date or a zone, and that must be aligned")
+        error = too_large(
+            sample.path or "the run",
+            "logs whose times lack a date or a zone, and that must be aligned",
+        )
         error.help = "give `date` and `zone` in their mapping, so that they can be read in pieces"
         raise error
 
@@ -309,7 +369,8 @@ def _refuse_shared_processes(sample: Trace, logs: Sequence[Log]) -> None:
     """Joining has ordered such events only in the sample."""
     if shared := shared_without_seq([log.sample for log in logs]):
         error = too_large(
-            sample.path or "the run", f"logs that must be merged by time, since {shared[0]} is in several"
+            sample.path or "the run",
+            f"logs that must be merged by time, since {shared[0]} is in several",
         )
         error.help = "record `seq`, or merge the logs into one file"
         raise error
@@ -340,4 +401,9 @@ def _portable(settings: Settings) -> Settings:
         return str(Path(name).absolute()) if isinstance(name, str) and names_file(name) else name
 
     monitors = tuple(map(code, settings.monitor))
-    return replace(settings, from_=tuple(map(_absolute, settings.from_)), monitor=monitors, model=code(settings.model))
+    return replace(
+        settings,
+        from_=tuple(map(_absolute, settings.from_)),
+        monitor=monitors,
+        model=code(settings.model),
+    )

@@ -1,7 +1,7 @@
 """Links the pieces of logs that templates describe.
 
-Only the run's sample goes through `tracekit.mappings.lines.linking`. It has every name that the logs use, so it shows
-which process each name in a piece means.
+Only the run's sample goes through `tracekit.mappings.lines.linking`. It has every name that the
+logs use, so it shows which process each name in a piece means.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 Meanings = Mapping[str, Mapping[str, str]]
-"""For each column that names processes, what each name means. It is empty if no templates describe the run."""
+"""For each column that names processes, what each name means. It is empty if no templates describe
+the run."""
 
 
 def is_unlinked(log: Trace) -> bool:
@@ -30,7 +31,9 @@ def is_unlinked(log: Trace) -> bool:
 
 
 def as_one_log(rows: Trace) -> Trace:
-    """Removes from the stacked pieces of a log what they had only in case the whole log would need it."""
+    """Removes from the stacked pieces of a log what they had only in case the whole log would need
+    it.
+    """
     if not is_unlinked(rows):
         return rows
     if not has_line_order(rows):
@@ -46,7 +49,9 @@ def find_meanings(samples: Sequence[Trace], linked: Trace) -> Meanings:
     written = stack(samples)
     meanings: dict[str, dict[str, str]] = {column: {} for column in NAMES}
     for column in meanings.keys() & written.columns.keys() & linked.columns.keys():
-        pairs = zip(_strings(written, column).to_pylist(), _strings(linked, column).to_pylist(), strict=True)
+        pairs = zip(
+            _strings(written, column).to_pylist(), _strings(linked, column).to_pylist(), strict=True
+        )
         meanings[column] = {name: process for name, process in pairs if name is not None}
     return meanings
 
@@ -58,7 +63,9 @@ def link_piece(piece: Trace, meanings: Meanings) -> Trace:
     for column, meaning in meanings.items():
         if column in piece and any(name != process for name, process in meaning.items()):
             names = _strings(piece, column).dictionary_encode()
-            processes = pa.array([meaning.get(name, name) for name in names.dictionary.to_pylist()], pa.string())
+            processes = pa.array(
+                [meaning.get(name, name) for name in names.dictionary.to_pylist()], pa.string()
+            )
             piece = with_columns(piece, **{column: from_arrow(processes.take(names.indices))})
     return piece if "vclock" in piece else _without_idle_processes(piece)
 
@@ -68,23 +75,32 @@ def has_changed(earlier: Trace, later: Trace, meanings: Meanings) -> bool:
     if not meanings:
         return False
     for column in earlier.columns.keys() & meanings.keys():
-        if not set(_strings(earlier, column).drop_null().to_pylist()) <= set(meanings[column].values()):
+        if not set(_strings(earlier, column).drop_null().to_pylist()) <= set(
+            meanings[column].values()
+        ):
             return True
     return has_line_order(earlier) != has_line_order(later)
 
 
 def without_open_links(log: Trace) -> Trace:
-    """Removes what cannot be linked before the run has ended: vectors, snapshots, and ids that senders count."""
+    """Removes what cannot be linked before the run has ended: vectors, snapshots, and ids that
+    senders count.
+    """
     if not is_unlinked(log):
         return log
-    dropped = [*AS_WRITTEN.values(), *(name for name in log.columns if name.startswith("snapshot."))]
+    dropped = [
+        *AS_WRITTEN.values(),
+        *(name for name in log.columns if name.startswith("snapshot.")),
+    ]
     peer = log.get("peer")
     if peer is not None and (peer.present & log.is_kind(Kind.RECEIVE)).any():
         dropped += ["peer", "message"]
     if any(name.startswith("snapshot.") for name in log.names):
         names = _strings(log, "name")
         is_of_snapshot = matching(names.fill_null(""), r"^snapshot\.")
-        log = with_columns(log, name=from_arrow(names.take(pa.array(np.arange(len(log)), mask=is_of_snapshot))))
+        log = with_columns(
+            log, name=from_arrow(names.take(pa.array(np.arange(len(log)), mask=is_of_snapshot)))
+        )
     return without_columns(log, dropped)
 
 

@@ -22,7 +22,9 @@ MAX_STATEMENTS = 8
 
 
 def identity(violation: Violation) -> tuple[str, str]:
-    """What makes a violation the same in two parts: its anomaly, and the event that breaks the rule."""
+    """What makes a violation the same in two parts: its anomaly, and the event that breaks the
+    rule.
+    """
     return violation.anomaly, violation.events[-1].event if violation.events else violation.summary
 
 
@@ -53,14 +55,23 @@ class Merged:
 
     @classmethod
     def of(
-        cls, result: CheckResult, moments: list[int], agree: Collection[Assumed], contingent: Collection[str] = ()
+        cls,
+        result: CheckResult,
+        moments: list[int],
+        agree: Collection[Assumed],
+        contingent: Collection[str] = (),
     ) -> Merged:
         """The findings of one part. For the last parameters, see `Cut`."""
         held = result.verdict is Verdict.HOLDS
         # Where violations depend on a choice, assuming nothing is one too: the textbook's.
         counts = (held or bool(result.violations)) if contingent else held and bool(result.rests_on)
-        by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s)) for code in agree}
-        assumed = {code: [statements] for code, statements in by_code.items() if counts or statements}
+        by_code = {
+            str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s))
+            for code in agree
+        }
+        assumed = {
+            code: [statements] for code, statements in by_code.items() if counts or statements
+        }
         stands = any(violation.anomaly not in contingent for violation in result.violations)
         return cls(result, moments, held, assumed, parts=1, stands=stands)
 
@@ -69,9 +80,15 @@ class Merged:
         old = self.sums
         new = other.sums
         known = set(map(identity, old.violations))
-        fresh = [pair for pair in zip(other.moments, new.violations, strict=True) if identity(pair[1]) not in known]
+        fresh = [
+            pair
+            for pair in zip(other.moments, new.violations, strict=True)
+            if identity(pair[1]) not in known
+        ]
         # Each part lists root causes first, and merging keeps that order.
-        first = list(heapq.merge(zip(self.moments, old.violations, strict=True), fresh, key=itemgetter(0)))
+        first = list(
+            heapq.merge(zip(self.moments, old.violations, strict=True), fresh, key=itemgetter(0))
+        )
         if fresh and first[0] is fresh[0]:
             self.shown = other.shown
         self.moments = [moment for moment, _ in first[:listed_at_most]]
@@ -81,7 +98,10 @@ class Merged:
             else CheckResult(
                 examined=dict(_added(old.examined, new.examined)),
                 violations=tuple(violation for _, violation in first[:listed_at_most]),
-                violations_total=old.violations_total + new.violations_total - len(new.violations) + len(fresh),
+                violations_total=old.violations_total
+                + new.violations_total
+                - len(new.violations)
+                + len(fresh),
                 reasons=_few(old.reasons, new.reasons),
                 tried=_few(old.tried, new.tried),
                 suspected=old.suspected or new.suspected,
@@ -96,7 +116,9 @@ class Merged:
             self.sums = add_tallies(self.sums, (old, new))
             self.moments = self.moments[:1]
         for code, choices in other.assumed.items():
-            distinct = {tuple(map(_choice, one)): one for one in (*self.assumed.get(code, ()), *choices)}
+            distinct = {
+                tuple(map(_choice, one)): one for one in (*self.assumed.get(code, ()), *choices)
+            }
             self.assumed[code] = list(distinct.values())[:2]
         self.held = self.held or other.held
         self.skipped = self.skipped or other.skipped
@@ -107,14 +129,24 @@ class Merged:
     def doubt(self, reason: str, *steps: str) -> None:
         """Notes why the check cannot be said to hold. Its violations stand."""
         reason = make_inexcusable(reason)  # The whole run may not have this doubt.
-        self.sums = replace(self.sums, reasons=_few((reason,), self.sums.reasons), tried=_few(steps, self.sums.tried))
+        self.sums = replace(
+            self.sums,
+            reasons=_few((reason,), self.sums.reasons),
+            tried=_few(steps, self.sums.tried),
+        )
 
     def excuse(self, reason: Statement) -> None:
         """Turns the violations into suspects, because something may explain them."""
         if violations := self.sums.violations:
-            self.sums = replace(self.sums, violations=(), violations_total=0, suspected=violations[:1])
+            self.sums = replace(
+                self.sums, violations=(), violations_total=0, suspected=violations[:1]
+            )
             self.moments = []
-            self.doubt(reason.reworded(f"But {reason}, which may explain it.").after_finding(violations[0].summary))
+            self.doubt(
+                reason.reworded(f"But {reason}, which may explain it.").after_finding(
+                    violations[0].summary
+                )
+            )
 
     def result(self) -> CheckResult:
         """Violated if one part is, else unknown if one is, and else it holds."""
@@ -122,9 +154,14 @@ class Merged:
         result = replace(self.sums, position=self.moments[0]) if self.moments else self.sums
         # That a part had nothing to examine is not true of the run.
         if self.held or (self.parts > 1 and result.suspected):
-            reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
-            result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
-        if self.held:  # This kind of log has the evidence, so the split may be why another part lacks it.
+            reasons = tuple(
+                reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED
+            )
+            result = replace(
+                result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ()
+            )
+        # This kind of log has the evidence, so the split may be why another part lacks it.
+        if self.held:
             result = replace(result, reasons=tuple(map(make_inexcusable, result.reasons)))
         if self.parts > 1 and re.search(r"\d", result.method):
             result = replace(result, method=f"{result.method} (in the first part)")
@@ -134,11 +171,16 @@ class Merged:
                 result = replace(result, violations=(), violations_total=0, suspected=suspected)
                 statements = [statement for choice in choices for statement in choice]
                 what = listed(list(dict.fromkeys(map(_choice, statements))))
-                why = Statement(Why.AMBIGUOUS, f"the parts of the run hold under different assumptions: {what}")
-                steps = (
-                    f"if the guess is right for the whole run: {guess.declare}" for guess in guesses_among(statements)
+                why = Statement(
+                    Why.AMBIGUOUS, f"the parts of the run hold under different assumptions: {what}"
                 )
-                result = replace(result, reasons=(*result.reasons, why), tried=_few(result.tried, list(steps)))
+                steps = (
+                    f"if the guess is right for the whole run: {guess.declare}"
+                    for guess in guesses_among(statements)
+                )
+                result = replace(
+                    result, reasons=(*result.reasons, why), tried=_few(result.tried, list(steps))
+                )
         return result
 
 
@@ -149,12 +191,22 @@ def _added(first: Mapping[str, int], second: Mapping[str, int]) -> Counter[str]:
 
 
 def _choice(statement: str) -> str:
-    """What parts must agree on. The fact ``choice`` leaves out the evidence, and is empty if nothing was chosen."""
-    return statement.chosen if isinstance(statement, Guess) else str(facts_of(statement).get("choice", statement))
+    """What parts must agree on.
+
+    The fact ``choice`` leaves out the evidence, and is empty if nothing was chosen.
+    """
+    return (
+        statement.chosen
+        if isinstance(statement, Guess)
+        else str(facts_of(statement).get("choice", statement))
+    )
 
 
 def _few(first: Sequence[str], second: Sequence[str]) -> tuple[str, ...]:
-    """The statements that differ in more than their numbers. Beyond a few, only those of a new sort are kept."""
+    """The statements that differ in more than their numbers.
+
+    Beyond a few, only those of a new sort are kept.
+    """
     kept: dict[tuple[str, bool], str] = {}
     for statement in (*first, *second):
         if len(kept) < MAX_STATEMENTS or _sort_of(statement) not in map(_sort_of, kept.values()):

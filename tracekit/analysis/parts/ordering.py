@@ -1,6 +1,7 @@
 """Puts the rows of a large run in an order in which windows can follow each other.
 
-The order only decides how much can be judged. If it is poor, rows refer to other windows and checks become unknown.
+The order only decides how much can be judged. If it is poor, rows refer to other windows and checks
+become unknown.
 """
 
 from __future__ import annotations
@@ -28,25 +29,39 @@ EARLIEST = np.iinfo(np.int64).min
 
 def best_clock(sample: Trace) -> str | None:
     """The column that orders the events of different processes best, if any does."""
-    shares = {name: column.present.mean() for name in (*CLOCKS, "vclock") if (column := sample.columns.get(name))}
+    shares = {
+        name: column.present.mean()
+        for name in (*CLOCKS, "vclock")
+        if (column := sample.columns.get(name))
+    }
     return next(
-        (name for name, share in shares.items() if share > 0.5), max(shares, key=shares.__getitem__, default=None)
+        (name for name, share in shares.items() if share > 0.5),
+        max(shares, key=shares.__getitem__, default=None),
     )
 
 
 def readings(trace: Trace, clock: str) -> Int64:
-    """What a clock shows at each row, or `EARLIEST`. A vector clock counts as the sum of its entries."""
+    """What a clock shows at each row, or `EARLIEST`.
+
+    A vector clock counts as the sum of its entries.
+    """
     column = trace.columns.get(clock)
     if column is None or not column.present.any():
         return np.full(len(trace), EARLIEST)
     if isinstance(column, Column):
         return np.where(column.present, column.values, EARLIEST)
     assert isinstance(column.items, Column), "the schema's type was checked on read"
-    return np.where(column.present, np.diff(np.append(0, np.cumsum(column.items.values))[column.offsets]), EARLIEST)
+    return np.where(
+        column.present,
+        np.diff(np.append(0, np.cumsum(column.items.values))[column.offsets]),
+        EARLIEST,
+    )
 
 
 def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
-    """The highest time of each row's process so far. Sorting by it keeps program order, even if the clock is wrong.
+    """The highest time of each row's process so far.
+
+    Sorting by it keeps program order, even if the clock is wrong.
 
     highest: shape (processes,): the same before the first row. It is updated.
     """
@@ -61,19 +76,30 @@ def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
     return moment
 
 
-def in_time(run: LargeRun, columns: Collection[str], rows: int, horizon: int, scratch: Scratch) -> Iterator[Trace]:
-    """Yields the run piece by piece. Unless it is nearly in the order of time, it is first sorted through scratch."""
+def in_time(
+    run: LargeRun, columns: Collection[str], rows: int, horizon: int, scratch: Scratch
+) -> Iterator[Trace]:
+    """Yields the run piece by piece.
+
+    Unless it is nearly in the order of time, it is first sorted through scratch.
+    """
     sample = run.outline.sample
     clock = best_clock(run.outline.sample)
     if clock is None or (run.in_program_order and _is_nearly_sorted(run, clock, horizon)):
-        yield from (piece for source in run.sources for piece in source.pieces(run.outline, columns))
+        yield from (
+            piece for source in run.sources for piece in source.pieces(run.outline, columns)
+        )
         return
     times = readings(sample, clock)
     order = order_by(times)
-    bounds = times[order][np.searchsorted(np.cumsum(run.weights[order]), np.arange(rows, run.events, rows))]
+    bounds = times[order][
+        np.searchsorted(np.cumsum(run.weights[order]), np.arange(rows, run.events, rows))
+    ]
     deal = Deal()
     highest = np.full(len(sample.processes), EARLIEST)
-    for piece in (piece for source in run.sources for piece in source.pieces(run.outline, [*columns, clock])):
+    for piece in (
+        piece for source in run.sources for piece in source.pieces(run.outline, [*columns, clock])
+    ):
         moment = readings(piece, clock)
         moment = moments(piece, moment, highest) if run.in_program_order else moment
         piece = with_columns(piece, **{MOMENT: Column(moment)})
@@ -87,30 +113,45 @@ def in_time(run: LargeRun, columns: Collection[str], rows: int, horizon: int, sc
 
 
 def _is_nearly_sorted(run: LargeRun, clock: str, horizon: int) -> bool:
-    """Whether few of the sample's evenly spread rows would move far. One recorder's order beats a logical clock."""
+    """Whether few of the sample's evenly spread rows would move far.
+
+    One recorder's order beats a logical clock.
+    """
     if clock in ("lamport", "vclock"):
         return not run.outline.concatenated
     times = readings(run.outline.sample, clock)
     spread = np.flatnonzero((run.weights > 0) & (times > EARLIEST))
     moved = np.abs(inverse_permutation(order_by(times[spread])) - np.arange(len(spread)))
-    return bool((moved * (run.events / max(1, len(spread))) > horizon / 4).sum() <= len(spread) / 100)
+    return bool(
+        (moved * (run.events / max(1, len(spread))) > horizon / 4).sum() <= len(spread) / 100
+    )
 
 
 def consistent_pieces(pieces: Iterator[Trace], horizon: int) -> Iterator[tuple[Trace, bool]]:
-    """Yields the pieces, and whether each is the last. A receive waits for its send if that is about to come."""
+    """Yields the pieces, and whether each is the last.
+
+    A receive waits for its send if that is about to come.
+    """
     held: list[Trace] = []
     pieces = (piece for piece in pieces if len(piece))
     following = next(pieces, None)
     while following is not None:
         piece = stack([*held, following])
         following = next(pieces, None)
-        waits = np.zeros(len(piece), np.bool_) if following is None else must_wait(piece, following, horizon)
+        waits = (
+            np.zeros(len(piece), np.bool_)
+            if following is None
+            else must_wait(piece, following, horizon)
+        )
         held = [compacted(where(piece, waits))] if waits.any() else []
         yield where(piece, ~waits), following is None
 
 
 def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
-    """The rows that happen after a send among the next `horizon` rows. Without them, the rest is a consistent cut."""
+    """The rows that happen after a send among the next `horizon` rows.
+
+    Without them, the rest is a consistent cut.
+    """
     waits = np.zeros(len(rows), np.bool_)
     ids = rows.get("message")
     later_ids = following.get("message")

@@ -1,4 +1,7 @@
-"""Puts rows of one run together. Pieces that were read apart may differ in their processes, columns and types."""
+"""Puts rows of one run together.
+
+Pieces that were read apart may differ in their processes, columns and types.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +19,11 @@ from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
 from tracekit.trace.vectors import VECTORS, reorder
 
 LOST = "tracekit.lost"
-"""How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has no such column."""
+"""How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has
+no such column."""
 FEW_STRINGS = 1000
-"""A dictionary up to this size is kept whole, so that every part knows all names that the run uses."""
+"""A dictionary up to this size is kept whole, so that every part knows all names that the run
+uses."""
 
 
 def where(trace: Trace, chosen: Bool) -> Trace:
@@ -33,7 +38,9 @@ def with_columns(trace: Trace, **columns: AnyColumn) -> Trace:
 
 def without_columns(trace: Trace, names: Collection[str]) -> Trace:
     """Returns the trace without some columns."""
-    return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
+    return replace(
+        trace, columns={name: column for name, column in trace.columns.items() if name not in names}
+    )
 
 
 def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
@@ -42,18 +49,29 @@ def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
     for name, rows in blank.items():
         column = trace.get(name)
         if column is not None and rows.any():
-            values = column.values if column.texts is None else np.where(rows, np.int32(-1), column.values)
+            values = (
+                column.values
+                if column.texts is None
+                else np.where(rows, np.int32(-1), column.values)
+            )
             columns[name] = Column(values, column.present & ~rows, column.texts)
     return with_columns(trace, **columns)
 
 
 def stack(traces: Sequence[Trace]) -> Trace:
-    """Concatenates rows, and takes the metadata from the last trace. Unlike `join`, it concludes nothing. O(n)."""
+    """Concatenates rows, and takes the metadata from the last trace.
+
+    Unlike `join`, it concludes nothing. O(n).
+    """
     if len(traces) == 1:
         return traces[0]
     last = traces[-1]
-    if any((trace.processes, trace.components) != (last.processes, last.components) for trace in traces):
-        components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
+    if any(
+        (trace.processes, trace.components) != (last.processes, last.components) for trace in traces
+    ):
+        components = dict.fromkeys(
+            name for trace in traces for name in trace.processes[: trace.components]
+        )
         names = dict.fromkeys(name for trace in traces for name in trace.processes)
         processes, count = process_order(list(names), list(components))
         traces = [_with_processes(trace, processes, count) for trace in traces]
@@ -73,10 +91,21 @@ def stack(traces: Sequence[Trace]) -> Trace:
 
 
 def conform(piece: Trace, sample: Trace, names: Collection[str]) -> Trace:
-    """Returns a piece with the processes and metadata of its run's sample, and with these columns in their types."""
+    """Returns a piece with the processes and metadata of its run's sample, and with these columns
+    in their types.
+    """
     piece = _with_processes(piece, sample.processes, sample.components)
-    columns = {name: _like(sample.columns[name], piece.columns.get(name), len(piece)) for name in names}
-    return replace(sample, process=piece.process, seq=piece.seq, kind=piece.kind, kept=piece.kept, columns=columns)
+    columns = {
+        name: _like(sample.columns[name], piece.columns.get(name), len(piece)) for name in names
+    }
+    return replace(
+        sample,
+        process=piece.process,
+        seq=piece.seq,
+        kind=piece.kind,
+        kept=piece.kept,
+        columns=columns,
+    )
 
 
 def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -> Trace:
@@ -87,7 +116,9 @@ def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -
     for name in VECTORS:
         clocks = trace.lists(name)
         if clocks is not None:
-            trace = with_columns(trace, **{name: reorder(clocks, codes[: trace.components].astype(np.int64), name)})
+            trace = with_columns(
+                trace, **{name: reorder(clocks, codes[: trace.components].astype(np.int64), name)}
+            )
     return replace(trace, processes=processes, components=components, process=codes[trace.process])
 
 
@@ -98,27 +129,44 @@ def _like(model: AnyColumn, column: AnyColumn | None, rows: int) -> AnyColumn:
         return concatenate([model, column], [len(model), rows]).take(len(model) + np.arange(rows))
     absent = np.zeros(rows, np.bool_)
     if isinstance(model, ListColumn):
-        return ListColumn(np.zeros(rows + 1, np.int64), model.take(np.empty(0, np.int64)).items, absent)
+        return ListColumn(
+            np.zeros(rows + 1, np.int64), model.take(np.empty(0, np.int64)).items, absent
+        )
     return Column(
-        np.zeros(rows, model.dtype) if model.texts is None else np.full(rows, -1, np.int32), absent, model.texts
+        np.zeros(rows, model.dtype) if model.texts is None else np.full(rows, -1, np.int32),
+        absent,
+        model.texts,
     )
 
 
 def _type_of(column: AnyColumn) -> list[str]:
-    steps = column.items.values() if isinstance(column, ListColumn) and isinstance(column.items, Mapping) else ()
+    steps = (
+        column.items.values()
+        if isinstance(column, ListColumn) and isinstance(column.items, Mapping)
+        else ()
+    )
     return [describe(column), *map(describe, steps)]
 
 
 def compacted(trace: Trace) -> Trace:
-    """Drops the strings that no row uses. A few rows would otherwise keep a large piece's dictionaries alive."""
-    return replace(trace, columns={name: _compact(column) for name, column in trace.columns.items()})
+    """Drops the strings that no row uses.
+
+    A few rows would otherwise keep a large piece's dictionaries alive.
+    """
+    return replace(
+        trace, columns={name: _compact(column) for name, column in trace.columns.items()}
+    )
 
 
 def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, Column):
         return _compact_strings(column)
     items = column.items
-    items = _compact_strings(items) if isinstance(items, Column) else {n: _compact_strings(c) for n, c in items.items()}
+    items = (
+        _compact_strings(items)
+        if isinstance(items, Column)
+        else {n: _compact_strings(c) for n, c in items.items()}
+    )
     return ListColumn(column.stored_offsets, items, column.stored_valid)
 
 
@@ -126,13 +174,16 @@ def _compact_strings(column: Column) -> Column:
     if column.texts is None or len(column.texts) <= FEW_STRINGS:
         return column
     used, codes = factorize(np.append(np.int32(-1), column.values))
-    return Column((codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:]))
+    return Column(
+        (codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:])
+    )
 
 
 def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:
     """Returns rows of a run as a small run of their own. Events keep their names.
 
-    close_gaps: number the events again, so that `seq` shows only the gaps of the recording, and none of the cut.
+    close_gaps: number the events again, so that `seq` shows only the gaps of the recording, and
+        none of the cut.
     """
     part = replace(without_columns(rows, [LOST]), outline=outline)
     if not (close_gaps and outline.closes_gaps):

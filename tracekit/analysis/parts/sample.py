@@ -1,7 +1,8 @@
-"""A few rows that stand for a large run: an example of everything that it records, and an even selection.
+"""A few rows that stand for a large run: an example of everything that it records, and an even
+selection.
 
-The examples answer what a run is about, which checks apply, and who records what. The selection estimates how many rows
-a cut chooses, and how they are spread over time.
+The examples answer what a run is about, which checks apply, and who records what. The selection
+estimates how many rows a cut chooses, and how they are spread over time.
 """
 
 from __future__ import annotations
@@ -23,12 +24,16 @@ from tracekit.trace.trace import Trace
 WEIGHT = "tracekit.weight"
 """How many rows of the run a row of the even selection stands for. It is 0 for the examples."""
 MAX_SORTS = 4096
-"""Beyond this many, the sorts of events are no longer told apart by process, and then no longer by their fields."""
+"""Beyond this many, the sorts of events are no longer told apart by process, and then no longer by
+their fields."""
 CLOCKS = ("index", "true_time_ns", "time_ns", "lamport")
 
 
 def sample_of(trace: Trace, size: int) -> Trace:
-    """Returns the examples, and about `size` evenly spread rows. The trace may consist of samples itself. O(n)."""
+    """Returns the examples, and about `size` evenly spread rows.
+
+    The trace may consist of samples itself. O(n).
+    """
     weight = _spread(trace, size)
     rows = np.flatnonzero(_examples(trace) | (weight > 0))
     return compacted(with_columns(trace.select(rows), **{WEIGHT: Column(weight[rows])}))
@@ -41,7 +46,8 @@ def _spread(trace: Trace, size: int) -> Int64:
     weight = np.zeros(len(trace), np.int64)
     if len(trace):
         total = int(sums[-1])
-        step = max(1, total // size) | 1  # An even step could pick only the invocations, or only the responses.
+        # An even step could pick only the invocations, or only the responses.
+        step = max(1, total // size) | 1
         rows = np.unique(np.searchsorted(sums, [*range(step, total, step), total]))
         weight[rows] = np.diff(sums[rows], prepend=0)
     return weight
@@ -59,7 +65,9 @@ def _examples(trace: Trace) -> Bool:
             chosen[[present.argmax(), present.argmin()]] = True
         if isinstance(column, Column) and name in CLOCKS and present.any():
             times = (
-                column.values if present.all() else np.where(present, column.values, column.values[present.argmax()])
+                column.values
+                if present.all()
+                else np.where(present, column.values, column.values[present.argmax()])
             )
             chosen[[times.argmin(), times.argmax()]] = True
     for name in ("peer", "source", "fault.process"):
@@ -75,7 +83,9 @@ def _examples(trace: Trace) -> Bool:
 
 
 def _returns_to_term_0(trace: Trace) -> Bool:
-    """The rows that show whether a server of Raft starts over, so that the run may have several clusters."""
+    """The rows that show whether a server of Raft starts over, so that the run may have several
+    clusters.
+    """
     term = trace.get("raft.term")
     if term is None or term.texts is not None:
         return np.zeros(len(trace), np.bool_)
@@ -84,7 +94,9 @@ def _returns_to_term_0(trace: Trace) -> Bool:
 
 
 def _first_of_each_sort(trace: Trace) -> Bool:
-    """Events differ in their kind, name and function, and as far as that leaves few, in their fields and process."""
+    """Events differ in their kind, name and function, and as far as that leaves few, in their
+    fields and process.
+    """
     f = trace.get("f")
     is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS
     sorts: list[NDArray[Any]] = [
@@ -99,7 +111,9 @@ def _first_of_each_sort(trace: Trace) -> Bool:
         if number % 8 == 0:  # Dense codes keep this linear.
             fields = factorize(fields)[1].astype(np.int32)
     for finer in (2, 1, 0):
-        first = first_of_each(np.ones(len(trace), np.bool_), *sorts, *(fields, trace.process)[:finer])
+        first = first_of_each(
+            np.ones(len(trace), np.bool_), *sorts, *(fields, trace.process)[:finer]
+        )
         if np.count_nonzero(first) <= MAX_SORTS:
             break
     return first

@@ -1,7 +1,7 @@
 """Chooses the cuts for each check, and has an engine work through their parts.
 
-A check tries its cuts one after another until one decides it. Checks with the same cut share a pass over the run, and
-so do all cuts in time.
+A check tries its cuts one after another until one decides it. Checks with the same cut share a pass
+over the run, and so do all cuts in time.
 """
 
 from __future__ import annotations
@@ -14,7 +14,14 @@ from math import ceil
 
 from tracekit.analysis.parts.cut import LATER, ByColumn, Cut, InTime
 from tracekit.analysis.parts.cuts import WHOLE, cuts_of
-from tracekit.analysis.parts.dealing import Deal, deal_later, deal_source, judge_blocks, pack_buckets, rows_in
+from tracekit.analysis.parts.dealing import (
+    Deal,
+    deal_later,
+    deal_source,
+    judge_blocks,
+    pack_buckets,
+    rows_in,
+)
 from tracekit.analysis.parts.engines import Progress, Workplace
 from tracekit.analysis.parts.estimate import analysis_bytes, ran_out_of_memory
 from tracekit.analysis.parts.judging import Findings, Job, add_findings, judge
@@ -34,7 +41,8 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.memory import BASE
 
-# Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket.
+# Larger parts are no faster, unless there would be more than a few. Every piece writes a block for
+# every bucket.
 PART_ROWS = 1 << 20
 FEW_PARTS = 24
 MAX_OPTIONAL_ROWS = 1 << 22
@@ -97,7 +105,9 @@ class Schedule:
         self._undecided({name: [] for name in turn})
 
     def _try_next_cut(self, untried: Mapping[str, list[Cut]]) -> list[str]:
-        """Works through the next cut of the first check, and returns the checks that have shared that work."""
+        """Works through the next cut of the first check, and returns the checks that have shared
+        that work.
+        """
         first = next(iter(untried.values()))[0]
         together: dict[Cut, list[str]] = {}
         for name, cuts in untried.items():
@@ -109,22 +119,31 @@ class Schedule:
             self.skipped |= dict.fromkeys(names, Why.BUDGET)
             return names
         try:
-            self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
+            self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(
+                first, together[first]
+            )
             self._allow_for_lost_sends(together)
         except MemoryError:  # The other checks may still fit.
             self.results |= dict.fromkeys(names, _ran_out(f"splitting the run {first.name}"))
         return names
 
     def needs_help(self, sample: Execution) -> bool:
-        """Whether a required model does not fit in memory, although it would follow from linearizability."""
+        """Whether a required model does not fit in memory, although it would follow from
+        linearizability.
+        """
         weaker = self.job.required & ladder.implied(LINEARIZABLE)
-        fits = (self._bytes(self._whole(name, sample)) <= self.place.engine.memory for name in weaker)
+        fits = (
+            self._bytes(self._whole(name, sample)) <= self.place.engine.memory for name in weaker
+        )
         return LINEARIZABLE in self.models and not all(fits)
 
     # Choosing
 
     def _choose(self, name: str, sample: Execution) -> list[Cut]:
-        """The cuts to try. One part is best if it fits, unless there are workers to share the work."""
+        """The cuts to try.
+
+        One part is best if it fits, unless there are workers to share the work.
+        """
         whole = self._whole(name, sample)
         memory = self.place.engine.memory
         divided = self._divided(name, sample)
@@ -132,15 +151,24 @@ class Schedule:
             return divided or [whole]
         needed = self._bytes(whole)
         if needed <= memory:
-            shared = [cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)]
+            shared = [
+                cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)
+            ]
             return [*shared, WHOLE if self._bytes(WHOLE) <= memory else whole]
         if not any(cut.proves for cut in divided):
-            self._note(name, _too_large("this check cannot be split into parts, and", needed, memory))
+            self._note(
+                name, _too_large("this check cannot be split into parts, and", needed, memory)
+            )
         return divided
 
     def _after(self, name: str, cuts: list[Cut], sample: Execution) -> list[Cut]:
-        """The cuts that are left after the first. If one part took more memory than was estimated, several may not."""
-        was_underestimated = type(cuts[0]) is Cut and name in self.results and ran_out_of_memory(self.results[name])
+        """The cuts that are left after the first.
+
+        If one part took more memory than was estimated, several may not.
+        """
+        was_underestimated = (
+            type(cuts[0]) is Cut and name in self.results and ran_out_of_memory(self.results[name])
+        )
         return self._divided(name, sample) if was_underestimated else cuts[1:]
 
     def _divided(self, name: str, sample: Execution) -> list[Cut]:
@@ -158,14 +186,18 @@ class Schedule:
             if answer is not None:
                 self.results[name] = answer
                 self.skipped.pop(name, None)
-        return {name: cuts for name, cuts in untried.items() if cuts and self._is_worth_trying(name)}
+        return {
+            name: cuts for name, cuts in untried.items() if cuts and self._is_worth_trying(name)
+        }
 
     def _is_decided(self, name: str) -> bool:
         return name in self.results and self.results[name].verdict is not Verdict.UNKNOWN
 
     def _is_worth_trying(self, name: str) -> bool:
         is_optional = name not in self.job.required and not self.job.everything
-        return not self._is_decided(name) and not (is_optional and (name in self.results or name in self.skipped))
+        return not self._is_decided(name) and not (
+            is_optional and (name in self.results or name in self.skipped)
+        )
 
     def _bytes(self, cut: Cut) -> int:
         sample = self.run.outline.sample
@@ -187,10 +219,16 @@ class Schedule:
 
     def deal(self, cut: Cut) -> tuple[Deal, list[list[Block]]]:
         """Deals out the rows of a cut, and returns the blocks of each part too."""
-        rows = self.sizes.part or min(max(PART_ROWS, self._rows(cut) // FEW_PARTS), self._capacity(cut) // 2)
+        rows = self.sizes.part or min(
+            max(PART_ROWS, self._rows(cut) // FEW_PARTS), self._capacity(cut) // 2
+        )
         if self.place.engine.workers and not self.sizes.part:
             rows = min(rows, ceil(self._rows(cut) / (2 * self.place.engine.workers)))
-        buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1
+        buckets = (
+            BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows)))
+            if isinstance(cut, ByColumn)
+            else 1
+        )
         deal = Deal()
         common = (self.job.outline, cut, buckets, self.place.scratch)
         for some in self.place.tasks(
@@ -206,8 +244,13 @@ class Schedule:
         findings: Findings = {name: Merged() for name in names}
         largest = max(map(rows_in, parts), default=0)
         capacity = self._capacity(cut)
-        is_chosen = self.sizes.part or type(cut) is Cut  # One part was estimated to fit when it was chosen.
-        tasks = [(blocks, cut, names, self.job) for blocks in parts if is_chosen or rows_in(blocks) <= capacity]
+        # One part was estimated to fit when it was chosen.
+        is_chosen = self.sizes.part or type(cut) is Cut
+        tasks = [
+            (blocks, cut, names, self.job)
+            for blocks in parts
+            if is_chosen or rows_in(blocks) <= capacity
+        ]
         doubts = [CheckResult(reasons=deal.doubts)]
         if len(tasks) < len(parts):
             what = f"the largest part has {largest:,} events, and"
@@ -230,7 +273,12 @@ class Schedule:
 
     def _in_windows(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
         windows = [
-            Windows(cut, names, self.sizes.horizon, max(self._capacity(cut) // (4 * len(cuts)), self.sizes.part))
+            Windows(
+                cut,
+                names,
+                self.sizes.horizon,
+                max(self._capacity(cut) // (4 * len(cuts)), self.sizes.part),
+            )
             for cut, names in cuts.items()
             if isinstance(cut, InTime)
         ]
@@ -243,39 +291,58 @@ class Schedule:
                 one.confirm_ids(self._traffic.ids)
         for cut, one in zip(cuts, windows, strict=True):
             findings = {name: one.findings.get(name, Merged()) for name in one.names}
-            self._record(cut, findings, max(merged.parts for merged in findings.values()), one.largest)
+            self._record(
+                cut, findings, max(merged.parts for merged in findings.values()), one.largest
+            )
         for one in windows:
             _pass_on_interruption(one.findings)
 
     @cached_property
     def _traffic(self) -> Traffic:
         deal, parts = self.deal(BY_ID)
-        traffic = sum(self.place.tasks("comparing ids", traffic_of, [(one, self.job) for one in parts]), Traffic())
+        traffic = sum(
+            self.place.tasks("comparing ids", traffic_of, [(one, self.job) for one in parts]),
+            Traffic(),
+        )
         self.place.scratch.remove(deal.blocks)
         return traffic
 
     def _allow_for_lost_sends(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
-        """Judges violated checks again if messages in other parts show that the recording lacks events."""
+        """Judges violated checks again if messages in other parts show that the recording lacks
+        events.
+        """
         before = self.job.outline
         for cut, names in cuts.items():
-            violated = [name for name in names if name in self.results and self.results[name].violations]
+            violated = [
+                name for name in names if name in self.results and self.results[name].violations
+            ]
             if not (violated and cut.needs_all_sends and "message" in before.sample):
                 continue
             is_cut = self._traffic.received_early and not before.sample.complete
-            if (self._traffic.lost_send and not before.lost_send) or (is_cut and not before.concatenated):
-                outline = replace(before, lost_send=self._traffic.lost_send, concatenated=before.concatenated or is_cut)
+            if (self._traffic.lost_send and not before.lost_send) or (
+                is_cut and not before.concatenated
+            ):
+                outline = replace(
+                    before,
+                    lost_send=self._traffic.lost_send,
+                    concatenated=before.concatenated or is_cut,
+                )
                 self.job = replace(self.job, outline=outline)
                 done = len(self.cuts)
                 for name in violated:
                     del self.results[name]
                     self.shown.pop(name, None)
-                self._in_windows({cut: violated}) if isinstance(cut, InTime) else self._in_buckets(cut, violated)
+                self._in_windows({cut: violated}) if isinstance(cut, InTime) else self._in_buckets(
+                    cut, violated
+                )
                 del self.cuts[done:]
 
     def _record(self, cut: Cut, findings: Findings, parts: int, largest: int) -> None:
         judged = []
         for name, merged in findings.items():
-            result = merged.result() if merged.parts or merged.sums.reasons else self._without_rows(name)
+            result = (
+                merged.result() if merged.parts or merged.sums.reasons else self._without_rows(name)
+            )
             if merged.skipped and not result.violations:
                 self.skipped[name] = Why.BUDGET
             elif cut.proves or result.violations:
@@ -287,13 +354,24 @@ class Schedule:
             self.cuts.append(Cutting(cut.name, tuple(sorted(judged)), parts, largest, horizon))
 
     def _without_rows(self, name: str) -> CheckResult:
-        """The result of a check whose cut chooses no rows. That may be because a field is missing."""
-        sample = Execution(replace(self.job.outline.sample, outline=self.job.outline), self.job.options)
+        """The result of a check whose cut chooses no rows.
+
+        That may be because a field is missing.
+        """
+        sample = Execution(
+            replace(self.job.outline.sample, outline=self.job.outline), self.job.options
+        )
         reasons = judge(sample, self.job, [name]).get(name, CheckResult()).reasons
-        return CheckResult(applicable=False, reasons=tuple(why for why in reasons if code_of(why) == Why.FIELD_MISSING))
+        return CheckResult(
+            applicable=False,
+            reasons=tuple(why for why in reasons if code_of(why) == Why.FIELD_MISSING),
+        )
 
     def _note(self, name: str, result: CheckResult) -> None:
-        """Keeps the better of two results. Of two that are unknown, one that lacked memory says less."""
+        """Keeps the better of two results.
+
+        Of two that are unknown, one that lacked memory says less.
+        """
         earlier = self.results.get(name)
         lacks_memory = result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.MEMORY)
         if lacks_memory and earlier is None and name not in self.job.required:
@@ -305,8 +383,14 @@ class Schedule:
 
 
 def _too_large(what: str, needed: int, available: int) -> CheckResult:
-    why = f"{what} needs about {size(needed + BASE)} of memory, but the limit is {size(available + BASE)}"
-    step = f"--max-memory {ceil((needed + BASE) * 1.2 / 1e8) / 10:g}GB, on a machine with that much memory"
+    why = (
+        f"{what} needs about {size(needed + BASE)} of memory, but the limit is "
+        f"{size(available + BASE)}"
+    )
+    step = (
+        f"--max-memory {ceil((needed + BASE) * 1.2 / 1e8) / 10:g}GB, "
+        "on a machine with that much memory"
+    )
     return CheckResult(reasons=(Statement(Why.MEMORY, why),), tried=(step,))
 
 
@@ -322,7 +406,10 @@ def _pass_on_interruption(findings: Findings) -> None:
 
 
 def _judge_or_refuse(blocks: Sequence[Block], cut: Cut, names: Sequence[str], job: Job) -> Findings:
-    """A task. If one part takes more memory than was estimated, the others may still show a violation."""
+    """A task.
+
+    If one part takes more memory than was estimated, the others may still show a violation.
+    """
     try:
         return judge_blocks(blocks, cut, names, job)
     except MemoryError:
@@ -330,7 +417,12 @@ def _judge_or_refuse(blocks: Sequence[Block], cut: Cut, names: Sequence[str], jo
 
 
 def _judge_in_time(
-    run: LargeRun, windows: list[Windows], job: Job, sizes: Sizes, scratch: Scratch, progress: Progress | None
+    run: LargeRun,
+    windows: list[Windows],
+    job: Job,
+    sizes: Sizes,
+    scratch: Scratch,
+    progress: Progress | None,
 ) -> list[Windows]:
     """A task: makes one pass over the run for all cuts in time."""
     run = replace(run, outline=job.outline)
@@ -349,7 +441,11 @@ def _judge_in_time(
             if progress:
                 progress("checking time windows", done := done + len(piece), run.events)
     except (KeyboardInterrupt, MemoryError) as error:
-        end = _ran_out("a window") if isinstance(error, MemoryError) else CheckResult(reasons=(INTERRUPTED,))
+        end = (
+            _ran_out("a window")
+            if isinstance(error, MemoryError)
+            else CheckResult(reasons=(INTERRUPTED,))
+        )
         for one in windows:
             one.stop(end.reasons[0], *end.tried)
     finally:

@@ -1,4 +1,7 @@
-"""Keeps rows in scratch files, on a disk or in object storage. The files are in Arrow's stream format."""
+"""Keeps rows in scratch files, on a disk or in object storage.
+
+The files are in Arrow's stream format.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,10 @@ class Block:
 
 @immutable
 class Scratch:
-    """A folder of scratch files that every worker can reach. location: a path, or an address such as ``s3://b/tmp``."""
+    """A folder of scratch files that every worker can reach.
+
+    location: a path, or an address such as ``s3://b/tmp``.
+    """
 
     location: str
 
@@ -67,7 +73,8 @@ class Scratch:
         return blocks
 
     def read(self, blocks: Sequence[Block], like: Trace) -> Trace:
-        """Reads blocks, at least one, that have the same columns. like: a trace with their processes and metadata.
+        """Reads blocks, at least one, that have the same columns. like: a trace with their
+        processes and metadata.
 
         Raises TracekitError TK109 if a file is gone or damaged.
         """
@@ -94,12 +101,17 @@ class Scratch:
 
 @contextmanager
 def scratch_folder(location: str | None) -> Iterator[Scratch]:
-    """Makes a folder inside a location, and removes it afterward. Raises TracekitError TK109 if it cannot be made."""
+    """Makes a folder inside a location, and removes it afterward.
+
+    Raises TracekitError TK109 if it cannot be made.
+    """
     location = location or _default_location()
     scratch = Scratch(str(as_path(location).absolute() / f"tracekit-{os.urandom(6).hex()}"))
     files, folder = file_system(scratch.location)
     try:
-        files.create_dir(folder) if is_remote(location) else Path(folder).mkdir(mode=0o700, parents=True)
+        files.create_dir(folder) if is_remote(location) else Path(folder).mkdir(
+            mode=0o700, parents=True
+        )
     except OSError as error:
         raise _unusable(location, "written", error) from None
     try:
@@ -114,8 +126,15 @@ def _default_location() -> str:
     usual = tempfile.gettempdir()
     on_disk = "/var/tmp"
     with suppress(OSError):
-        mounts = (line.split()[1:3] for line in os.fsdecode(Path("/proc/mounts").read_bytes()).splitlines())
-        if "TMPDIR" not in os.environ and [usual, "tmpfs"] in mounts and os.access(on_disk, os.W_OK):
+        mounts = (
+            line.split()[1:3]
+            for line in os.fsdecode(Path("/proc/mounts").read_bytes()).splitlines()
+        )
+        if (
+            "TMPDIR" not in os.environ
+            and [usual, "tmpfs"] in mounts
+            and os.access(on_disk, os.W_OK)
+        ):
             return on_disk
     return usual
 
@@ -129,25 +148,38 @@ def _unusable(location: str, verb: str, error: Exception) -> TracekitError:
         f"scratch files cannot be {verb}",
         at=location,
         found=os.strerror(number) if number else str(error),
-        help="use --scratch DIR to choose a folder that has more space and that every worker can reach",
+        help=(
+            "use --scratch DIR to choose a folder that has more space and that every worker can "
+            "reach"
+        ),
     )
 
 
 def to_table(rows: Trace) -> pa.Table:
     """Returns the rows, which must know their numbers in the run, without any metadata."""
-    arrays = dict(zip(OWN_COLUMNS, map(pa.array, (rows.process, rows.seq, rows.kind, rows.kept)), strict=True))
+    arrays = dict(
+        zip(OWN_COLUMNS, map(pa.array, (rows.process, rows.seq, rows.kind, rows.kept)), strict=True)
+    )
     return pa.table(arrays | {name: _to_array(column) for name, column in rows.columns.items()})
 
 
 def _to_array(column: AnyColumn) -> pa.Array:
     """Every block repeats its dictionaries, so large ones are spelled out."""
-    is_large = isinstance(column, Column) and column.texts is not None and len(column.texts) > FEW_STRINGS
+    is_large = (
+        isinstance(column, Column) and column.texts is not None and len(column.texts) > FEW_STRINGS
+    )
     return column.to_arrow().dictionary_decode() if is_large else column.to_arrow()
 
 
 def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
-    """The inverse of `to_table`, for the rows of several tables in the order of the run. It empties the list."""
-    chunks = {name: [chunk for table in tables for chunk in table[name].chunks] for name in tables[0].column_names}
+    """The inverse of `to_table`, for the rows of several tables in the order of the run.
+
+    It empties the list.
+    """
+    chunks = {
+        name: [chunk for table in tables for chunk in table[name].chunks]
+        for name in tables[0].column_names
+    }
     kinds = dict(zip(chunks, tables[0].schema.types, strict=True))
     tables.clear()  # Each column's memory is freed as soon as it is converted.
 
@@ -160,7 +192,9 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
     for name in list(chunks):
         column = _from_chunks(chunks.pop(name), kinds[name], narrow=name == "vclock")
         column = column if order is None else column.take(order)
-        columns[name] = pack(column, narrow=False) if len(row) >= MIN_PACKED and len(kinds) > WIDE else column
+        columns[name] = (
+            pack(column, narrow=False) if len(row) >= MIN_PACKED and len(kinds) > WIDE else column
+        )
     if order is not None:
         process = process[order]
         seq = seq[order]

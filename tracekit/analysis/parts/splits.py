@@ -1,4 +1,6 @@
-"""Splits: stretches of a log that a task can read on its own, piece by piece, and as often as needed."""
+"""Splits: stretches of a log that a task can read on its own, piece by piece, and as often as
+needed.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,10 @@ class Split(Protocol):
     """A stretch of a log."""
 
     def pieces(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
-        """Yields the same pieces every time, with at least these columns. `kept` has their rows in the log."""
+        """Yields the same pieces every time, with at least these columns.
+
+        `kept` has their rows in the log.
+        """
 
 
 @immutable
@@ -48,13 +53,22 @@ class RowGroups:
     partition: Mapping[str, pa.Scalar]
 
     def pieces(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
-        """See `Split`. Repeated rows are dropped only if all columns are read. Raises like `read_parquet`."""
+        """See `Split`.
+
+        Repeated rows are dropped only if all columns are read. Raises like `read_parquet`.
+        """
         with open_parquet(self.path) as file:
             written = file.schema_arrow.names
             row = self.first_row
             spelled = zip(written, schema_spelling(written), strict=True)
-            names = [old for old, new in spelled if columns is None or new in (*columns, *REQUIRED, "seq")]
-            batches = file.iter_batches(self.piece_rows, list(self.groups), names, use_threads=False)
+            names = [
+                old
+                for old, new in spelled
+                if columns is None or new in (*columns, *REQUIRED, "seq")
+            ]
+            batches = file.iter_batches(
+                self.piece_rows, list(self.groups), names, use_threads=False
+            )
             while (table := self._next(batches, file.schema_arrow.metadata)) is not None:
                 piece = from_rows(table, str(self.path))
                 size = len(table)
@@ -63,7 +77,9 @@ class RowGroups:
                 yield piece if columns is not None else without_repetitions(piece)
                 row += size
 
-    def _next(self, batches: Iterator[pa.RecordBatch], metadata: Mapping[bytes, bytes] | None) -> pa.Table | None:
+    def _next(
+        self, batches: Iterator[pa.RecordBatch], metadata: Mapping[bytes, bytes] | None
+    ) -> pa.Table | None:
         try:
             batch = next(batches, None)
         except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
@@ -72,7 +88,11 @@ class RowGroups:
             return None
         table = pa.Table.from_batches([batch]).replace_schema_metadata(metadata)
         for name, value in self.partition.items():
-            table = table if name in table.column_names else table.append_column(name, pa.repeat(value, len(table)))
+            table = (
+                table
+                if name in table.column_names
+                else table.append_column(name, pa.repeat(value, len(table)))
+            )
         return table
 
 
@@ -84,38 +104,57 @@ def _from_row(piece: Trace, first: int) -> Trace:
 
     skipped = tuple(replace(entry, place=place(entry.place)) for entry in piece.set_aside.first)
     *earlier, own = piece.accounts
-    own = replace(own, shapes=tuple(replace(shape, place=place(shape.place)) for shape in own.shapes))
+    own = replace(
+        own, shapes=tuple(replace(shape, place=place(shape.place)) for shape in own.shapes)
+    )
     kept = first + (np.arange(len(piece)) if piece.kept is None else piece.kept)
-    return replace(piece, kept=kept, set_aside=SetAsides(piece.set_aside.counts, skipped), accounts=(*earlier, own))
+    return replace(
+        piece,
+        kept=kept,
+        set_aside=SetAsides(piece.set_aside.counts, skipped),
+        accounts=(*earlier, own),
+    )
 
 
 def files_of(log: Path) -> Sequence[Path]:
-    """The files of a rotated log, the parts of a table, or else the file itself. Another folder has none."""
+    """The files of a rotated log, the parts of a table, or else the file itself.
+
+    Another folder has none.
+    """
     if isinstance(log, JoinedPath):
         return log.files
     return parts_of(log) if log.is_dir() else [log]
 
 
 def parquet_splits(path: Path, piece_rows: int) -> list[RowGroups]:
-    """Divides a Parquet file, or a folder with the parts of one table, into splits of about one piece."""
+    """Divides a Parquet file, or a folder with the parts of one table, into splits of about one
+    piece.
+    """
     files = files_of(path)
-    partitions = partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
+    partitions = (
+        partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
+    )
     splits = []
     row = 0
     for number, file in enumerate(files):
         with open_parquet(file) as opened:
-            sizes = [opened.metadata.row_group(group).num_rows for group in range(opened.num_row_groups)]
+            sizes = [
+                opened.metadata.row_group(group).num_rows for group in range(opened.num_row_groups)
+            ]
         partition = {name: values[number] for name, values in partitions.items()}
         for groups in _together(sizes, piece_rows):
             rows = sum(sizes[groups.start : groups.stop])
-            even = -(-rows // -(-rows // piece_rows))  # A last piece of a few rows would waste a window.
+            # A last piece of a few rows would waste a window.
+            even = -(-rows // -(-rows // piece_rows))
             splits.append(RowGroups(file, groups, row, even, partition))
             row += rows
     return splits
 
 
 def _together(sizes: Sequence[int], rows: int) -> Iterator[range]:
-    """Yields ranges of row groups that have some rows, and not more than `rows` unless one group alone has."""
+    """Yields ranges of row groups that have some rows, and not more than `rows` unless one group
+    alone has.
+    """
     start = 0
     total = 0
     for group, size in enumerate(sizes):
@@ -143,7 +182,9 @@ class Stored:
     def of(cls, piece: Trace, scratch: Scratch) -> Stored:
         """Stores a piece."""
         none = np.empty(0, np.int64)
-        like = Trace(piece.processes, piece.components, none.astype(np.int32), none, none.astype(np.int8))
+        like = Trace(
+            piece.processes, piece.components, none.astype(np.int32), none, none.astype(np.int8)
+        )
         return cls(scratch, scratch.write(piece)[0], like)
 
     def pieces(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
@@ -161,5 +202,9 @@ class InMemory:
 
     def pieces(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
         """See `Split`."""
-        trace = self.trace if columns is None else without_columns(self.trace, self.trace.columns.keys() - columns)
+        trace = (
+            self.trace
+            if columns is None
+            else without_columns(self.trace, self.trace.columns.keys() - columns)
+        )
         yield trace.select(np.arange(self.rows.start, self.rows.stop))

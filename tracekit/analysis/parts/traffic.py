@@ -1,8 +1,9 @@
 """What is true of all messages of a large run, which neither a window nor a part can see.
 
-Windows forget messages, so they cannot tell that an id is used again. A part of a cut by a column has only its own
-messages, so it cannot tell that other sends are missing from the recording. A pass by message id settles both. It is
-made only if a verdict depends on it. A live run allows no second pass, so its windows remember the ids.
+Windows forget messages, so they cannot tell that an id is used again. A part of a cut by a column
+has only its own messages, so it cannot tell that other sends are missing from the recording. A pass
+by message id settles both. It is made only if a verdict depends on it. A live run allows no second
+pass, so its windows remember the ids.
 """
 
 from __future__ import annotations
@@ -59,7 +60,10 @@ class SentIds:
     remembered: int = 0
 
     def note(self, window: Window, keep: Bool) -> bool:
-        """Notes the sends of a window. Returns whether one repeats a forgotten message, or one that was judged."""
+        """Notes the sends of a window.
+
+        Returns whether one repeats a forgotten message, or one that was judged.
+        """
         messages = window.execution.messages
         ids = window.execution.trace.get("message")
         if ids is None:
@@ -72,7 +76,11 @@ class SentIds:
         fresh = new[~known]
         knows_all = window.is_live and self.remembered == self.count
         if window.forgot and len(fresh) and not knows_all:
-            grow = ids.texts is None and self.highest is not None and int(ids.values[fresh].min()) > self.highest
+            grow = (
+                ids.texts is None
+                and self.highest is not None
+                and int(ids.values[fresh].min()) > self.highest
+            )
             self.may_repeat |= not grow
         distinct = int(np.count_nonzero(_by_id(messages, fresh)))
         self.count += distinct
@@ -119,14 +127,21 @@ class Traffic:
 
 
 def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
-    """The receives whose send is missing although the run records such sends. Some clients record nothing."""
+    """The receives whose send is missing although the run records such sends.
+
+    Some clients record nothing.
+    """
     orphans = messages.orphans
     names = rows.get("name")
     all_names = sample.get("name")
     if not len(orphans) or names is None or all_names is None or names.texts is None:
         return orphans
     sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
-    return orphans[isin(names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent])]
+    return orphans[
+        isin(
+            names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent]
+        )
+    ]
 
 
 def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
@@ -135,6 +150,13 @@ def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
     messages = Execution(part).messages
     orphans = without_send(part, messages, job.outline.sample)
     lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
-    why = (f"the send of the message that {part.event(row)} received is missing or not unique" for row in lost)
+    why = (
+        f"the send of the message that {part.event(row)} received is missing or not unique"
+        for row in lost
+    )
     ids = int(np.count_nonzero(_by_id(messages, messages.sends)))
-    return Traffic(ids, next((Statement(Why.EVENTS_MISSING, words) for words in why), None), not messages.sent_above)
+    return Traffic(
+        ids,
+        next((Statement(Why.EVENTS_MISSING, words) for words in why), None),
+        not messages.sent_above,
+    )

@@ -1,7 +1,7 @@
 """Cuts in time. Each window is the rows that the last one handed on, followed by the next events.
 
-The kept rows are no whole run, so they may seem to break rules, and they have been examined before. Whatever they show
-on their own is therefore subtracted from what the window shows.
+The kept rows are no whole run, so they may seem to break rules, and they have been examined before.
+Whatever they show on their own is therefore subtracted from what the window shows.
 """
 
 from __future__ import annotations
@@ -13,7 +13,14 @@ from fnmatch import fnmatchcase
 import numpy as np
 
 from tracekit.analysis.parts.cut import Carry, Forgotten, InTime, Window
-from tracekit.analysis.parts.judging import Findings, Job, add_findings, collect_garbage, findings_of, judge
+from tracekit.analysis.parts.judging import (
+    Findings,
+    Job,
+    add_findings,
+    collect_garbage,
+    findings_of,
+    judge,
+)
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.rows import (
     LOST,
@@ -72,7 +79,8 @@ class Windows:
     def feed(self, piece: Trace, job: Job, final: bool) -> list[Violation]:
         """Judges the next rows of the run, and returns the violations that are new.
 
-        piece: has the processes and columns of the job's sample, which may grow from one call to the next.
+        piece: has the processes and columns of the job's sample, which may grow from one call to
+            the next.
         """
         if self.stopped:
             return []
@@ -101,9 +109,13 @@ class Windows:
             merged.doubt(REUSED_IDS, "keep more events with --horizon")
 
     def confirm_ids(self, distinct: int) -> None:
-        """Replaces the assumption that no id is used again, given how many distinct ones the run sends."""
+        """Replaces the assumption that no id is used again, given how many distinct ones the run
+        sends.
+        """
         for merged in self.findings.values():
-            merged.sums = replace(merged.sums, rests_on=tuple(one for one in merged.sums.rests_on if one != NEW_IDS))
+            merged.sums = replace(
+                merged.sums, rests_on=tuple(one for one in merged.sums.rests_on if one != NEW_IDS)
+            )
         if distinct != self.ids.count:
             self.doubt_ids()
 
@@ -114,8 +126,14 @@ class Windows:
         late = new.seq[rows] <= last[new.process[rows]]
         if late.any():
             event = new.event(int(rows[late.argmax()]))
-            why = f"{event} is listed after later events of its process, so the run cannot be split into time windows"
-            self.stop(Statement(Why.ORDER_UNKNOWN, why), "sort the rows by `seq`, and remove repeated ones")
+            why = (
+                f"{event} is listed after later events of its process, so the run cannot be split "
+                "into time windows"
+            )
+            self.stop(
+                Statement(Why.ORDER_UNKNOWN, why),
+                "sort the rows by `seq`, and remove repeated ones",
+            )
             return False
         np.maximum.at(last, new.process[rows], new.seq[rows])
         self.last_seq = dict(zip(new.processes, last.tolist(), strict=True))
@@ -132,28 +150,44 @@ class Windows:
         if len(execution.trace) != len(rows):
             self.stop(
                 Statement(
-                    Why.UNSUPPORTED, "a workload whose operations are transactions cannot be split into time windows"
+                    Why.UNSUPPORTED,
+                    "a workload whose operations are transactions cannot be split into time "
+                    "windows",
                 )
             )
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
         window = Window(
-            execution, state == NEW, recent, self.forgot, final, state == SPARE, self.horizon, not job.events
+            execution,
+            state == NEW,
+            recent,
+            self.forgot,
+            final,
+            state == SPARE,
+            self.horizon,
+            not job.events,
         )
         carry = self.cut.carry(window)
         if self.cut.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
-        # A cut need not doubt anything in a window that is the whole run, so nothing may be left to earlier ones.
+        # A cut need not doubt anything in a window that is the whole run, so nothing may be left to
+        # earlier ones.
         deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
         if self.cut.keeps_whole_run:
-            results = {name: _postpone(result, execution.trace, still_open) for name, result in results.items()}
+            results = {
+                name: _postpone(result, execution.trace, still_open)
+                for name, result in results.items()
+            }
         for forgotten, touching in carry.touches.items():
             for name in results.keys() - forgotten.exempt:
                 results[name] = _doubt_touch(name, results[name], window, forgotten, touching)
         if self.ids.may_repeat:
-            results = {name: replace(one, rests_on=(NEW_IDS, *one.rests_on)) for name, one in results.items()}
+            results = {
+                name: replace(one, rests_on=(NEW_IDS, *one.rests_on))
+                for name, one in results.items()
+            }
         for glob, why in carry.doubts.items():
             for name in results:
                 if fnmatchcase(name, glob):
@@ -164,18 +198,29 @@ class Windows:
         return findings
 
     def _retract(self, carry: Carry, part: Trace) -> None:
-        """Turns the violations of earlier windows into suspects, if this window may explain them all."""
-        why = Statement(Why.OTHER_PART, "later events show that the recording starts late or is missing events")
+        """Turns the violations of earlier windows into suspects, if this window may explain them
+        all.
+        """
+        why = Statement(
+            Why.OTHER_PART, "later events show that the recording starts late or is missing events"
+        )
         for glob, rows in carry.retract.items():
             for name, merged in self.findings.items():
-                explained = (rows is None or rows[_rows_of(one, part)].any() for one in merged.sums.violations)
+                explained = (
+                    rows is None or rows[_rows_of(one, part)].any()
+                    for one in merged.sums.violations
+                )
                 if fnmatchcase(name, glob) and all(explained):
                     merged.excuse(why)
 
     def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
         """Only the last window may be quiescent."""
         part = as_part(without_columns(rows, [STATE]), job.outline, self.cut.closes_gaps)
-        part = part if final or not part.run.quiescent else replace(part, run=replace(part.run, quiescent=False))
+        part = (
+            part
+            if final or not part.run.quiescent
+            else replace(part, run=replace(part.run, quiescent=False))
+        )
         return Execution(part, job.options)
 
     def _judge_new(
@@ -187,19 +232,28 @@ class Windows:
         if not spare.any():
             return self._subtract_kept(rows, execution, deferred, job)
         fewer = where(rows, ~spare)
-        results = self._subtract_kept(fewer, self._execution(fewer, job, final), deferred[~spare], job)
+        results = self._subtract_kept(
+            fewer, self._execution(fewer, job, final), deferred[~spare], job
+        )
         if not any(result.violations for result in results.values()):
             return results
         lenient = self._subtract_kept(rows, execution, deferred, job)
-        why = "an earlier operation whose outcome is unknown may explain it, unless it has already taken effect"
+        why = (
+            "an earlier operation whose outcome is unknown may explain it, "
+            "unless it has already taken effect"
+        )
         for name, result in results.items():
             if name in lenient and lenient[name].violations:
                 results[name] = lenient[name]
             elif result.violations:
-                results[name] = _suspect(result, result.violations, (), Statement(Why.OTHER_PART, f"But {why}."))
+                results[name] = _suspect(
+                    result, result.violations, (), Statement(Why.OTHER_PART, f"But {why}.")
+                )
         return results
 
-    def _subtract_kept(self, rows: Trace, execution: Execution, deferred: Bool, job: Job) -> dict[str, CheckResult]:
+    def _subtract_kept(
+        self, rows: Trace, execution: Execution, deferred: Bool, job: Job
+    ) -> dict[str, CheckResult]:
         execution.deferred = deferred
         state = _state(rows)
         if (state == NEW).all():
@@ -208,12 +262,16 @@ class Windows:
         before = self._judge_kept(kept, job)
         most = max((result.violations_total for result in before.values()), default=0)
         if most:  # The new violations must not be crowded out.
-            job = replace(job, options=replace(job.options, listed=min(MAX_LISTED, most + job.options.listed)))
+            job = replace(
+                job, options=replace(job.options, listed=min(MAX_LISTED, most + job.options.listed))
+            )
             execution.options = job.options
             before = self._judge_kept(kept, job) if _some_unlisted(before) else before
         settled = np.isin(state, (SETTLED, SPARE))
         return {
-            name: self._subtract(name, result, before.get(name, CheckResult()), execution.trace, settled)
+            name: self._subtract(
+                name, result, before.get(name, CheckResult()), execution.trace, settled
+            )
             for name, result in judge(execution, job, self.names).items()
         }
 
@@ -224,22 +282,44 @@ class Windows:
         execution.deferred = np.ones(len(execution.trace), np.bool_)
         return judge(execution, job, self.names)
 
-    def _subtract(self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool) -> CheckResult:
-        examined = {unit: max(0, number - before.examined.get(unit, 0)) for unit, number in result.examined.items()}
-        result = replace(result, examined=examined, applicable=result.applicable and not any(before.examined.values()))
+    def _subtract(
+        self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool
+    ) -> CheckResult:
+        examined = {
+            unit: max(0, number - before.examined.get(unit, 0))
+            for unit, number in result.examined.items()
+        }
+        result = replace(
+            result,
+            examined=examined,
+            applicable=result.applicable and not any(before.examined.values()),
+        )
         if not result.violations:
             return result
         reported = self.findings[name].sums.violations if name in self.findings else ()
-        known = set(map(identity, reported if self.cut.keeps_whole_run else (*before.violations, *reported)))
+        known = set(
+            map(identity, reported if self.cut.keeps_whole_run else (*before.violations, *reported))
+        )
         fresh = [violation for violation in result.violations if identity(violation) not in known]
-        # If only old rows show a violation now, and did not before, forgotten rows may be what is missing.
-        old = [v for v in fresh if not self.cut.keeps_whole_run and (rows := _rows_of(v, part)) and settled[rows].all()]
+        # If only old rows show a violation now, and did not before, forgotten rows may be what is
+        # missing.
+        old = [
+            v
+            for v in fresh
+            if not self.cut.keeps_whole_run and (rows := _rows_of(v, part)) and settled[rows].all()
+        ]
         certain = tuple(violation for violation in fresh if violation not in old)
         unlisted = result.violations_total - len(result.violations)
         total = max(len(certain), result.violations_total - before.violations_total - len(old))
-        result = replace(result, violations=certain, violations_total=total if certain and unlisted else len(certain))
+        result = replace(
+            result,
+            violations=certain,
+            violations_total=total if certain and unlisted else len(certain),
+        )
         if old or (unlisted and not certain):
-            why = Statement(Why.OTHER_PART, "But events in earlier parts of the run may explain it.")
+            why = Statement(
+                Why.OTHER_PART, "But events in earlier parts of the run may explain it."
+            )
             result = _suspect(result, old or before.violations, certain, why)
         return result
 
@@ -248,12 +328,17 @@ class Windows:
         keep = carry.keep | still_open | spare
         kept = int(np.count_nonzero(keep))
         if kept > self.max_kept:
-            why = f"later events may depend on {kept:,} earlier ones, but only {self.max_kept:,} fit in memory"
+            why = (
+                f"later events may depend on {kept:,} earlier ones, but only {self.max_kept:,} fit "
+                "in memory"
+            )
             self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
             return
         state = np.select([spare | (_state(rows) == SPARE), still_open], [SPARE, OPEN], SETTLED)
         handed = where(with_columns(rows, **{STATE: Column(state)}), keep)
-        self.kept = compacted(blanked(handed, {name: mask[keep] for name, mask in carry.blank.items()}))
+        self.kept = compacted(
+            blanked(handed, {name: mask[keep] for name, mask in carry.blank.items()})
+        )
         self.forgot = self.forgot or kept < len(rows)
 
 
@@ -272,41 +357,63 @@ def _rows_of(violation: Violation, part: Trace) -> list[int]:
 
 
 def _suspect(
-    result: CheckResult, suspects: Sequence[Violation], certain: tuple[Violation, ...], why: Statement
+    result: CheckResult,
+    suspects: Sequence[Violation],
+    certain: tuple[Violation, ...],
+    why: Statement,
 ) -> CheckResult:
     """The result in which only the certain violations stand."""
     reason = why.after_finding(suspects[0].summary) if suspects else why
-    total = max(len(certain), result.violations_total - len(result.violations) + len(certain)) if certain else 0
+    total = (
+        max(len(certain), result.violations_total - len(result.violations) + len(certain))
+        if certain
+        else 0
+    )
     suspected = result.suspected or tuple(suspects[:1])
     return replace(
-        result, violations=certain, violations_total=total, reasons=(*result.reasons, reason), suspected=suspected
+        result,
+        violations=certain,
+        violations_total=total,
+        reasons=(*result.reasons, reason),
+        suspected=suspected,
     )
 
 
 def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult:
     """Leaves out the violations at open rows, which events of the next window may explain."""
     certain = tuple(v for v in result.violations if not still_open[_rows_of(v, part)[-1:]].any())
-    if result.violations and not certain:  # What was assumed in order to explain them is judged again too.
+    # What was assumed in order to explain them is judged again too.
+    if result.violations and not certain:
         return replace(result, violations=(), violations_total=0, rests_on=())
     return replace(
-        result, violations=certain, violations_total=result.violations_total - len(result.violations) + len(certain)
+        result,
+        violations=certain,
+        violations_total=result.violations_total - len(result.violations) + len(certain),
     )
 
 
-def _doubt_touch(name: str, result: CheckResult, window: Window, forgotten: Forgotten, touching: Bool) -> CheckResult:
-    """Prevents a pass if new rows touch something forgotten, and withdraws the violations that it may explain."""
+def _doubt_touch(
+    name: str, result: CheckResult, window: Window, forgotten: Forgotten, touching: Bool
+) -> CheckResult:
+    """Prevents a pass if new rows touch something forgotten, and withdraws the violations that it
+    may explain.
+    """
     if not touching.any():
         return result
     part = window.execution.trace
     new = touching & window.new
     certain = result.violations
     if forgotten.explains(name):
-        certain = tuple(violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any())
+        certain = tuple(
+            violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any()
+        )
     is_doubted = any(facts_of(reason).get("touches") for reason in result.reasons)
     if len(certain) == len(result.violations) and (is_doubted or not new.any()):
         return result
     event = part.event(int(new.argmax() if new.any() else touching.argmax()))
-    sentence = f"{event} depends on something that is not in the same part of the run: {forgotten.what}"
+    sentence = (
+        f"{event} depends on something that is not in the same part of the run: {forgotten.what}"
+    )
     why = Statement(Why.OTHER_PART, sentence, touches=True)
     steps = dict.fromkeys((*result.tried, "keep more events with --horizon"))
     return replace(_suspect(result, (), certain, why), tried=tuple(steps))

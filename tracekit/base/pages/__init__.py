@@ -1,4 +1,6 @@
-"""What each check means: one Markdown page per family, shown by ``tracekit explain`` and in reports."""
+"""What each check means: one Markdown page per family, shown by ``tracekit explain`` and in
+reports.
+"""
 
 from __future__ import annotations
 
@@ -30,12 +32,18 @@ class Page:
 
 def page_file(family: str) -> Path:
     """The file that describes a family of checks, or the list of "anomalies" or "errors"."""
-    return shipped("docs") / ("reference" if family in ("anomalies", "errors") else "reference/checks") / f"{family}.md"
+    return (
+        shipped("docs")
+        / ("reference" if family in ("anomalies", "errors") else "reference/checks")
+        / f"{family}.md"
+    )
 
 
 @cache
 def pages(family: str) -> Mapping[str, Page]:
-    """The page of every check of a family, by the check's name; empty where the family has no file."""
+    """The page of every check of a family, by the check's name; empty where the family has no
+    file.
+    """
     path = page_file(family)
     if not path.is_file():
         return {}
@@ -47,7 +55,11 @@ def pages(family: str) -> Mapping[str, Page]:
 def page_names() -> frozenset[str]:
     """The names of all checks that have a page."""
     files = (shipped("docs") / "reference/checks").glob("*.md")
-    titles = ((path.stem, title.decode()) for path in files for title in re.findall(rb"\n## (\S+)", path.read_bytes()))
+    titles = (
+        (path.stem, title.decode())
+        for path in files
+        for title in re.findall(rb"\n## (\S+)", path.read_bytes())
+    )
     return frozenset(title for family, title in titles if title.startswith(f"{family}."))
 
 

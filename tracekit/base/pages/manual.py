@@ -16,18 +16,32 @@ LINK = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)#]*)[^)]*\)")
 
 @cache
 def manual() -> Mapping[str, Path]:
-    """Every page by its path without the suffix, such as ``guides/pytest``. A folder's name stands for its index."""
+    """Every page by its path without the suffix, such as ``guides/pytest``.
+
+    A folder's name stands for its index.
+    """
     folder = shipped("docs")
-    paths = {page.relative_to(folder).with_suffix("").as_posix(): page for page in sorted(folder.rglob("*.md"))}
-    return {"manual" if name == "README" else name.removesuffix("/README"): page for name, page in paths.items()}
+    paths = {
+        page.relative_to(folder).with_suffix("").as_posix(): page
+        for page in sorted(folder.rglob("*.md"))
+    }
+    return {
+        "manual" if name == "README" else name.removesuffix("/README"): page
+        for name, page in paths.items()
+    }
 
 
 def find_pages(name: str) -> list[str]:
-    """The full names of the pages whose path ends with this name, those nearest to the top first."""
+    """The full names of the pages whose path ends with this name, those nearest to the top
+    first.
+    """
     name = name.removeprefix("docs/").removesuffix(".md").removesuffix("/README")
     if name in ("case-studies", "learn/case-studies"):  # Releases had the page under this name.
         name = "real-anomalies"
-    return sorted((full for full in manual() if f"/{full}".endswith(f"/{name}")), key=lambda full: full.count("/"))
+    return sorted(
+        (full for full in manual() if f"/{full}".endswith(f"/{name}")),
+        key=lambda full: full.count("/"),
+    )
 
 
 def read_page(name: str) -> str:
@@ -36,9 +50,14 @@ def read_page(name: str) -> str:
 
 
 def linked_pages(text: str, page: Path) -> dict[str, str]:
-    """The other pages that some text of a page links to, in order: the link's text by the page's full name."""
+    """The other pages that some text of a page links to, in order: the link's text by the page's
+    full name.
+    """
     names = {path: name for name, path in manual().items() if path != page}
-    targets = ((Path(os.path.normpath(page.parent / target)), label) for label, target in LINK.findall(text))
+    targets = (
+        (Path(os.path.normpath(page.parent / target)), label)
+        for label, target in LINK.findall(text)
+    )
     return {names[path]: label for path, label in targets if path in names}
 
 

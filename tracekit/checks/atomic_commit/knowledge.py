@@ -1,7 +1,9 @@
-"""What processes had done and known when a decision was made. The answer is NO only if the recording would show it.
+"""What processes had done and known when a decision was made.
 
-A recorder may leave out a whole sort of event at a process. One recorded event of a sort therefore shows that its
-process records that sort, while having none shows nothing.
+The answer is NO only if the recording would show it.
+
+A recorder may leave out a whole sort of event at a process. One recorded event of a sort therefore
+shows that its process records that sort, while having none shows nothing.
 """
 
 from __future__ import annotations
@@ -24,8 +26,12 @@ from tracekit.checks.rules.facts import NOT_KNOWN
 from tracekit.trace.schema import Kind
 
 
-def did_before(transactions: Transactions, decisions: Acts, members: Members, act: Act, value: int) -> Answers:
-    """Whether each participant had acted before the decision, in a way that the decider could know."""
+def did_before(
+    transactions: Transactions, decisions: Acts, members: Members, act: Act, value: int
+) -> Answers:
+    """Whether each participant had acted before the decision, in a way that the decider could
+    know.
+    """
     done = transactions.done[act]
     alike = done[done.value == value]
     answers = transactions.past.did(members, alike, "txn", "process")
@@ -33,34 +39,46 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
     if len(unseen):  # Usually few. They need more evidence.
         members, made = members[unseen], decisions[members.decision[unseen]]
         reports = transactions.reports(act, members.txn)
-        heard = transactions.past.did(members, reports[reports.value == value], "txn", "process") == YES
+        heard = (
+            transactions.past.did(members, reports[reports.value == value], "txn", "process") == YES
+        )
         late = (members.process == made.process) | would_know(transactions, made, act)
         late &= transactions.assumed_whole.intact[members.process]
         if transactions.by_column:  # A message about another transaction may have followed the act.
             case, of = members.join(alike, "txn", "process")
             late[case[~_surely_after(transactions, alike.at[of], members.at[case])]] = False
         recorded = members.among(done, "txn", "process")
-        # A participant's log may be cut. Then only the log of the original decider shows that nothing came from it.
+        # A participant's log may be cut. Then only the log of the original decider shows that
+        # nothing came from it.
         whole = transactions.among(transactions.gaps.declared_whole)
-        shown = whole[members.process] | members.among(decisions[~repeats(transactions, decisions)], "txn")
+        shown = whole[members.process] | members.among(
+            decisions[~repeats(transactions, decisions)], "txn"
+        )
         # So does its own log, if that has both its vote and its decision.
-        shown |= (members.process == made.process) & members.among(transactions.done[VOTE], "txn", "process")
+        shown |= (members.process == made.process) & members.among(
+            transactions.done[VOTE], "txn", "process"
+        )
         never = shown & would_record(transactions, members, act, before=members.at)
         answers[unseen] = answer(heard, heard | np.where(recorded, late, never))
     return answers
 
 
 def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) -> Answers:
-    """Whether the decider had each participant's yes vote, either its own or one that it had received."""
+    """Whether the decider had each participant's yes vote, either its own or one that it had
+    received.
+    """
     made = decisions[members.decision]
     reports = transactions.reports(VOTE, decisions.txn)
     votes = reports[reports.value == YES_VOTE]
     case, vote = members.join(votes, "txn", "process")
     received = np.zeros(len(members), np.bool_)
-    received[case[(votes.listener[vote] == made.process[case]) & (votes.at[vote] <= made.at[case])]] = True
+    received[
+        case[(votes.listener[vote] == made.process[case]) & (votes.at[vote] <= made.at[case])]
+    ] = True
     own = members.process == made.process
     records = _shows_receipts(transactions, "commit.vote")[made.process]
-    records &= ~made.among(reports[reports.process < 0], "txn", process="listener")  # The sender is not recorded.
+    # The sender is not recorded.
+    records &= ~made.among(reports[reports.process < 0], "txn", process="listener")
     answers = np.where(received, YES, NO)
     open_ = np.flatnonzero(own | ~(received | records))
     could = did_before(transactions, decisions, members[open_], VOTE, YES_VOTE)
@@ -71,9 +89,11 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
 def failed_before(transactions: Transactions, members: Members, up: Bool) -> Answers:
     """Whether each participant failed between its yes vote and the decision.
 
-    up: whether the absence of a recorded failure proves that there was none, as far as its log goes.
+    up: whether the absence of a recorded failure proves that there was none, as far as its log
+        goes.
     """
-    since = np.searchsorted(transactions.process, members.process)  # Without a yes vote, from its first event.
+    # Without a yes vote, from its first event.
+    since = np.searchsorted(transactions.process, members.process)
     votes = transactions.done[VOTE]
     votes = votes[votes.value == YES_VOTE].first("txn", "process")
     case, vote = members.join(votes, "txn", "process")
@@ -84,28 +104,40 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
     failed[failed] = ~_surely_after(transactions, crash[failed], members.at[failed])
     is_known = up & transactions.assumed_whole.reaches(members.process, members.at)
     answers = np.where(failed, YES, answer(False, is_known))
-    if transactions.by_column:  # A message about another transaction may show that the crash came later.
+    # A message about another transaction may show that the crash came later.
+    if transactions.by_column:
         at = np.flatnonzero(failed)
         answers[at[~_surely_after(transactions, members.at[at], crash[at])]] = MAYBE
     return answers
 
 
 def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> Bool:
-    """Whether each event is known to come after its counterpart, by messages or by a shared clock."""
+    """Whether each event is known to come after its counterpart, by messages or by a shared
+    clock.
+    """
     known: Bool = transactions.past.precedes(earlier, later) & (earlier != later)
     clock = transactions.trace.get("true_time_ns")
     if clock is not None and clock.texts is None:
         first = transactions.rows[earlier]
         second = transactions.rows[later]
-        known |= clock.present[first] & clock.present[second] & (clock.values[second] > clock.values[first])
+        known |= (
+            clock.present[first]
+            & clock.present[second]
+            & (clock.values[second] > clock.values[first])
+        )
     return known
 
 
 def repeats(transactions: Transactions, decisions: Acts) -> Bool:
-    """Which decisions may only repeat one that the process had received. Repeating one needs no other knowledge."""
+    """Which decisions may only repeat one that the process had received.
+
+    Repeating one needs no other knowledge.
+    """
     reports = transactions.reports(DECISION, decisions.txn)
     decision, report = decisions.join(reports, "txn", process="listener")
-    same = (reports.value[report] == decisions.value[decision]) | (reports.value[report] == NOT_KNOWN)
+    same = (reports.value[report] == decisions.value[decision]) | (
+        reports.value[report] == NOT_KNOWN
+    )
     repeated = np.zeros(len(decisions), np.bool_)
     repeated[decision[same & (reports.at[report] <= decisions.at[decision])]] = True
     return repeated
@@ -117,8 +149,8 @@ def repeats(transactions: Transactions, decisions: Acts) -> Bool:
 def would_know(transactions: Transactions, decisions: Acts, act: Act) -> Bool:
     """Whether each decider would have recorded how it learned what the others did.
 
-    It must not be repeating another's decision. It must coordinate the transaction or have received such a message
-    about it, and it must record the receipt of every message that reports the act.
+    It must not be repeating another's decision. It must coordinate the transaction or have received
+    such a message about it, and it must record the receipt of every message that reports the act.
     """
     if not transactions.past.by_messages:
         return np.full(len(decisions), True)
@@ -133,23 +165,35 @@ def would_know(transactions: Transactions, decisions: Acts, act: Act) -> Bool:
 
 
 def would_record(
-    transactions: Transactions, parties: Parties, act: Act, acts: Acts | None = None, *, before: Int64 | None = None
+    transactions: Transactions,
+    parties: Parties,
+    act: Act,
+    acts: Acts | None = None,
+    *,
+    before: Int64 | None = None,
 ) -> Bool:
-    """Whether each process would have recorded this act for its transaction, at any time or `before` an event.
+    """Whether each process would have recorded this act for its transaction, at any time or
+    `before` an event.
 
-    That takes three things. It records the act, in the same role, at every sort of event (`Act.events`) at which any
-    process in that role does (among `acts`, by default all). It records the receipt of every message that prompts the
-    act. And no message shows that it acted anyway.
+    That takes three things. It records the act, in the same role, at every sort of event
+    (`Act.events`) at which any process in that role does (among `acts`, by default all). It records
+    the receipt of every message that prompts the act. And no message shows that it acted anyway.
     """
     acts = transactions.done[act] if acts is None else acts
-    records = _records_in_role(transactions, act, acts)[_role(transactions, parties), parties.process]
+    records = _records_in_role(transactions, act, acts)[
+        _role(transactions, parties), parties.process
+    ]
     if transactions.by_column:
         records &= ~_omits_in_run(transactions, act)[_role(transactions, parties), parties.process]
     for name in act.events:
         records &= _records_receipts(transactions, name)[parties.process]
     reports = parties.among(transactions.reports(act, parties.txn), "txn", "process")
     policy = transactions.assumed_whole
-    goes_on = policy.processes[parties.process] if before is None else policy.reaches(parties.process, before)
+    goes_on = (
+        policy.processes[parties.process]
+        if before is None
+        else policy.reaches(parties.process, before)
+    )
     return records & policy.intact[parties.process] & goes_on & ~reports
 
 
@@ -158,14 +202,18 @@ def _shows_receipts(transactions: Transactions, name: str) -> Bool:
 
 
 def _records_receipts(transactions: Transactions, name: str) -> Bool:
-    """Like `AssumedWhole.records_receipts`, but the messages in other parts of the run count too."""
+    """Like `AssumedWhole.records_receipts`, but the messages in other parts of the run count
+    too.
+    """
     records = transactions.assumed_whole.records_receipts(name)
     if not transactions.by_column:
         return records
 
     def addressed(run: Transactions) -> Bool:
         receivers = run.peer[run.named(name) & run.kind(Kind.SEND)]
-        anyone = (receivers < 0).any() or (not len(receivers) and (run.named(name) & run.kind(Kind.RECEIVE)).any())
+        anyone = (receivers < 0).any() or (
+            not len(receivers) and (run.named(name) & run.kind(Kind.RECEIVE)).any()
+        )
         return isin(np.arange(len(run.names)), receivers) | bool(anyone)
 
     shown = transactions.in_run(lambda run: run.shows(run.named(name) & run.kind(Kind.RECEIVE)))
@@ -178,18 +226,25 @@ UNKNOWN, COORDINATES, PARTICIPATES = range(3)
 
 def _role(transactions: Transactions, parties: Parties) -> Int64:
     coordinator = transactions.coordinator[parties.txn]
-    return np.where(coordinator < 0, UNKNOWN, np.where(coordinator == parties.process, COORDINATES, PARTICIPATES))
+    return np.where(
+        coordinator < 0,
+        UNKNOWN,
+        np.where(coordinator == parties.process, COORDINATES, PARTICIPATES),
+    )
 
 
 def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
-    """Shape (roles, names): which processes lack the act at a sort of event that other parts show for the role."""
+    """Shape (roles, names): which processes lack the act at a sort of event that other parts show
+    for the role.
+    """
     run = transactions.of_run
     recorded = len(transactions.trace.processes)
     acts = run.done[act]
     role = _role(run, acts)
     sort = run.texts("name", at=acts.at) * len(Kind) + run.trace.kind[run.rows[acts.at]]
     usual = run.named(*act.events)[acts.at]
-    unclear = (role == UNKNOWN) & ~isin(sort, sort[role != UNKNOWN])  # A sample often lacks who coordinates.
+    # A sample often lacks who coordinates.
+    unclear = (role == UNKNOWN) & ~isin(sort, sort[role != UNKNOWN])
     omits = np.zeros((3, len(transactions.names)), np.bool_)
     for p in range(3):
         for one in unique(sort[usual & ((role == p) | unclear | (p == UNKNOWN))]):
@@ -198,7 +253,9 @@ def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
 
 
 def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:
-    """Shape (roles, names): which processes record the act at every sort of event at which others in the role do."""
+    """Shape (roles, names): which processes record the act at every sort of event at which others
+    in the role do.
+    """
     name = transactions.texts("name", at=acts.at)
     kind = transactions.trace.kind[transactions.rows[acts.at]]
     sort = factorize(name * len(Kind) + kind)[1]

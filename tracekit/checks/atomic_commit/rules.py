@@ -1,7 +1,8 @@
 """The rules of atomic commitment. ``docs/reference/checks/atomic-commit.md`` explains them.
 
-They follow Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987: what every
-protocol guarantees (7.3), how long participants are blocked (7.4), and what three-phase commit adds (7.5).
+They follow Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems",
+1987: what every protocol guarantees (7.3), how long participants are blocked (7.4), and what
+three-phase commit adds (7.5).
 """
 
 from __future__ import annotations
@@ -15,7 +16,13 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
-from tracekit.checks.atomic_commit.knowledge import did_before, failed_before, had_yes_vote, repeats, would_record
+from tracekit.checks.atomic_commit.knowledge import (
+    did_before,
+    failed_before,
+    had_yes_vote,
+    repeats,
+    would_record,
+)
 from tracekit.checks.atomic_commit.transactions import (
     ABORT,
     COMMIT,
@@ -37,13 +44,21 @@ from tracekit.trace.schema import Kind
 
 commit_rule = partial(rule, Transactions, domain="commit")
 
-# 7.3: each process has one of two votes, yes or no, and can reach one of two decisions, commit or abort
+# 7.3: each process has one of two votes, yes or no, and can reach one of two decisions, commit or
+# abort
 
 
-@commit_rule("atomic-commit.one-vote", "vote", method="votes by transaction and process", reads=("commit.vote",))
+@commit_rule(
+    "atomic-commit.one-vote",
+    "vote",
+    method="votes by transaction and process",
+    reads=("commit.vote",),
+)
 def one_vote(transactions: Transactions) -> Finding:
     """Each process has exactly one vote."""
-    return _never_changed(transactions, VOTE, "vote-changed", "voted", "A process may vote only once.")
+    return _never_changed(
+        transactions, VOTE, "vote-changed", "voted", "A process may vote only once."
+    )
 
 
 @commit_rule(
@@ -55,7 +70,8 @@ def one_vote(transactions: Transactions) -> Finding:
 def agreement(transactions: Transactions) -> Finding:
     """AC1: all processes that reach a decision reach the same one."""
     decided = transactions.done[DECISION].per("txn")
-    shared = decided.where(decided.differ("process")).facts  # Reversing one's own decision is another rule.
+    # Reversing one's own decision is another rule.
+    shared = decided.where(decided.differ("process")).facts
 
     def describe(decisions: Acts) -> Violation:
         decisions = transactions.in_causal_order(decisions)
@@ -67,7 +83,9 @@ def agreement(transactions: Transactions) -> Finding:
             for first in range(second)
             if process[first] != process[second] and value[first] != value[second]
         )
-        committed, aborted = (transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT))
+        committed, aborted = (
+            transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT)
+        )
         name = transactions.txn_name(decisions.txn[0])
         began = transactions.began(decisions.txn[0])
         return transactions.violation(
@@ -99,10 +117,14 @@ def agreement(transactions: Transactions) -> Finding:
 )
 def irrevocable(transactions: Transactions) -> Finding:
     """AC2: a process cannot reverse its decision after it has reached one."""
-    return _never_changed(transactions, DECISION, "decision-reversed", "decided", "A decision is final.")
+    return _never_changed(
+        transactions, DECISION, "decision-reversed", "decided", "A decision is final."
+    )
 
 
-def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str, rule: str) -> Finding:
+def _never_changed(
+    transactions: Transactions, act: Act, anomaly: str, verb: str, rule: str
+) -> Finding:
     """The rule that no process performs this act with two different values in one transaction."""
     done = transactions.done[act]
     words = {code: report for report, code in act.values.items()}
@@ -117,9 +139,11 @@ def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str
         forgot = f" It failed in between ({failed}) and lost its state." if failed else ""
         return transactions.violation(
             anomaly,
-            f"{process} {verb} {words[own.value[0]]} on {name} and later {words[1 - own.value[0]]}. {rule}{forgot}",
+            f"{process} {verb} {words[own.value[0]]} on {name} and later "
+            f"{words[1 - own.value[0]]}. {rule}{forgot}",
             transactions.texts_of(first, *crash, second),
-            facts={"transaction": name, "process": process} | ({"failed at": failed} if failed else {}),
+            facts={"transaction": name, "process": process}
+            | ({"failed at": failed} if failed else {}),
         )
 
     return one(
@@ -142,11 +166,19 @@ def validity(transactions: Transactions) -> Finding:
     agreed = did_before(transactions, commits, voters, VOTE, YES_VOTE)
     rests_on = transactions.past.rests_on
     if transactions.trace.run.is_described:  # No verb says when a vote arrived.
-        is_unordered = (agreed == MAYBE) & voters.among(votes[votes.value == YES_VOTE], "txn", "process")
+        is_unordered = (agreed == MAYBE) & voters.among(
+            votes[votes.value == YES_VOTE], "txn", "process"
+        )
         agreed = np.where(is_unordered, YES, agreed)
         if is_unordered.any():
-            rests_on += (Statement(Assumed.ORDER, "yes votes arrived before the decisions to commit (assumed)"),)
-    refusals = votes[votes.value == NO_VOTE] + _reported_refusals(transactions, commits, _all(commits, voters, agreed))
+            rests_on += (
+                Statement(
+                    Assumed.ORDER, "yes votes arrived before the decisions to commit (assumed)"
+                ),
+            )
+    refusals = votes[votes.value == NO_VOTE] + _reported_refusals(
+        transactions, commits, _all(commits, voters, agreed)
+    )
 
     def describe(decision: int) -> Violation:
         at = commits.at[decision]
@@ -166,7 +198,8 @@ def validity(transactions: Transactions) -> Finding:
             why = f"without {'a' if silent else 'knowing the'} yes vote of {listed(names)}"
         return transactions.violation(
             anomaly,
-            f"{process} committed {name} {why}. A transaction may commit only if all participants have voted yes.",
+            f"{process} committed {name} {why}. A transaction may commit only if all participants "
+            "have voted yes.",
             transactions.texts_of(*transactions.began(txn), *shown.at[:MAX_NAMED], at),
             facts={"transaction": name, "process": process, "participants at fault": names},
         )
@@ -177,7 +210,9 @@ def validity(transactions: Transactions) -> Finding:
         commits,
         np.where(refused, NO, _all(commits, voters, agreed)),
         describe,
-        lambda commit: _why_unclear(transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE),
+        lambda commit: _why_unclear(
+            transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE
+        ),
         certain=refused,
         reasons=transactions.doubts(DECISION, VOTE),
         rests_on=rests_on,
@@ -188,11 +223,15 @@ def validity(transactions: Transactions) -> Finding:
 def _reported_refusals(transactions: Transactions, commits: Acts, agreed: Answers) -> Acts:
     """The no votes that only messages show, from processes that record no vote."""
     reports = transactions.reports(VOTE, commits.txn[agreed != YES])
-    return reports[(reports.value == NO_VOTE) & ~reports.among(transactions.done[VOTE], "txn", "process")]
+    return reports[
+        (reports.value == NO_VOTE) & ~reports.among(transactions.done[VOTE], "txn", "process")
+    ]
 
 
 def _all(decisions: Acts, members: Members, answers: Answers) -> Answers:
-    """For each decision, whether all participants answer YES; MAYBE if its participants are not recorded."""
+    """For each decision, whether all participants answer YES; MAYBE if its participants are not
+    recorded.
+    """
     worst = np.where(isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
     np.minimum.at(worst, members.decision, answers)
     return worst
@@ -228,7 +267,9 @@ def _each_transaction(
 def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Statement:
     """What is missing to tell whether these participants had acted before a decision."""
     if not len(members):
-        return Statement(Why.FIELD_MISSING, "its participants are not recorded (commit.participants)")
+        return Statement(
+            Why.FIELD_MISSING, "its participants are not recorded (commit.participants)"
+        )
     name = transactions.names[members.process[0]]
     decider = transactions.name(members.at[0])
     if not transactions.assumed_whole.processes[members.process[0]]:
@@ -237,7 +278,8 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
         message = next(iter(act.messages))
         return Statement(
             Why.EVENTS_MISSING,
-            f"whether {decider} knew the {act.noun} of {name} is not recorded (receipts of {message})",
+            f"whether {decider} knew the {act.noun} of {name} is not recorded (receipts of "
+            f"{message})",
         )
     return Statement(Why.EVENTS_MISSING, f"the {act.noun} of {name} may be missing from the log")
 
@@ -268,7 +310,11 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     all_knew = all_knew[made.txn]
     decisions = made + passed_on + commits
     answers = np.concatenate(
-        [YES - np.minimum(all_knew, no_failure), np.full(len(passed_on), MAYBE), np.full(len(commits), YES)]
+        [
+            YES - np.minimum(all_knew, no_failure),
+            np.full(len(passed_on), MAYBE),
+            np.full(len(commits), YES),
+        ]
     )
 
     def describe(decision: int) -> Violation:
@@ -280,14 +326,17 @@ def commit_when_possible(transactions: Transactions) -> Finding:
         names = transactions.who(cast)
         return transactions.violation(
             "aborted-without-reason",
-            f"{process} aborted {name}, although it knew that {listed(names)} had voted yes, and nothing had failed.",
+            f"{process} aborted {name}, although it knew that {listed(names)} had voted yes, "
+            "and nothing had failed.",
             transactions.texts_of(*cast.at, at),
             facts={"transaction": name, "process": process, "participants": names},
         )
 
     def why(decision: int) -> Statement:
         if decision >= len(made):
-            return Statement(Why.EVENTS_MISSING, "the process that made this decision is not recorded")
+            return Statement(
+                Why.EVENTS_MISSING, "the process that made this decision is not recorded"
+            )
         open_ = (voters.decision == decision) & ((had_vote == MAYBE) | (failed == MAYBE))
         return _why_unclear(transactions, voters[open_], VOTE)
 
@@ -309,7 +358,9 @@ def commit_when_possible(transactions: Transactions) -> Finding:
 
 
 def _split_messages(transactions: Transactions) -> tuple[Statement, ...]:
-    """A reason if the send of a received message may be in another part, where it excuses an abort as a lost one."""
+    """A reason if the send of a received message may be in another part, where it excuses an abort
+    as a lost one.
+    """
     lost = transactions.gaps.lost_send if transactions.by_column else None
     return (Statement(Why.OTHER_PART, f"{lost} with the same transaction"),) if lost else ()
 
@@ -330,12 +381,15 @@ def termination(transactions: Transactions) -> Finding:
     def describe(late: Acts) -> Violation:
         names = transactions.who(late)[:MAX_NAMED]
         name = transactions.txn_name(late.txn[0])
-        last = np.flatnonzero((transactions.txn == late.txn[0]) & (transactions.process == late.process[0]))[-1]
+        last = np.flatnonzero(
+            (transactions.txn == late.txn[0]) & (transactions.process == late.process[0])
+        )[-1]
         others = decisions.at[decisions.txn == late.txn[0]][:1]
         return transactions.violation(
             "never-decided",
-            f"{listed(names)} voted yes on {name} and never decided, although all failures were repaired and the run "
-            f"was quiescent. {transactions.name(others[0]) if len(others) else 'No other process'} "
+            f"{listed(names)} voted yes on {name} and never decided, although all failures were "
+            "repaired and the run was quiescent. "
+            f"{transactions.name(others[0]) if len(others) else 'No other process'} "
             f"{'did decide' if len(others) else 'recorded a decision either'}.",
             transactions.texts_of(late.at[0], *others, last),
             facts={"transaction": name, "undecided": names},
@@ -344,7 +398,8 @@ def termination(transactions: Transactions) -> Finding:
     reasons = transactions.doubts(VOTE, DECISION)
     if len(waiting) > len(sure):
         what = (
-            f"no decision has followed {count(len(waiting), 'yes vote')} (first: {transactions.event(waiting.at[0])})"
+            f"no decision has followed {count(len(waiting), 'yes vote')} (first: "
+            f"{transactions.event(waiting.at[0])})"
         )
         why = excuse or Statement(Why.EVENTS_MISSING, "not all decisions are recorded there")
         reasons += (why.reworded(f"{what}, but {why}"),)
@@ -354,25 +409,35 @@ def termination(transactions: Transactions) -> Finding:
         describe,
         reasons=reasons,
         facts={"undecided": len(waiting)},
-        rests_on=(Statement(Assumed.COVERAGE, "quiescence: the system was idle at the end (declared)"),)
+        rests_on=(
+            Statement(Assumed.COVERAGE, "quiescence: the system was idle at the end (declared)"),
+        )
         if len(waiting) and not excuse
         else (),
     )
 
 
 def _why_unsettled(transactions: Transactions) -> Statement | None:
-    """Why an undecided process may still decide; None if the run is over and all failures are repaired."""
+    """Why an undecided process may still decide; None if the run is over and all failures are
+    repaired.
+    """
     if not transactions.trace.run.quiescent:
-        return Statement(Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended too early")
+        return Statement(
+            Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended too early"
+        )
     last = np.flatnonzero(np.append(transactions.first[1:], True)[: len(transactions.rows)])
     crashed = transactions.kind(Kind.CRASH) | transactions.named("commit.crash")
     down = [transactions.name(at) for at in last[crashed[last]]]
     if down:
-        return Statement(Why.NOT_SETTLED, f"{listed(down[:3])} {'was' if len(down) == 1 else 'were'} down at the end")
+        return Statement(
+            Why.NOT_SETTLED,
+            f"{listed(down[:3])} {'was' if len(down) == 1 else 'were'} down at the end",
+        )
     return transactions.unhealed
 
 
-# 7.4: a process is uncertain from its yes vote until it knows the decision, and may be blocked for as long
+# 7.4: a process is uncertain from its yes vote until it knows the decision, and may be blocked for
+# as long
 
 MAX_LISTED = 10
 """The most uncertain participants that are listed individually."""
@@ -380,22 +445,33 @@ MAX_LISTED = 10
 
 @commit_rule("atomic-commit.blocking", "yes vote", measured=True)
 def blocking(transactions: Transactions) -> Finding:
-    """How long participants were uncertain and blocked, and what they held (measured, never a failure)."""
+    """How long participants were uncertain and blocked, and what they held (measured, never a
+    failure).
+    """
     votes = transactions.done[VOTE]
     voted = votes[votes.value == YES_VOTE].first("txn", "process")
     end = transactions.next_of(voted, transactions.done[PRE_COMMIT] + transactions.done[DECISION])
-    asked = transactions.next_of(voted, transactions.parties(transactions.named("commit.terminate")))
+    asked = transactions.next_of(
+        voted, transactions.parties(transactions.named("commit.terminate"))
+    )
     asked[(end >= 0) & (asked > end)] = -1
     facts: dict[str, Any] = {
         "uncertain": len(voted),
         "blocked": int((asked >= 0).sum()),
         "never ended": int((end < 0).sum()),
     }
-    clock = next((name for name in ("true_time_ns", "time_ns") if transactions.present(name).any()), "")
+    clock = next(
+        (name for name in ("true_time_ns", "time_ns") if transactions.present(name).any()), ""
+    )
     if clock:
-        uncertain, blocked = (_durations(transactions, clock, start, end) for start in (voted.at, asked))
+        uncertain, blocked = (
+            _durations(transactions, clock, start, end) for start in (voted.at, asked)
+        )
         for name, lasted in (("uncertain_ns", uncertain), ("blocked_ns", blocked)):
-            facts[name] = {"longest": int(lasted.max(initial=0)), "all": sum(lasted[lasted > 0].tolist())}
+            facts[name] = {
+                "longest": int(lasted.max(initial=0)),
+                "all": sum(lasted[lasted > 0].tolist()),
+            }
         longest = order_by(-blocked, -uncertain)[:MAX_LISTED]
         facts["longest"] = [
             {
@@ -422,7 +498,9 @@ def blocking(transactions: Transactions) -> Finding:
 
 
 def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
-    """The ns from `start` to `end`, where an end of -1 is the process's last event; -1 if unknown."""
+    """The ns from `start` to `end`, where an end of -1 is the process's last event; -1 if
+    unknown.
+    """
     times = transactions.trace.get(clock)
     if times is None:
         return np.full(len(start), -1)
@@ -430,24 +508,34 @@ def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64)
     first = transactions.rows[start]
     second = transactions.rows[np.where(end >= 0, end, last)]
     lasted = times.values[second].astype(np.int64) - times.values[first].astype(np.int64)
-    return np.where((start >= 0) & times.present[first] & times.present[second] & (lasted >= 0), lasted, -1)
+    return np.where(
+        (start >= 0) & times.present[first] & times.present[second] & (lasted >= 0), lasted, -1
+    )
 
 
 def _remark(facts: dict[str, Any]) -> str:
-    words = f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} followed by a request for the decision"
+    words = (
+        f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} followed by a request for "
+        "the decision"
+    )
     longest = facts.get("longest") or []
     if facts["blocked"] and longest:
         first = longest[0]
         words += (
-            f"; {first['process']} was blocked longest, for {duration(first['blocked_ns'])} on {first['transaction']}"
+            f"; {first['process']} was blocked longest, for {duration(first['blocked_ns'])} on "
+            f"{first['transaction']}"
         )
         words += f", holding {', '.join(map(str, first['held'][:4]))}" if first["held"] else ""
     elif longest:
-        words += f"; participants were uncertain for at most {duration(facts['uncertain_ns']['longest'])}"
+        words += (
+            "; participants were uncertain for at most "
+            f"{duration(facts['uncertain_ns']['longest'])}"
+        )
     return words + (f"; {facts['never ended']:,} never decided" if facts["never ended"] else "")
 
 
-# 7.5: three-phase commit does not block, since no process commits while an operational one is uncertain
+# 7.5: three-phase commit does not block, since no process commits while an operational one is
+# uncertain
 
 
 def _three_phases(execution: Execution) -> bool:
@@ -456,10 +544,17 @@ def _three_phases(execution: Execution) -> bool:
     ever = state is not None and bool(
         (state.present & (state.values.astype(np.bool_) | (state.texts is not None))).any()
     )
-    return ever or not execution.trace.names.isdisjoint(("commit.pre_commit", "commit.pre_commit_ack"))
+    return ever or not execution.trace.names.isdisjoint(
+        ("commit.pre_commit", "commit.pre_commit_ack")
+    )
 
 
-@commit_rule("atomic-commit.pre-commit", "committed transaction", applies=_three_phases, reads=("commit.decision",))
+@commit_rule(
+    "atomic-commit.pre-commit",
+    "committed transaction",
+    applies=_three_phases,
+    reads=("commit.decision",),
+)
 def pre_commit(transactions: Transactions) -> Finding:
     """No process commits before every operational participant is committable."""
     decisions = transactions.done[DECISION]
@@ -481,7 +576,11 @@ def pre_commit(transactions: Transactions) -> Finding:
         name = transactions.txn_name(commits.txn[decision])
         names = transactions.who(lacking)[:MAX_NAMED]
         known = [transactions.done[act].first("txn", "process") for act in (VOTE, PRE_COMMIT)]
-        shown = [other for acts in known for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]]
+        shown = [
+            other
+            for acts in known
+            for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]
+        ]
         return transactions.violation(
             "committed-before-pre-commit",
             f"{process} committed {name} {_describe_uncertainty(process, names)}. "
@@ -495,7 +594,9 @@ def pre_commit(transactions: Transactions) -> Finding:
         commits,
         _all(commits, members, ready),
         describe,
-        lambda commit: _why_unclear(transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT),
+        lambda commit: _why_unclear(
+            transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT
+        ),
         reasons=transactions.doubts(DECISION, PRE_COMMIT),
         rests_on=transactions.past.rests_on,
         method="pre-commits of all operational participants",
@@ -504,10 +605,14 @@ def pre_commit(transactions: Transactions) -> Finding:
 
 
 def _describe_uncertainty(process: str, names: Sequence[str]) -> str:
-    """Says what was wrong at the commit: the process was uncertain, or did not know that others were committable."""
+    """Says what was wrong at the commit: the process was uncertain, or did not know that others
+    were committable.
+    """
     faults = ["while it was still uncertain"] if process in names else []
     others = [name for name in names if name != process]
     if others:
         were = "was" if len(others) == 1 else "were"
-        faults.append(f"without knowing that {listed(others)}, which had not failed, {were} committable")
+        faults.append(
+            f"without knowing that {listed(others)}, which had not failed, {were} committable"
+        )
     return " and ".join(faults)

@@ -1,4 +1,6 @@
-"""Distributed transactions in a recording: who voted, became committable and decided, and who told whom."""
+"""Distributed transactions in a recording: who voted, became committable and decided, and who told
+whom.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +43,8 @@ class Act:
     field: the field that records it.
     values: the code of each value of that field. Empty if the field is a boolean.
     events: the events at which processes do it.
-    messages: the messages that a process sends only afterward, each with the value that it implies, or -1.
+    messages: the messages that a process sends only afterward, each with the value that it implies,
+        or -1.
     value_fields: the fields in which these messages state the value.
     """
 
@@ -74,8 +77,14 @@ DECISION = Act(
     "commit.decision",
     DECISIONS,
     ("commit.decide", "commit.decision", "commit.decision_response"),
-    {f"commit.{name}": NOT_KNOWN for name in ("decision", "decision_response", "state_response", "ack", "outcome")},
-    {"commit.message_decision": DECISIONS, "commit.message_state": {"aborted": ABORT, "committed": COMMIT}},
+    {
+        f"commit.{name}": NOT_KNOWN
+        for name in ("decision", "decision_response", "state_response", "ack", "outcome")
+    },
+    {
+        "commit.message_decision": DECISIONS,
+        "commit.message_state": {"aborted": ABORT, "committed": COMMIT},
+    },
 )
 
 
@@ -96,14 +105,19 @@ class Acts(Parties):
 
 @immutable
 class Reports(Acts):
-    """Acts as reported by their process's messages. `listener` is the receiver at a receive, and -1 at a send."""
+    """Acts as reported by their process's messages.
+
+    `listener` is the receiver at a receive, and -1 at a send.
+    """
 
     listener: Int64
 
 
 @immutable
 class Members(Parties):
-    """Pairs of a decision (`at`, and its row number in `decision`) and a participant of its transaction."""
+    """Pairs of a decision (`at`, and its row number in `decision`) and a participant of its
+    transaction.
+    """
 
     decision: Int64
 
@@ -134,7 +148,9 @@ class Transactions(Timeline):
     def members(self, decisions: Acts) -> Members:
         """Pairs each decision with each participant of its transaction."""
         which, member = decisions.join(self.participants, "txn")
-        return Members(decisions.at[which], decisions.txn[which], self.participants.process[member], which)
+        return Members(
+            decisions.at[which], decisions.txn[which], self.participants.process[member], which
+        )
 
     @cached_property
     def coordinator(self) -> Int64:
@@ -150,7 +166,10 @@ class Transactions(Timeline):
     @cached_property
     def past(self) -> Past:
         """What a process could know."""
-        responses = {"commit.vote_request": "commit.vote", "commit.pre_commit": "commit.pre_commit_ack"}
+        responses = {
+            "commit.vote_request": "commit.vote",
+            "commit.pre_commit": "commit.pre_commit_ack",
+        }
         return Past(self, unique(self.process[self.txn >= 0]), responses)
 
     # What processes did
@@ -166,7 +185,11 @@ class Transactions(Timeline):
 
     def _acts(self, act: Act) -> tuple[Acts, tuple[Statement, ...]]:
         """The recorded acts of one sort, and a reason if some cannot be used."""
-        value = self._codes(act.field, act.values) if act.values else np.where(self.flags(act.field), 1, NOT_KNOWN)
+        value = (
+            self._codes(act.field, act.values)
+            if act.values
+            else np.where(self.flags(act.field), 1, NOT_KNOWN)
+        )
         at = np.flatnonzero((value != NOT_KNOWN) & ~self.kind(Kind.FAULT))
         usable = (value[at] != OTHER) & (self.txn[at] >= 0)
         at, lost = at[usable], at[~usable]
@@ -174,31 +197,47 @@ class Transactions(Timeline):
         if not len(lost):
             return acts, ()
         first = lost[np.argmin(self.rows[lost])]
-        why = f"is neither {' nor '.join(act.values)}" if value[first] == OTHER else "has no commit.txn"
+        why = (
+            f"is neither {' nor '.join(act.values)}"
+            if value[first] == OTHER
+            else "has no commit.txn"
+        )
         return acts, (
             Statement(
                 Why.FIELD_MISSING,
-                f"{count(len(lost), 'value')} of {act.field} cannot be used (the one at {self.event(first)} {why})",
+                f"{count(len(lost), 'value')} of {act.field} cannot be used (the one at "
+                f"{self.event(first)} {why})",
             ),
         )
 
-    def _codes(self, column: str, values: Mapping[str, int], at: Int64 | slice = slice(None)) -> Int64:
+    def _codes(
+        self, column: str, values: Mapping[str, int], at: Int64 | slice = slice(None)
+    ) -> Int64:
         return self.texts(column, lambda text: values.get(text, OTHER), at)
 
     def doubts(self, *acts: Act) -> tuple[Statement, ...]:
-        """Why these acts are missing although their events are recorded, or are recorded in an unusable form."""
-        present = [name for name in ("commit.txn", *(act.field for act in acts)) if self.present(name).any()]
+        """Why these acts are missing although their events are recorded, or are recorded in an
+        unusable form.
+        """
+        present = [
+            name
+            for name in ("commit.txn", *(act.field for act in acts))
+            if self.present(name).any()
+        ]
         reasons = missing_fields(self.execution, *present)
         for act in () if reasons else acts:
             missing = not len(self.done[act]) and not self.trace.names.isdisjoint(act.events)
-            reasons += self._read[act][1] or (missing_fields(self.execution, act.field) if missing else ())
+            reasons += self._read[act][1] or (
+                missing_fields(self.execution, act.field) if missing else ()
+            )
         return reasons or (self._request_without_vote if VOTE in acts else ())
 
     @cached_property
     def _request_without_vote(self) -> tuple[Statement, ...]:
         """A reason if a vote request lacks the resulting vote, although other requests have theirs.
 
-        A request needs none if the process has voted or decided before, crashes next, or votes at another event.
+        A request needs none if the process has voted or decided before, crashes next, or votes at
+        another event.
         """
         if not self.of_run.present(VOTE.field)[self.of_run._is_request].any():
             return ()
@@ -209,7 +248,10 @@ class Transactions(Timeline):
         is_earlier = acts.at[act] <= silent.at[request]
         votes_apart = (act < len(self.done[VOTE])) & ~self._is_request[acts.at[act]]
         lacking = np.delete(silent.at, request[is_earlier | votes_apart])
-        return tuple(describe_missing(self.execution, VOTE.field, int(row)) for row in np.sort(self.rows[lacking])[:1])
+        return tuple(
+            describe_missing(self.execution, VOTE.field, int(row))
+            for row in np.sort(self.rows[lacking])[:1]
+        )
 
     @cached_property
     def _is_request(self) -> Bool:
@@ -218,7 +260,8 @@ class Transactions(Timeline):
     def reports(self, act: Act, txns: Int64) -> Reports:
         """The acts that messages about these transactions report of their senders.
 
-        If a message does not say which vote or decision it was, the sender's own record supplies that.
+        If a message does not say which vote or decision it was, the sender's own record supplies
+        that.
         """
         at = np.flatnonzero(isin(self.txn, txns))
         kind = self.trace.kind[self.rows[at]]
@@ -243,7 +286,9 @@ class Transactions(Timeline):
         return reports
 
     def next_of(self, parties: Parties, others: Parties) -> Int64:
-        """The first of `others` at or after each party's event, in the same process and transaction; -1 if none."""
+        """The first of `others` at or after each party's event, in the same process and
+        transaction; -1 if none.
+        """
         which, other = parties.join(others, "txn", "process")
         since = others.at[other] >= parties.at[which]
         following = np.full(len(parties), len(self.rows))
@@ -255,7 +300,9 @@ class Transactions(Timeline):
     @cached_property
     def crashes(self) -> Bool:
         """Crashes, and restarts, which imply a crash that may not be recorded."""
-        crashes: Bool = self.kind(Kind.CRASH, Kind.RESTART) | self.named("commit.crash", "commit.restart")
+        crashes: Bool = self.kind(Kind.CRASH, Kind.RESTART) | self.named(
+            "commit.crash", "commit.restart"
+        )
         return crashes
 
     def lost_message(self, parties: Parties) -> Bool:
@@ -269,7 +316,9 @@ class Transactions(Timeline):
 
     # Descriptions
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each process voted and decided on the transaction."""
         txn = int(self.txn[positions[-1]])
         table = Table(self, positions)
@@ -292,7 +341,9 @@ class Transactions(Timeline):
         return [self.names[process] for process in dict.fromkeys(parties.process.tolist())]
 
     def began(self, txn: int | np.integer[Any]) -> Int64:
-        """The event that lists the participants of a transaction, as an array that is empty if there is none."""
+        """The event that lists the participants of a transaction, as an array that is empty if
+        there is none.
+        """
         return self.participants[self.participants.txn == txn][:1].at
 
     def in_causal_order(self, acts: Acts) -> Acts:

@@ -16,14 +16,17 @@ from tracekit.trace.schema import Kind
 MIN_EVIDENCE = 3
 """How many events must agree before their behavior counts as a convention."""
 CLEAR_MAJORITY = 3
-"""How many times more events must follow a convention than break it, so that a few errors do not change it."""
+"""How many times more events must follow a convention than break it, so that a few errors do not
+change it."""
 INTERNAL, SEND, RECEIVE = 0, 1, 2
 CLASSES = ("internal event", "send", "receive")
 CLASS_OF = np.array([{Kind.SEND: SEND, Kind.RECEIVE: RECEIVE}.get(kind, INTERNAL) for kind in Kind])
 
 
 def is_convention(follow: Any, broke: Any) -> Any:
-    """Whether enough events follow a convention, and few enough break it, for it to be the recorder's."""
+    """Whether enough events follow a convention, and few enough break it, for it to be the
+    recorder's.
+    """
     return (follow >= MIN_EVIDENCE) & (follow >= CLEAR_MAJORITY * broke)
 
 
@@ -33,8 +36,8 @@ class Convention:
 
     Attributes
     ----------
-    must, may: by `Kind`, whether such an event ticks under all, or under some, of the conventions that fit the
-        recording. They are equal if only one fits.
+    must, may: by `Kind`, whether such an event ticks under all, or under some, of the conventions
+        that fit the recording. They are equal if only one fits.
     words: the convention in words, with the evidence unless it is the textbook one.
     textbook: whether every event ticks without exception, so that nothing had to be inferred.
     doubts: what could not be decided.
@@ -50,12 +53,15 @@ class Convention:
 
     @classmethod
     def of(cls, counts: Int64, whole: bool) -> Convention:
-        """Infers the convention from how many events of each class kept and advanced their clock: shape (3, 2).
+        """Infers the convention from how many events of each class kept and advanced their clock:
+        shape (3, 2).
 
-        A class that clearly keeps the clock does not tick, and one that clearly advances it does. Otherwise both are
-        possible, and only what is wrong under both is reported. That doubt is stated if some events keep the clock.
+        A class that clearly keeps the clock does not tick, and one that clearly advances it does.
+        Otherwise both are possible, and only what is wrong under both is reported. That doubt is
+        stated if some events keep the clock.
 
-        whole: whether all events are declared recorded, so that no unrecorded one can have advanced the clock.
+        whole: whether all events are declared recorded, so that no unrecorded one can have advanced
+            the clock.
         """
         must = np.ones(3, np.bool_)
         may = np.ones(3, np.bool_)
@@ -65,22 +71,26 @@ class Convention:
         unsure = []
         for code, (kept, advanced) in enumerate(counts.tolist()):
             name = plural(CLASSES[code])
-            must[code] = surely_tick(kept, advanced) or (whole and (kept == 0 or is_convention(advanced, kept)))
+            must[code] = surely_tick(kept, advanced) or (
+                whole and (kept == 0 or is_convention(advanced, kept))
+            )
             if kept == 0 or must[code]:
                 odd += [f"{advanced:,} of {kept + advanced:,} {name} do"] if kept else []
                 continue
             if is_convention(kept, advanced):
                 may[code] = False
                 still.append(
-                    f"{name} do not tick (inferred: {kept:,} of {kept + advanced:,} leave the clock unchanged)"
+                    f"{name} do not tick (inferred: {kept:,} of {kept + advanced:,} leave the "
+                    "clock unchanged)"
                 )
             else:
                 unsure.append(name)
                 doubts.append(
                     Statement(
                         Why.AMBIGUOUS,
-                        f"the clock did not advance at {count(kept, CLASSES[code])} but did at {advanced:,}, which is "
-                        "wrong unless events are missing (--complete declares that none are)",
+                        f"the clock did not advance at {count(kept, CLASSES[code])} but did at "
+                        f"{advanced:,}, which is wrong unless events are missing (--complete "
+                        "declares that none are)",
                     )
                 )
         words = "; ".join(still) if still else "every event ticks"
@@ -90,4 +100,11 @@ class Convention:
             words = "; ".join([*still, f"whether {' and '.join(unsure)} tick is undecided"])
         choices = [f"{plural(CLASSES[code])} do not tick" for code in np.flatnonzero(~may)]
         choice = "; ".join([*choices, *(f"{name} may not tick" for name in unsure)])
-        return cls(must[CLASS_OF], may[CLASS_OF], words, not (still or odd or unsure), tuple(doubts), choice)
+        return cls(
+            must[CLASS_OF],
+            may[CLASS_OF],
+            words,
+            not (still or odd or unsure),
+            tuple(doubts),
+            choice,
+        )

@@ -1,5 +1,6 @@
-"""``clock.lamport``: recorded Lamport timestamps (Lamport 1978, "Time, clocks, and the ordering of events in a
-distributed system", rules IR1 and IR2)."""
+"""``clock.lamport``: recorded Lamport timestamps (Lamport 1978, "Time, clocks, and the ordering of
+events in a distributed system", rules IR1 and IR2).
+"""
 
 from __future__ import annotations
 
@@ -54,27 +55,43 @@ class LamportClocks(CountingClocks):
         send_of = self.messages.send_of
         codes = np.zeros(len(self.trace), np.int8)
         loops = kernels("clocks", work=len(self.trace))
-        columns = (self.trace.kind, self.convention.must, self.clock, timed.present, timed.before, timed.restarted)
+        columns = (
+            self.trace.kind,
+            self.convention.must,
+            self.clock,
+            timed.present,
+            timed.before,
+            timed.restarted,
+        )
         parallel_map(
-            lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes), slices(len(codes))
+            lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes),
+            slices(len(codes)),
         )
         codes[self.copies] = 0
         behind = self.carrying[self.clock[self.carrying] <= self.brought(self.carrying)]
         codes[behind[isin(codes[behind], (0, STOOD_STILL))]] = NOT_AFTER_SEND
         bad = np.flatnonzero(codes)
-        errors = link_to_falls(errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad])
+        errors = link_to_falls(
+            errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad]
+        )
         late = errors.code == NOT_AFTER_SEND
         process = self.trace.process
         short = self.brought(bad) - self.clock[bad]
         has_send = send_of[bad] >= 0
-        return merge_systematic(errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short))
+        return merge_systematic(
+            errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short)
+        )
 
     def brought(self, rows: Int64) -> Int64:
-        """The timestamp of the message that each event received, as its send or its receive records it, or -1."""
+        """The timestamp of the message that each event received, as its send or its receive records
+        it, or -1.
+        """
         send = self.messages.send_of[rows]
         brought = np.where((send >= 0) & self.timed.present[send], self.clock[send], -1)
         if len(self.carrying) and (carried := self.trace.get("carried.lamport")) is not None:
-            brought = np.where(isin(rows, self.carrying), np.maximum(brought, carried.values[rows]), brought)
+            brought = np.where(
+                isin(rows, self.carrying), np.maximum(brought, carried.values[rows]), brought
+            )
         return brought
 
     @property
@@ -93,9 +110,14 @@ class LamportClocks(CountingClocks):
         brought = int(self.brought(np.array([row]))[0])
         if merges and (cause < 0 or not self.timed.present[cause] or self.clock[cause] != brought):
             facts = {"recorded": int(self.clock[row]), "expected": f"at least {brought + 1}"}
-            sentence = f"{self.should_be(row, 'Lamport time', *facts.values())} Its message carried {brought}."
+            sentence = (
+                f"{self.should_be(row, 'Lamport time', *facts.values())} Its message carried "
+                f"{brought}."
+            )
             return Account(sentence, [], facts)
-        smallest = int(self.clock[cause]) + int(merges or bool(self.convention.may[self.trace.kind[row]]))
+        smallest = int(self.clock[cause]) + int(
+            merges or bool(self.convention.may[self.trace.kind[row]])
+        )
         return self.not_greater(row, cause, "Lamport", lambda r: int(self.clock[r]), smallest)
 
 
@@ -120,7 +142,9 @@ def _judge(clocks: LamportClocks) -> Finding:
 
 
 def along_recovered_edges(clocks: LamportClocks) -> Finding:
-    """Without message ids, an event must still be stamped later than those that its vector shows it to follow."""
+    """Without message ids, an event must still be stamped later than those that its vector shows it
+    to follow.
+    """
     order = clocks.execution.happens_before
     if order.recovered is None:
         return Finding(0)
@@ -128,16 +152,22 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
     clock = clocks.clock
     present = clocks.timed.present
     stamped = present[edges.sources] & present[edges.targets]
-    early = stamped & (clock[edges.targets] <= clock[edges.sources]) & ~isin(edges.targets, clocks.errors.at)
+    early = (
+        stamped
+        & (clock[edges.targets] <= clock[edges.sources])
+        & ~isin(edges.targets, clocks.errors.at)
+    )
     rows, first = np.unique(edges.targets[early], return_index=True)
 
     def describe(i: int) -> Violation:
         row = int(rows[i])
         cause = int(edges.sources[early][first[i]])
-        account = clocks.not_greater(row, cause, "Lamport", lambda r: int(clock[r]), int(clock[cause]) + 1)
+        account = clocks.not_greater(
+            row, cause, "Lamport", lambda r: int(clock[r]), int(clock[cause]) + 1
+        )
         sentence = (
-            f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} Its vector clock shows that it follows "
-            f"{clocks.event(cause)}, which has {clock[cause]}."
+            f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} Its vector clock "
+            f"shows that it follows {clocks.event(cause)}, which has {clock[cause]}."
         )
         return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
 
@@ -145,14 +175,17 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
 
 
 def unmatched(clocks: LamportClocks) -> Finding:
-    """Judges receives that no id, vector, carried timestamp or declared channel matches with a send. O(n log n).
+    """Judges receives that no id, vector, carried timestamp or declared channel matches with a
+    send. O(n log n).
 
     Whichever send it was, at least one candidate must have an earlier timestamp.
     """
     execution = clocks.execution
     trace = clocks.trace
     messages = clocks.messages
-    joined = messages.identified or (messages.origin is Origin.MATCHED and bool((messages.send_of >= 0).any()))
+    joined = messages.identified or (
+        messages.origin is Origin.MATCHED and bool((messages.send_of >= 0).any())
+    )
     present = clocks.timed.present.copy()
     present[clocks.carrying] = False
     stamped = (trace.kind == Kind.RECEIVE) & present
@@ -178,10 +211,14 @@ def unmatched(clocks: LamportClocks) -> Finding:
         Facts(rows),
         lambda i: _violation(clocks, int(rows[i])),
         explained,
-        why and why.reworded(f"its timestamp is not greater than that of any matching send, but {why}"),
+        why
+        and why.reworded(f"its timestamp is not greater than that of any matching send, but {why}"),
         examined=len(counts),
         facts={name: number for name, number in facts.items() if number},
-        remark=f"{count(len(counts), 'receive')} without ids: {one:,} with one possible send, {several:,} with several",
+        remark=(
+            f"{count(len(counts), 'receive')} without ids: {one:,} with one possible send, "
+            f"{several:,} with several"
+        ),
     )
 
 
@@ -189,20 +226,28 @@ def _violation(clocks: LamportClocks, row: int) -> Violation:
     clock = clocks.clock
     fitting = _fitting_sends(clocks, row)
     first = int(fitting[np.argmin(clock[fitting])])
-    which = f"each of the {len(fitting):,} possible sends" if len(fitting) > 1 else "the only possible send"
-    account = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
+    which = (
+        f"each of the {len(fitting):,} possible sends"
+        if len(fitting) > 1
+        else "the only possible send"
+    )
+    account = clocks.not_greater(
+        row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1
+    )
     sentence = (
-        f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} It must be greater than that of its send, "
-        f"but {which} has at least {clock[first]} ({clocks.event(first)})."
+        f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} It must be greater than "
+        f"that of its send, but {which} has at least {clock[first]} ({clocks.event(first)})."
     )
     return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
 
 
 def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]:
-    """How many sends each receive can belong to, and for which receives the exact clock values narrowed that.
+    """How many sends each receive can belong to, and for which receives the exact clock values
+    narrowed that.
 
-    If clocks count by one, a receive that jumps further took its timestamp from a send stamped exactly one less. That
-    is used only if nothing contradicts it: no other event jumps, and every receive that jumps has such a send.
+    If clocks count by one, a receive that jumps further took its timestamp from a send stamped
+    exactly one less. That is used only if nothing contradicts it: no other event jumps, and every
+    receive that jumps has such a send.
     """
     known = clocks.timed.next
     step = clocks.clock - clocks.clock[clocks.timed.before]
@@ -211,7 +256,9 @@ def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]
     by_one = int(others.sum()) >= MIN_EVIDENCE and bool((step[others] <= 1).all())
     if not by_one or (candidates.exact[jumps & (candidates.addressed > 0)] == 0).any():
         jumps[:] = False
-    return np.where(jumps, candidates.exact, candidates.earlier), jumps & (candidates.exact < candidates.earlier)
+    return np.where(jumps, candidates.exact, candidates.earlier), jumps & (
+        candidates.exact < candidates.earlier
+    )
 
 
 def _fitting_sends(clocks: LamportClocks, row: int) -> Int64:

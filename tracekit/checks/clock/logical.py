@@ -1,4 +1,6 @@
-"""What Lamport, vector and hybrid clocks share: judging timestamps, and separating root causes from consequences."""
+"""What Lamport, vector and hybrid clocks share: judging timestamps, and separating root causes from
+consequences.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,9 @@ from tracekit.order.swapped import may_be_swapped
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
-WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
+WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = (
+    range(1, 8)
+)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)
 ANOMALIES = {
     WENT_BACK: ("clock-went-back", "a process's clock never decreases"),
@@ -40,17 +44,26 @@ ANOMALIES = {
     UNKNOWN_PROCESS: ("unknown-process", "a clock counts only events in its causal past"),
     DUPLICATE: ("duplicate-event", "each event has a unique sequence number in its process"),
     MISSING: ("missing-event", "a complete log has no gaps in its sequence numbers"),
-    WRONG_COUNT: ("wrong-count", "c is one more than the largest c seen with the same l, and 0 with a new l"),
+    WRONG_COUNT: (
+        "wrong-count",
+        "c is one more than the largest c seen with the same l, and 0 with a new l",
+    ),
     BEHIND: ("behind-own-clock", "l is at least the process's own physical reading"),
-    AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it received"),
+    AHEAD: (
+        "ahead-of-every-clock",
+        "l is the process's own physical reading, or one that it received",
+    ),
 }
 """By error code, the name of the anomaly and the rule that it breaks."""
-BY_CONVENTION = tuple(ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD))
+BY_CONVENTION = tuple(
+    ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD)
+)
 """The anomalies that another convention would allow."""
 DECLARE = "; if the log is complete, declare that with --complete or `coverage` in tracekit.run"
 NO_ADDRESSEE = Statement(
     Why.FIELD_MISSING,
-    "it has the timestamp of the previous send, which is right only in a multicast; record the addressees as `peer`",
+    "it has the timestamp of the previous send, which is right only in a multicast; "
+    "record the addressees as `peer`",
 )
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
@@ -102,14 +115,19 @@ class Errors(Facts):
     @property
     def facts(self) -> dict[str, int]:
         """How many errors there are of each anomaly, and how many of them are consequences."""
-        facts = {name: n for code, (name, _) in ANOMALIES.items() if (n := int((self.code == code).sum()))}
+        facts = {
+            name: n
+            for code, (name, _) in ANOMALIES.items()
+            if (n := int((self.code == code).sum()))
+        }
         following = int((~self.root).sum())
         return {**facts, **({"of these, consequences of others": following} if following else {})}
 
     def causes(self, execution: Execution) -> Int64:
         """The rows of the root causes, in the order in which to report them.
 
-        Those that explain many errors come first, and the rest follow in causal order. Very many stay in file order.
+        Those that explain many errors come first, and the rest follow in causal order. Very many
+        stay in file order.
         """
         numbers = np.flatnonzero(self.root)
         if len(numbers) > 10_000:
@@ -136,10 +154,12 @@ def among(rows: Int64, wanted: Int64) -> Int64:
 
 
 def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[Any]]) -> Errors:
-    """Merges unexplained errors that stem from one mistake, if there are at least `MIN_EVIDENCE` of them.
+    """Merges unexplained errors that stem from one mistake, if there are at least `MIN_EVIDENCE` of
+    them.
 
-    The first becomes the cause of the others and of their consequences. Each of `ways` describes one possible mistake:
-    a mask of the errors concerned, and two columns in which they agree. The way with the most errors wins.
+    The first becomes the cause of the others and of their consequences. Each of `ways` describes
+    one possible mistake: a mask of the errors concerned, and two columns in which they agree. The
+    way with the most errors wins.
     """
     free = errors.cause < 0
     best = np.full(len(errors), -1)
@@ -153,7 +173,9 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
         best[some[larger]] = (key * len(ways) + number)[larger]
         most[some[larger]] = count[larger]
     some = np.flatnonzero(most >= MIN_EVIDENCE)
-    _, first, which, count = np.unique(best[some], return_index=True, return_inverse=True, return_counts=True)
+    _, first, which, count = np.unique(
+        best[some], return_index=True, return_inverse=True, return_counts=True
+    )
     leader = np.arange(len(errors))
     leader[some] = np.where(count[which] >= MIN_EVIDENCE, some[first[which]], some)
     cause = np.where(free, leader, leader[errors.cause])
@@ -161,7 +183,8 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
 
 
 def link_to_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
-    """Blames a receive that is not later than its send on the sender, if the sender's next timestamp falls.
+    """Blames a receive that is not later than its send on the sender, if the sender's next
+    timestamp falls.
 
     Either the send was stamped too high, or the sender's clock was lost afterward.
 
@@ -194,7 +217,10 @@ class Account:
 
 
 class LogicalClocks(RowView):
-    """Recorded timestamps of one sort, read under their recorder's convention. A subclass judges them."""
+    """Recorded timestamps of one sort, read under their recorder's convention.
+
+    A subclass judges them.
+    """
 
     timed: Timed
     convention: Convention
@@ -214,7 +240,9 @@ class LogicalClocks(RowView):
 
     @cached_property
     def _repeats(self) -> tuple[Int64, Int64]:
-        """The rows of the sends that continue a multicast, and of those that may but do not record an addressee."""
+        """The rows of the sends that continue a multicast, and of those that may but do not record
+        an addressee.
+        """
         rows = self.still
         before = self.timed.before[self.still]
         is_same = self.has_same_stamp(rows, before) & ~self.timed.restarted[rows]
@@ -224,7 +252,9 @@ class LogicalClocks(RowView):
 
         rows = rows[is_same]
         before = before[is_same]
-        return find_copies(self.trace, rows, before)[0], find_possible_copies(self.trace, rows, before)
+        return find_copies(self.trace, rows, before)[0], find_possible_copies(
+            self.trace, rows, before
+        )
 
     @cached_property
     def copies(self) -> Int64:
@@ -238,7 +268,9 @@ class LogicalClocks(RowView):
 
     def must_tick(self, rows: Int64) -> Bool:
         """Which of some events must advance their process's clock."""
-        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(rows, np.append(self.copies, self.printed))
+        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(
+            rows, np.append(self.copies, self.printed)
+        )
         return must
 
     def judge(self) -> Errors:
@@ -255,7 +287,10 @@ class LogicalClocks(RowView):
 
     @cached_property
     def errors(self) -> Errors:
-        """Wrong timestamps, then duplicate and missing sequence numbers. A duplicate explains its own timestamp."""
+        """Wrong timestamps, then duplicate and missing sequence numbers.
+
+        A duplicate explains its own timestamp.
+        """
         errors = self._judged.certain()
         again = self.execution.program_order.repeated(self.trace)
         duplicate = among(again, errors.at)
@@ -279,7 +314,9 @@ class LogicalClocks(RowView):
         return np.zeros(0, np.int64)
 
     def _gaps(self, declared_whole: bool) -> Int64:
-        """The rows that follow a gap in `seq`, at processes that are declared whole or at those that are not."""
+        """The rows that follow a gap in `seq`, at processes that are declared whole or at those
+        that are not.
+        """
         rows = self.execution.derive(Gaps).rows_after_gap
         rows = rows[self.execution.program_order.index[rows] > 0]
         if self.execution.deferred is not None:  # An earlier window had the events before these.
@@ -299,14 +336,16 @@ class LogicalClocks(RowView):
     def missing_between(self, before: Int64, rows: Int64) -> Int64:
         """The most unrecorded ticks that can lie between each pair of events of one process.
 
-        There are none if the process is declared whole. Other clocks that tick at the same sorts of events would have
-        counted them. A `before` of -1 means the start of the process.
+        There are none if the process is declared whole. Other clocks that tick at the same sorts of
+        events would have counted them. A `before` of -1 means the start of the process.
         """
         most = np.full(len(rows), UNLIMITED)
         for kind in self.witnesses if len(rows) else ():
             if kind.recorded(self.execution):
                 other = self.execution.derive(kind)
-                if not (other.convention.doubts or (self.convention.may & ~other.convention.may).any()):
+                if not (
+                    other.convention.doubts or (self.convention.may & ~other.convention.may).any()
+                ):
                     itself = self.must_tick(rows) & other.must_tick(rows)
                     np.minimum(most, other.between(before, rows, itself), out=most)
         most[self.declared_whole(rows)] = 0
@@ -317,7 +356,9 @@ class LogicalClocks(RowView):
         """Whether some timestamp has a predecessor or a send that it could contradict."""
         send_of = self.messages.send_of
         present = self.timed.present
-        return bool((self.timed.before >= 0).any() or (present & (send_of >= 0) & present[send_of]).any())
+        return bool(
+            (self.timed.before >= 0).any() or (present & (send_of >= 0) & present[send_of]).any()
+        )
 
     @property
     def inferences(self) -> tuple[str, ...]:
@@ -325,13 +366,22 @@ class LogicalClocks(RowView):
         return ()
 
     def finding(
-        self, *others: Finding, facts: Mapping[str, int] | None = None, reasons: tuple[Statement, ...] = ()
+        self,
+        *others: Finding,
+        facts: Mapping[str, int] | None = None,
+        reasons: tuple[Statement, ...] = (),
     ) -> Finding:
         """The errors in these timestamps, causes first, followed by the findings of other rules."""
         if len(self.errors) and may_be_swapped(self.trace):
-            sentence = "threads may have swapped some lines, and a run that is not analyzed whole keeps their order"
+            sentence = (
+                "threads may have swapped some lines, and a run that is not analyzed whole keeps "
+                "their order"
+            )
             return Finding(0, reasons=(Statement(Why.OTHER_PART, sentence),))
-        missing = {"gaps in seq": len(self._gaps(False)), "zeros taken as no timestamp": self.timed.absent}
+        missing = {
+            "gaps in seq": len(self._gaps(False)),
+            "zeros taken as no timestamp": self.timed.absent,
+        }
         not_events = {
             "further sends of a multicast": len(self._repeats[0]),
             "lines that only print the clock": len(self.printed),
@@ -342,9 +392,15 @@ class LogicalClocks(RowView):
         }
         causes = self.errors.causes(self.execution).tolist()
         count = self.timed.count
-        why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}")
-        own = Finding(count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why)
-        unaddressed = Finding(count - len(self._repeats[1]), undecided=self._repeats[1], why=NO_ADDRESSEE)
+        why = Statement(
+            Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}"
+        )
+        own = Finding(
+            count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why
+        )
+        unaddressed = Finding(
+            count - len(self._repeats[1]), undecided=self._repeats[1], why=NO_ADDRESSEE
+        )
         compared = self.compared or causes or any(other.examined for other in others)
         for other in others:
             facts |= other.facts
@@ -359,11 +415,18 @@ class LogicalClocks(RowView):
             examined=count if compared else 0,
             facts=facts,
             method="; ".join(
-                [("each event against its predecessor and its send"), self.convention.words, *self.inferences]
+                [
+                    ("each event against its predecessor and its send"),
+                    self.convention.words,
+                    *self.inferences,
+                ]
             ),
             reasons=(*self.convention.doubts, *reasons),
             remark="".join(other.remark for other in others),
-            rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words)) for words in assumed),
+            rests_on=tuple(
+                Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words))
+                for words in assumed
+            ),
         )
 
     def describe(self, number: int) -> Violation:
@@ -378,9 +441,14 @@ class LogicalClocks(RowView):
         return self.report(code, account, row, following)
 
     def report(self, code: int, account: Account, row: int, following: int) -> Violation:
-        """Builds a violation at an event. `following` is the number of other errors that it explains."""
+        """Builds a violation at an event.
+
+        `following` is the number of other errors that it explains.
+        """
         if following:
-            more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause."
+            more = (
+                f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause."
+            )
         else:
             more = ""
         anomaly, rule = ANOMALIES[code]
@@ -389,17 +457,26 @@ class LogicalClocks(RowView):
         violation = self.violation(anomaly, account.sentence + more, (*account.events, row), facts)
         return replace(violation, moment=account.picture)
 
-    def not_greater(self, row: int, cause: int, noun: str, stamp: Callable[[int], Any], expected: Any) -> Account:
+    def not_greater(
+        self, row: int, cause: int, noun: str, stamp: Callable[[int], Any], expected: Any
+    ) -> Account:
         """Describes an event whose timestamp does not exceed that of its cause."""
         is_send = cause == self.messages.send_of[row]
         same = "also " if stamp(row) == stamp(cause) else ""
-        why = f"{'Its send' if is_send else 'The previous event'}, {self.event(cause)}, {same}has {stamp(cause)}."
+        why = (
+            f"{'Its send' if is_send else 'The previous event'}, {self.event(cause)}, "
+            f"{same}has {stamp(cause)}."
+        )
         if not is_send and self.timed.restarted[row]:
             why += " A restart must not reset the clock."
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}
         stamps = {at: [stamp(at)] for at in (cause, row)}
-        picture = comparison(self.execution, noun, row, stamps, [facts["expected"]], [f"{noun} time"])
-        return Account(f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts, picture)
+        picture = comparison(
+            self.execution, noun, row, stamps, [facts["expected"]], [f"{noun} time"]
+        )
+        return Account(
+            f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts, picture
+        )
 
     def should_be(self, row: int, noun: str, recorded: object, expected: object) -> str:
         """``The vector clock of b:0 is [1, 1], but should be [2, 1].``"""
@@ -414,7 +491,10 @@ class LogicalClocks(RowView):
         seq = int(trace.seq[row])
         last = int(trace.seq[earlier])
         if code == DUPLICATE:
-            sentence = f"Two rows claim to be event {seq} of {process}: {trace.place(earlier)} and {trace.place(row)}."
+            sentence = (
+                f"Two rows claim to be event {seq} of {process}: {trace.place(earlier)} and "
+                f"{trace.place(row)}."
+            )
         else:
             missing = f"event {last + 1}" if seq == last + 2 else f"events {last + 1} to {seq - 1}"
             sentence = f"{process} has a log that is declared complete, but it lacks {missing}."
@@ -439,7 +519,9 @@ class CountingClocks(LogicalClocks):
         return cls.name in execution.trace
 
     def link(self, present: Bool) -> None:
-        """Sets `timed`, `still`, `printed` and `carrying`, given `clock`, `zero` and the rows with a timestamp."""
+        """Sets `timed`, `still`, `printed` and `carrying`, given `clock`, `zero` and the rows with
+        a timestamp.
+        """
         self.timed = Timed.known(self.execution, present, self.clock, self.zero)
         self.still = self.timed.not_advancing(self.clock)
         if len(self.still):
@@ -459,7 +541,9 @@ class CountingClocks(LogicalClocks):
             self.still = self.timed.not_advancing(self.clock)
 
     def ticks(self, send_of: Int64, tick: int = UNLIMITED) -> Int64:
-        """Shape (3, 2): how many events of each class kept, and how many advanced, their clock. Sends always advance.
+        """Shape (3, 2): how many events of each class kept, and how many advanced, their clock.
+
+        Sends always advance.
 
         send_of: the send that each receive must exceed anyway; empty to ignore sends.
         tick: the most by which one event advances the clock.
@@ -491,7 +575,8 @@ class CountingClocks(LogicalClocks):
         return counts
 
     def between(self, before: Int64, rows: Int64, itself: Bool) -> Int64:
-        """The most events that can lie between two timestamps of a process; `UNLIMITED` if the clock does not tell.
+        """The most events that can lie between two timestamps of a process; `UNLIMITED` if the
+        clock does not tell.
 
         before: the earlier row, or -1 for the start of the process.
         itself: whether the later event ticked too.
@@ -501,5 +586,7 @@ class CountingClocks(LogicalClocks):
         known = shows_clock[rows] & ((before < 0) | shows_clock[before])
         known &= np.abs(self.clock[rows]) < UNLIMITED
         earlier = np.where(before >= 0, self.clock[before], -1)
-        between: Int64 = np.where(known & (np.abs(earlier) < UNLIMITED), self.clock[rows] - earlier - itself, UNLIMITED)
+        between: Int64 = np.where(
+            known & (np.abs(earlier) < UNLIMITED), self.clock[rows] - earlier - itself, UNLIMITED
+        )
         return between

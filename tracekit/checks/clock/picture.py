@@ -1,4 +1,6 @@
-"""Pictures a wrong timestamp as a table: the timestamps that it follows from, what it should be, and what it is."""
+"""Pictures a wrong timestamp as a table: the timestamps that it follows from, what it should be,
+and what it is.
+"""
 
 from __future__ import annotations
 
@@ -8,11 +10,17 @@ from typing import Any
 from tracekit.execution import Execution
 
 NOTES = {
-    "Lamport": "A Lamport clock is a counter. It must grow with each event and across each message.",
-    "hybrid": "A hybrid clock is a physical time and a counter. It must grow with each event and across each message.",
+    "Lamport": (
+        "A Lamport clock is a counter. It must grow with each event and across each message."
+    ),
+    "hybrid": (
+        "A hybrid clock is a physical time and a counter. "
+        "It must grow with each event and across each message."
+    ),
     "vector": (
-        "A vector clock counts, for each process, the events in an event's causal past. An event takes the "
-        "component-wise maximum of the previous vector and the received one, and then increments its own component."
+        "A vector clock counts, for each process, the events in an event's causal past. "
+        "An event takes the component-wise maximum of the previous vector and the received one, "
+        "and then increments its own component."
     ),
 }
 
@@ -28,7 +36,8 @@ def comparison(
     """The data for `Violation.moment`.
 
     sort: a key of `NOTES`.
-    stamps: the components of the timestamp of `row` and of its causes, by row. Each component has one of `columns`.
+    stamps: the components of the timestamp of `row` and of its causes, by row. Each component has
+        one of `columns`.
     """
     trace = execution.trace
     event = execution.trace.event(row)
@@ -41,7 +50,9 @@ def comparison(
                 "wrong": mark == "wrong" and recorded != right,
                 "right": mark == "right" and recorded != right,
             }
-            for column, value, recorded, right in zip(columns, values, stamps[row], expected, strict=True)
+            for column, value, recorded, right in zip(
+                columns, values, stamps[row], expected, strict=True
+            )
         }
 
     def role(cause: int) -> str:
@@ -49,8 +60,20 @@ def comparison(
             return "the message from"
         return "the previous event" if trace.process[cause] == trace.process[row] else "the event"
 
-    rows = {f"{role(at)} {trace.event(at)}": cells(stamp, trace.event(at)) for at, stamp in stamps.items() if at != row}
-    rows[f"so {event} should have" if rows else f"{event} should have"] = cells(expected, "", "right")
+    rows = {
+        f"{role(at)} {trace.event(at)}": cells(stamp, trace.event(at))
+        for at, stamp in stamps.items()
+        if at != row
+    }
+    rows[f"so {event} should have" if rows else f"{event} should have"] = cells(
+        expected, "", "right"
+    )
     rows[f"but {event} has"] = cells(stamps[row], event, "wrong")
     title = f"The {sort} clock of {event}"
-    return {"picture": "table", "title": title, "note": NOTES[sort], "columns": list(columns), "rows": rows}
+    return {
+        "picture": "table",
+        "title": title,
+        "note": NOTES[sort],
+        "columns": list(columns),
+        "rows": rows,
+    }

@@ -1,8 +1,9 @@
 """Finds the lines that only print a clock, at start-up or shutdown. They are not events.
 
-A sort of line is one of them if it never advances the clock, and most of its lines come before their process's first
-tick or after its last. The sorts are the names of internal events, and unnamed internal events that still have the
-timestamp zero. A line that shows the clock falling is always judged.
+A sort of line is one of them if it never advances the clock, and most of its lines come before
+their process's first tick or after its last. The sorts are the names of internal events, and
+unnamed internal events that still have the timestamp zero. A line that shows the clock falling is
+always judged.
 """
 
 from __future__ import annotations
@@ -17,11 +18,15 @@ from tracekit.trace.trace import Trace
 MAX_RACING = 2
 """How many events another thread may still log after the line of a shutdown."""
 MIN_RUNNING = 20
-"""A shorter log has no room for such a race, because most of its lines are that close to its end."""
+"""A shorter log has no room for such a race, because most of its lines are that close to its
+end."""
 
 
 def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
-    """Shape (n,): which rows only print the clock. For vectors, `clock` is the own component. O(n)."""
+    """Shape (n,): which rows only print the clock.
+
+    For vectors, `clock` is the own component. O(n).
+    """
     ticks, at_start, at_end = _edges(trace, timed, clock, zero)
     idle, sort = _never_ticking(trace, timed, ticks)
     on_edge = np.bincount(sort, idle & (at_start | at_end))
@@ -38,7 +43,9 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
 
 
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
-    """Shape (n,): the rows of a part that may only print the clock, depending on where the run's logs end. O(n)."""
+    """Shape (n,): the rows of a part that may only print the clock, depending on where the run's
+    logs end. O(n).
+    """
     ticks, _, _ = _edges(trace, timed, clock, zero)
     idle, _ = _never_ticking(trace, timed, ticks)
     stays_at_zero = trace.is_kind(Kind.INTERNAL) & zero & (timed.before >= 0) & zero[timed.before]
@@ -47,7 +54,9 @@ def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool
 
 
 def _has_fallen(timed: Timed, clock: Int64) -> Bool:
-    """Which rows show a lower clock than the previous one, by more than a race between threads explains."""
+    """Which rows show a lower clock than the previous one, by more than a race between threads
+    explains.
+    """
     has_fallen: Bool = (timed.before >= 0) & (clock < clock[timed.before])
     racing = np.flatnonzero(has_fallen & (timed.program.index >= MIN_RUNNING))
     earlier = timed.before[racing]
@@ -58,7 +67,9 @@ def _has_fallen(timed: Timed, clock: Int64) -> Bool:
 
 
 def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, Bool, Bool]:
-    """Which rows advance their process's clock, which come before the first that does, and which at the end."""
+    """Which rows advance their process's clock, which come before the first that does, and which at
+    the end.
+    """
     ticks = timed.present & np.where(timed.before >= 0, clock > clock[timed.before], ~zero)
     position = timed.program.index
     process = trace.process
@@ -67,7 +78,8 @@ def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, 
     np.minimum.at(first, process[ticks], position[ticks])
     np.maximum.at(last, process[ticks], position[ticks])
     last[last >= MIN_RUNNING] -= MAX_RACING + 1
-    # A process that never ticks may have done nothing but start, which took it no more lines than the others.
+    # A process that never ticks may have done nothing but start, which took it no more lines than
+    # the others.
     is_idle = last < 0
     first[is_idle] = first[~is_idle].max(initial=0)
     last[is_idle] = len(trace)
@@ -78,8 +90,15 @@ def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, 
 
 
 def _never_ticking(trace: Trace, timed: Timed, ticks: Bool) -> tuple[Bool, Int64]:
-    """Which rows are internal events with a name that never ticks, and a code for each row's name. It is 0 for none."""
+    """Which rows are internal events with a name that never ticks, and a code for each row's name.
+
+    It is 0 for none.
+    """
     name = trace.get("name")
-    sort = np.zeros(len(trace), np.int64) if name is None else np.where(name.present, name.values + 1, 0)
+    sort = (
+        np.zeros(len(trace), np.int64)
+        if name is None
+        else np.where(name.present, name.values + 1, 0)
+    )
     is_named = timed.present & trace.is_kind(Kind.INTERNAL) & (sort > 0)
     return is_named & (np.bincount(sort, ticks) == 0)[sort], sort

@@ -1,7 +1,7 @@
 """Tells apart the runs in logs that several runs of a program have written to.
 
-Clocks begin a new run only if every process starts again, and none records a crash or restart. Otherwise a process has
-lost its clock, which is a violation.
+Clocks begin a new run only if every process starts again, and none records a crash or restart.
+Otherwise a process has lost its clock, which is a violation.
 """
 
 from __future__ import annotations
@@ -33,8 +33,13 @@ def judge_each_run(clocks: ClocksT, judge: Callable[[ClocksT], Finding]) -> Find
     findings = [judge(execution.derive(type(clocks))) for execution in executions]
     names = dict.fromkeys(name for finding in findings for name in finding.facts)
     facts = {name: sum(finding.facts.get(name, 0) for finding in findings) for name in names}
-    sentence = f"clocks: {len(runs):,} runs, checked separately (inferred: every process starts again)"
-    rests_on = (Statement(Assumed.READER, sentence), *(one for finding in findings for one in finding.rests_on))
+    sentence = (
+        f"clocks: {len(runs):,} runs, checked separately (inferred: every process starts again)"
+    )
+    rests_on = (
+        Statement(Assumed.READER, sentence),
+        *(one for finding in findings for one in finding.rests_on),
+    )
     total = together(clocks, "event", *findings, facts=facts, method=findings[0].method)
     return replace(total, rests_on=tuple(dict.fromkeys(rests_on)), locate=None)
 
@@ -42,7 +47,8 @@ def judge_each_run(clocks: ClocksT, judge: Callable[[ClocksT], Finding]) -> Find
 def fresh_starts(clocks: CountingClocks) -> Int64:
     """The rows at which a clock falls as it would in a new run.
 
-    That is to less than half, since the run's first events may be missing, or to any value if it merges a message's.
+    That is to less than half, since the run's first events may be missing, or to any value if it
+    merges a message's.
     """
     rows = clocks.still
     timed = clocks.timed
@@ -54,7 +60,8 @@ def fresh_starts(clocks: CountingClocks) -> Int64:
 
 
 def may_begin_runs(clocks: CountingClocks, starts: Int64, is_last_part: bool) -> bool:
-    """Whether the fresh starts in a part of a log may begin new runs, so that only the whole log can tell.
+    """Whether the fresh starts in a part of a log may begin new runs, so that only the whole log
+    can tell.
 
     The part must have each process's last timestamp and last fresh start from earlier parts.
     """
@@ -78,7 +85,9 @@ def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
     if len(processes) < 2 or len(unique(times_started)) > 1:
         return []
     run = _number_runs(clocks, starts)
-    has_beginning = len(unique(run[starts[clocks.clock[starts] <= FIRST_STAMP]])) == times_started[0]
+    has_beginning = (
+        len(unique(run[starts[clocks.clock[starts] <= FIRST_STAMP]])) == times_started[0]
+    )
     stamped = np.flatnonzero(isin(trace.process, processes))
     rows = stamped[order_by(run[stamped])]
     runs = np.split(rows, np.flatnonzero(np.diff(run[rows])) + 1)
@@ -97,7 +106,10 @@ def _number_runs(clocks: CountingClocks, starts: Int64) -> Int64:
 
 
 def _overlap_in_time(trace: Trace, runs: list[Int64]) -> bool:
-    """Whether a run begins before the previous one has ended. The order of concatenated logs says nothing."""
+    """Whether a run begins before the previous one has ended.
+
+    The order of concatenated logs says nothing.
+    """
     column = trace.get("true_time_ns") or trace.get("time_ns")
     is_concatenated = np.count_nonzero(np.diff(trace.process)) < len(unique(trace.process))
     if column is None and not is_concatenated:
@@ -115,4 +127,6 @@ def _crosses_runs(clocks: CountingClocks, run: Int64) -> Bool:
     sends = messages.sends
     receives = messages.receives
     in_run = messages.identity * (run.max() + 1) + run
-    return isin(messages.identity[receives], messages.identity[sends]) & ~isin(in_run[receives], in_run[sends])
+    return isin(messages.identity[receives], messages.identity[sends]) & ~isin(
+        in_run[receives], in_run[sends]
+    )

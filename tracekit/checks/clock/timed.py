@@ -1,4 +1,6 @@
-"""The events that have a timestamp, and what lies between each and the previous one at its process."""
+"""The events that have a timestamp, and what lies between each and the previous one at its
+process.
+"""
 
 from __future__ import annotations
 
@@ -55,12 +57,23 @@ class Timed:
 
     @classmethod
     def known(cls, execution: Execution, present: Bool, clock: Int64, zero: Bool) -> Timed:
-        """Like `of`, but drops zeros that mean "no timestamp". For vectors, `clock` is the own component. O(n)."""
+        """Like `of`, but drops zeros that mean "no timestamp".
+
+        For vectors, `clock` is the own component. O(n).
+        """
         faults = execution.trace.kind == Kind.FAULT
         present = present & ~faults
-        timed = execution.derive(_every_event) if (present | faults).all() else cls.of(execution, present)
+        timed = (
+            execution.derive(_every_event)
+            if (present | faults).all()
+            else cls.of(execution, present)
+        )
         zeros = _absent_zeros(timed, clock, zero & present, execution.trace.process)
-        return replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum())) if zeros.any() else timed
+        return (
+            replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum()))
+            if zeros.any()
+            else timed
+        )
 
     def without(self, execution: Execution, lines: Bool) -> Timed:
         """The same timestamps without some lines that are not events, and so leave no gap. O(n)."""
@@ -70,7 +83,9 @@ class Timed:
         so_far[rows] = np.cumsum(lines[rows])
         first = rows[self.program.starts[execution.trace.process]]
         earlier = np.where(timed.before >= 0, so_far[timed.before], so_far[first] - lines[first])
-        return replace(timed, missed=np.maximum(timed.missed - (so_far - earlier), 0), absent=self.absent)
+        return replace(
+            timed, missed=np.maximum(timed.missed - (so_far - earlier), 0), absent=self.absent
+        )
 
     def not_advancing(self, clock: Int64) -> Int64:
         """The rows whose `clock` is not above that of the previous timestamp. O(n)."""
@@ -89,7 +104,9 @@ class Timed:
 
     @property
     def next(self) -> Bool:
-        """Which events directly follow the previous timestamp, with no known gap and no restart in between."""
+        """Which events directly follow the previous timestamp, with no known gap and no restart in
+        between.
+        """
         follows: Bool = self.present & (self.before >= 0) & (self.missed == 0) & ~self.restarted
         return follows
 
@@ -118,10 +135,13 @@ def may_have_learned(execution: Execution) -> Bool:
 
 
 def _absent_zeros(timed: Timed, clock: Int64, zero: Bool, process: NDArray[np.int32]) -> Bool:
-    """Shape (n,): the zeros that mean "no timestamp". There are none unless the recording clearly shows it.
+    """Shape (n,): the zeros that mean "no timestamp".
 
-    A zero after a positive timestamp is either a lost clock, which then counts up from zero, or an absent value, after
-    which the clock resumes where it was. Zeros count as absent if the clock clearly tends to resume.
+    There are none unless the recording clearly shows it.
+
+    A zero after a positive timestamp is either a lost clock, which then counts up from zero, or an
+    absent value, after which the clock resumes where it was. Zeros count as absent if the clock
+    clearly tends to resume.
     """
     none = np.zeros(len(clock), np.bool_)
     if not zero.any():
@@ -133,8 +153,12 @@ def _absent_zeros(timed: Timed, clock: Int64, zero: Bool, process: NDArray[np.in
     return zero & timed.present if is_convention(resumed, lost) else none
 
 
-def zeros_between(timed: Timed, zero: Bool, process: NDArray[np.int32]) -> tuple[Int64, Int64, Int64]:
-    """The rows of the zeros that lie between other timestamps of their process, and the rows of those two."""
+def zeros_between(
+    timed: Timed, zero: Bool, process: NDArray[np.int32]
+) -> tuple[Int64, Int64, Int64]:
+    """The rows of the zeros that lie between other timestamps of their process, and the rows of
+    those two.
+    """
     rows = timed.rows
     is_zero = zero[rows]
     zeros = np.flatnonzero(is_zero)

@@ -1,7 +1,8 @@
-"""Judges receives without message ids by counting: each needs a send of its own that its clock shows to be earlier.
+"""Judges receives without message ids by counting: each needs a send of its own that its clock
+shows to be earlier.
 
-This holds in whatever order messages arrive, and if some are lost. A message that arrives twice could explain a
-shortfall, unless the run declares that none does.
+This holds in whatever order messages arrive, and if some are lost. A message that arrives twice
+could explain a shortfall, unless the run declares that none does.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ from tracekit.trace.assemble import file_order
 from tracekit.trace.schema import Kind
 
 Known = Callable[[Int64, int], Int64]
-"""For some receives and a sender, the largest own clock that a send before each of them can have."""
+"""For some receives and a sender, the largest own clock that a send before each of them can
+have."""
 
 
 def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
@@ -35,8 +37,12 @@ def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
     return find_shortfalls(clocks, clocks.clock, known, code, may_lack_sends=False)
 
 
-def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int, *, may_lack_sends: bool) -> Finding:
-    """Finds the first receive on each channel for which too few sends are early enough. O(p r log n).
+def find_shortfalls(
+    clocks: LogicalClocks, stamp: Int64, known: Known, code: int, *, may_lack_sends: bool
+) -> Finding:
+    """Finds the first receive on each channel for which too few sends are early enough.
+
+    O(p r log n).
 
     stamp: shape (n,): each event's own clock, on the scale of `known`.
     """
@@ -50,7 +56,9 @@ def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int
     for sender in unique(trace.process[sends]).tolist():
         mine = np.flatnonzero((peer[receives] == sender) | (peer[receives] == NOBODY))
         for to in (receiver[mine], np.full(len(mine), NOBODY)):
-            counts[:, mine] += ends.counts(np.full(len(mine), sender), to, known(receives[mine], sender) + 1)[:2]
+            counts[:, mine] += ends.counts(
+                np.full(len(mine), sender), to, known(receives[mine], sender) + 1
+            )[:2]
     channel = factorize(combine_codes(receiver, peer[receives]))[1]
     needed = file_order(channel.astype(np.int32), len(channel)) + 1
     if (needed > fitting).any():  # sends are missing, or messages arrive twice
@@ -62,28 +70,42 @@ def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int
         row, got, sent = (int(column[short[i]]) for column in (receives, needed, early))
         source = f" from {trace.processes[peer[row]]}" if peer[row] >= 0 else ""
         sentence = (
-            f"By {clocks.event(row)}, {clocks.process(row)} has received {count(got, 'message')}{source}, but its "
-            f"clock is ahead of {f'only {sent:,}' if sent else 'none'} of the sends. A receive must merge the clock of "
-            "its message."
+            f"By {clocks.event(row)}, {clocks.process(row)} has received "
+            f"{count(got, 'message')}{source}, but its clock is ahead of "
+            f"{f'only {sent:,}' if sent else 'none'} of the sends. "
+            "A receive must merge the clock of its message."
         )
-        own = sends[(trace.process[sends] == peer[row]) & isin(peer[sends], [trace.process[row], NOBODY])]
-        account = Account(sentence, own[got - 1 : got].tolist(), {"recorded": sent, "expected": got})
-        unless = "The messages have no ids, so a duplicate delivery or an unlogged send would explain it."
+        own = sends[
+            (trace.process[sends] == peer[row]) & isin(peer[sends], [trace.process[row], NOBODY])
+        ]
+        account = Account(
+            sentence, own[got - 1 : got].tolist(), {"recorded": sent, "expected": got}
+        )
+        unless = (
+            "The messages have no ids, so a duplicate delivery or an unlogged send would explain "
+            "it."
+        )
         return replace(clocks.report(code, account, row, 0), unless=unless)
 
-    why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}")
+    why = Statement(
+        Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}"
+    )
     explained = (peer[receives[short]] == NOBODY) & (not clocks.whole)
     if may_lack_sends:
         explained[:] = True
     elif not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
         explained |= early[short] > 0
         advice = "if that is impossible, set assume.channels.duplicates = false in tracekit.toml"
-        why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}")
+        why = Statement(
+            Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}"
+        )
     return never(Facts(receives[short]), describe, explained, why, examined=len(receives))
 
 
 def can_count(clocks: LogicalClocks) -> bool:
-    """Whether no message is matched, all have timestamps that are right so far, and the log shows no gap."""
+    """Whether no message is matched, all have timestamps that are right so far, and the log shows
+    no gap.
+    """
     trace = clocks.trace
     messages = clocks.messages
     if messages.identified or (messages.send_of >= 0).any() or len(clocks.errors):
@@ -92,11 +114,17 @@ def can_count(clocks: LogicalClocks) -> bool:
     if not trace.is_kind(Kind.RECEIVE).any() or not is_stamped.all():
         return False
     gaps = clocks.execution.derive(Gaps)
-    return not len(gaps.rows_after_gap) and not gaps.in_transport and not gaps.skipped(lambda field: field == "peer")
+    return (
+        not len(gaps.rows_after_gap)
+        and not gaps.in_transport
+        and not gaps.skipped(lambda field: field == "peer")
+    )
 
 
 def _counts_from_start(clocks: CountingClocks) -> bool:
-    """Whether the clocks begin at their first tick and advance evenly, so that they skip no send."""
+    """Whether the clocks begin at their first tick and advance evenly, so that they skip no
+    send.
+    """
     timed = clocks.timed
     only_ticks = (clocks.trace.kind != Kind.RECEIVE) | (clocks.name == "vclock")
     begins = clocks.clock[timed.first[only_ticks[timed.first]]]

@@ -1,5 +1,7 @@
-"""``clock.vector``: recorded vector timestamps (Fidge 1988, "Timestamps in message-passing systems that preserve the
-partial ordering"; Mattern 1989, "Virtual time and global states of distributed systems")."""
+"""``clock.vector``: recorded vector timestamps (Fidge 1988, "Timestamps in message-passing systems
+that preserve the partial ordering"; Mattern 1989, "Virtual time and global states of distributed
+systems").
+"""
 
 from __future__ import annotations
 
@@ -52,8 +54,8 @@ SUMMARIES = {
     STOOD_STILL: "{event} counts {here} of {name}, the same as the previous event, {earlier}. Each event must add one.",
     MISSING_MERGE: "{event} counts {here} of {name}, but the message that it received counted {brought}.",
     FROM_THE_FUTURE: (
-        "{event} counts {here} of {name}, but the previous state of {process} and its messages account for at most "
-        "{wanted}."
+        "{event} counts {here} of {name}, but the previous state of {process} and its messages "
+        "account for at most {wanted}."
     ),
     OWN_JUMPED: "{event} counts {here} of {name}, but there can have been only {wanted}.",
     RESTARTED: "{event} counts {here} of {name}, but {earlier} counted {known}. A restart must not reset the clock.",
@@ -80,7 +82,9 @@ class VectorClocks(CountingClocks):
         super().__init__(execution)
         trace = self.trace
         column = self.trace.lists("vclock")
-        assert column is not None and isinstance(column.items, Column), "asked only where they are recorded"
+        assert column is not None and isinstance(column.items, Column), (
+            "asked only where they are recorded"
+        )
         self.column = column
         self.values = column.items.values
         present = column.present & (trace.kind != Kind.FAULT)
@@ -91,7 +95,11 @@ class VectorClocks(CountingClocks):
         extract = kernels("clocks", work=len(trace)).own_components
         parallel_map(
             lambda rows: extract(
-                trace.process[rows], column.offsets[rows.start :], self.values, trace.components, self.clock[rows]
+                trace.process[rows],
+                column.offsets[rows.start :],
+                self.values,
+                trace.components,
+                self.clock[rows],
             ),
             slices(len(trace)),
         )
@@ -131,11 +139,15 @@ class VectorClocks(CountingClocks):
         return np.where(self.timed.present[send_of], send_of, -1)
 
     def brought(self, rows: Int64, component: Int64) -> Int64:
-        """One component of the vector that each event received, as its send or else its receive records it; or zero."""
+        """One component of the vector that each event received, as its send or else its receive
+        records it; or zero.
+        """
         brought = self.entries(self.sends(rows), component)
         by_receive = np.flatnonzero(self._has_only_carried(rows))
         if by_receive.size:
-            brought[by_receive] = self._carried(rows[by_receive])[np.arange(len(by_receive)), component[by_receive]]
+            brought[by_receive] = self._carried(rows[by_receive])[
+                np.arange(len(by_receive)), component[by_receive]
+            ]
         return brought
 
     def _has_only_carried(self, rows: Int64) -> Bool:
@@ -155,7 +167,9 @@ class VectorClocks(CountingClocks):
         return may_know
 
     def _compare_with_carried(self, codes: Int64) -> None:
-        """Adds the errors of receives that are right so far, and record a vector that no send shows. O(r p)."""
+        """Adds the errors of receives that are right so far, and record a vector that no send
+        shows. O(r p).
+        """
         rows = self.carrying[self._has_only_carried(self.carrying) & (codes[self.carrying] == 0)]
         if not len(rows):
             return
@@ -179,9 +193,18 @@ class VectorClocks(CountingClocks):
         codes = np.zeros(len(trace), np.int64)
         walk = self.execution.program_order.walk
         parts = len(slices(len(trace)))
-        columns = (trace.process, self.column.offsets, self.values, self._state(), self.timed.missed)
+        columns = (
+            trace.process,
+            self.column.offsets,
+            self.values,
+            self._state(),
+            self.timed.missed,
+        )
         shares = [np.arange(trace.components) % parts == part for part in range(parts)]
-        parallel_map(lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes), shares)
+        parallel_map(
+            lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes),
+            shares,
+        )
         self._compare_with_carried(codes)
         bad = np.flatnonzero(codes)
         errors = errors_of(bad, codes[bad] % CODES, codes[bad] // CODES)
@@ -189,29 +212,41 @@ class VectorClocks(CountingClocks):
         errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
         errors = self._link_causes(errors) if len(errors) else errors
         eventless = np.diff(self.execution.program_order.starts) == 0
-        errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = UNKNOWN_PROCESS
+        errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = (
+            UNKNOWN_PROCESS
+        )
         return errors + self._stranger_errors(len(errors))
 
     def _prefer_certain(self, errors: Errors) -> None:
-        """Unrecorded events may explain a component that is too high, but not a later one that is too low."""
-        doubtful = np.flatnonzero(self._right_if_unrecorded(errors) & ~self.timed.restarted[errors.at])
+        """Unrecorded events may explain a component that is too high, but not a later one that is
+        too low.
+        """
+        doubtful = np.flatnonzero(
+            self._right_if_unrecorded(errors) & ~self.timed.restarted[errors.at]
+        )
         rows = errors.at[doubtful]
         for number in reversed(range(self.trace.components if len(rows) else 0)):
             component = np.full(len(rows), number)
             here = self.entries(rows, component)
             went_back = here < self.entries(self.timed.before[rows], component)
-            lacks_merge = (here < self.brought(rows, component)) & (self.trace.process[rows] != number)
+            lacks_merge = (here < self.brought(rows, component)) & (
+                self.trace.process[rows] != number
+            )
             for code, is_wrong in ((MISSING_MERGE, lacks_merge), (WENT_BACK, went_back)):
                 errors.code[doubtful[is_wrong]] = code
                 errors.component[doubtful[is_wrong]] = number
 
     def _stranger_errors(self, others: int) -> Errors:
-        """Errors for vectors at processes that have no component. A process's first one is the cause of the rest.
+        """Errors for vectors at processes that have no component.
+
+        A process's first one is the cause of the rest.
 
         others: how many errors precede these.
         """
         rows = self.strangers
-        _, first, which = np.unique(self.trace.process[rows], return_index=True, return_inverse=True)
+        _, first, which = np.unique(
+            self.trace.process[rows], return_index=True, return_inverse=True
+        )
         leader = others + first[which]
         leader[first] = -1
         return replace(errors_of(rows, np.full(len(rows), UNKNOWN_PROCESS)), cause=leader)
@@ -220,7 +255,11 @@ class VectorClocks(CountingClocks):
         """Shape (n,): the flags that the kernel reads."""
         timed = self.timed
         loops = kernels("clocks", work=0)
-        of_kind = loops.PRESENT + loops.MUST_TICK * self.convention.must + loops.MAY_TICK * self.convention.may
+        of_kind = (
+            loops.PRESENT
+            + loops.MUST_TICK * self.convention.must
+            + loops.MAY_TICK * self.convention.may
+        )
         state: Int8 = np.asarray(of_kind, np.int8)[self.trace.kind]
         state += self.learned * np.int8(loops.LEARNED) + timed.restarted * np.int8(loops.RESTARTED)
         state *= timed.present
@@ -230,16 +269,19 @@ class VectorClocks(CountingClocks):
     def _right_if_unrecorded(self, errors: Errors) -> Bool:
         """Which errors unrecorded events of their process could explain.
 
-        Each event that ticks counts in its process's own component and may have brought news. A receive that does not
-        tick leaves no trace. A Lamport clock may show that there was no room for that many events. If receives are
-        recorded and no event keeps the clock, nothing points to events that do not tick.
+        Each event that ticks counts in its process's own component and may have brought news. A
+        receive that does not tick leaves no trace. A Lamport clock may show that there was no room
+        for that many events. If receives are recorded and no event keeps the clock, nothing points
+        to events that do not tick.
         """
         rows = errors.at
         kind = self.trace.kind[errors.at]
         before = self.timed.before[errors.at]
         own = self.trace.process[rows] == errors.component
         high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
-        ticks = self.convention.must | (len(rows) > 0 and self.convention.textbook and self._receives_tick)
+        ticks = self.convention.must | (
+            len(rows) > 0 and self.convention.textbook and self._receives_tick
+        )
         grown = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
         counted = grown - ticks[kind] > self.timed.missed[rows]
         counted &= grown - ticks[kind] <= self.missing_between(before, rows)
@@ -252,9 +294,11 @@ class VectorClocks(CountingClocks):
 
     @cached_property
     def undescribed_ticks(self) -> Int64:
-        """The rows that follow a gap in their own component, if the user has chosen the lines to read.
+        """The rows that follow a gap in their own component, if the user has chosen the lines to
+        read.
 
-        Such a gap changes no order. All other components must be exact, and the process must go on from there.
+        Such a gap changes no order. All other components must be exact, and the process must go on
+        from there.
         """
         errors = self._judged
         rows: Int64 = errors.at[errors.doubtful & (errors.code == OWN_JUMPED)]
@@ -270,7 +314,10 @@ class VectorClocks(CountingClocks):
     def inferences(self) -> tuple[str, ...]:
         """Also names the first of the `undescribed_ticks`."""
         places = (self.trace.place(int(row)) for row in self.undescribed_ticks[:1])
-        gaps = [f"events that no template describes also tick (first: before {place})" for place in places]
+        gaps = [
+            f"events that no template describes also tick (first: before {place})"
+            for place in places
+        ]
         return (*super().inferences, *gaps)
 
     @property
@@ -278,14 +325,16 @@ class VectorClocks(CountingClocks):
         """Whether receives are recorded, and each advances its process's own component by one."""
         rows = np.flatnonzero((self.trace.kind == Kind.RECEIVE) & self.timed.present)
         before = self.timed.before[rows]
-        return len(rows) > 0 and bool((self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all())
+        return len(rows) > 0 and bool(
+            (self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all()
+        )
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Separates real errors from those that only look wrong next to them.
 
-        An event that is too high only next to one that is too low in the same component, or the reverse, follows from
-        that one. A message that credits its receiver with more events than it had follows from the first event at
-        another process that claimed to know of them.
+        An event that is too high only next to one that is too low in the same component, or the
+        reverse, follows from that one. A message that credits its receiver with more events than it
+        had follows from the first event at another process that claimed to know of them.
         """
         cause = errors.cause.copy()
         component = errors.component
@@ -306,7 +355,9 @@ class VectorClocks(CountingClocks):
         return self._merge_systematic(errors.caused_by(cause))
 
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
-        """Whether each component is certainly too low, whether it is certainly too high, and its right value."""
+        """Whether each component is certainly too low, whether it is certainly too high, and its
+        right value.
+        """
         before = self.timed.before[rows]
         missed = self.timed.missed[rows]
         kind = self.trace.kind[rows]
@@ -324,8 +375,9 @@ class VectorClocks(CountingClocks):
     def _merge_systematic(self, errors: Errors) -> Errors:
         """Merges the errors of two systematic mistakes.
 
-        If a process's own component is off, everyone who hears of it seems wrong by the same amount. If a process
-        merges received vectors late or never, it lacks their news at every receive.
+        If a process's own component is off, everyone who hears of it seems wrong by the same
+        amount. If a process merges received vectors late or never, it lacks their news at every
+        receive.
         """
         rows = errors.at
         component = errors.component
@@ -340,12 +392,19 @@ class VectorClocks(CountingClocks):
         jumped = here - np.maximum(known, brought) - self.convention.may[self.trace.kind[rows]]
         late = ~own & (about | ((before >= 0) & (self.trace.kind[before] == Kind.RECEIVE)))
         ways = (
-            ((about | own) & (~own | (before >= 0)), component, np.where(own, jumped, brought - here)),
+            (
+                (about | own) & (~own | (before >= 0)),
+                component,
+                np.where(own, jumped, brought - here),
+            ),
             (late, process[rows], errors.code),
         )
-        # Late merges look too low and too high in turn, so each explains the next. Choose the fewest causes.
+        # Late merges look too low and too high in turn, so each explains the next. Choose the
+        # fewest causes.
         apart = errors.caused_by(np.where(late, -1, errors.cause))
-        return min((merge_systematic(e, *ways) for e in (errors, apart)), key=lambda e: int(e.root.sum()))
+        return min(
+            (merge_systematic(e, *ways) for e in (errors, apart)), key=lambda e: int(e.root.sum())
+        )
 
     def text(self, row: int) -> str:
         """What an event did, with its vector."""
@@ -357,7 +416,10 @@ class VectorClocks(CountingClocks):
         process = self.process(row)
         if trace.process[row] >= trace.components:
             known = listed(trace.processes[: trace.components])
-            sentence = f"{self.event(row)} records a vector clock that has components for {known}, not for {process}."
+            sentence = (
+                f"{self.event(row)} records a vector clock that has components for {known}, "
+                f"not for {process}."
+            )
             return Account(sentence, [], {"recorded": process, "expected": known})
         earlier = int(self.timed.before[row])
         send = int(self.sends(np.array([row]))[0])
@@ -370,7 +432,10 @@ class VectorClocks(CountingClocks):
         if code == FROM_THE_FUTURE and own:
             here = brought
             wanted = known
-            words = "{event} received a message that counts {here} of {name}, but there had been only {wanted}."
+            words = (
+                "{event} received a message that counts {here} of {name}, "
+                "but there had been only {wanted}."
+            )
         sentence = words.format(
             event=self.event(row),
             here=count(here, "event"),
@@ -389,24 +454,35 @@ class VectorClocks(CountingClocks):
             if right != clock:
                 expected = right if is_exact else f"at least {right}"
                 sentence = (
-                    f"{self.should_be(row, 'vector clock', clock, expected)} It{sentence[len(self.event(row)) :]}"
+                    f"{self.should_be(row, 'vector clock', clock, expected)} "
+                    f"It{sentence[len(self.event(row)) :]}"
                 )
                 facts |= {"recorded clock": clock, "expected clock": right}
                 picture = self._picture(row, causes, right, is_exact)
         return Account(sentence, causes, facts, picture)
 
-    def _picture(self, row: int, causes: list[int], right: list[int], is_exact: bool) -> dict[str, Any] | None:
+    def _picture(
+        self, row: int, causes: list[int], right: list[int], is_exact: bool
+    ) -> dict[str, Any] | None:
         """An event's vector below those of its causes, one column for each process."""
         if len(right) > self.trace.components:
             return None
         every = np.arange(len(right))
-        stamps = {at: self.entries(np.full(len(every), at), every).tolist() for at in (*causes, row)}
-        expected = [n if is_exact or n == had else f"at least {n}" for n, had in zip(right, stamps[row], strict=True)]
+        stamps = {
+            at: self.entries(np.full(len(every), at), every).tolist() for at in (*causes, row)
+        }
+        expected = [
+            n if is_exact or n == had else f"at least {n}"
+            for n, had in zip(right, stamps[row], strict=True)
+        ]
         columns = [f"events of {name}" for name in self.trace.processes[: len(right)]]
         return comparison(self.execution, "vector", row, stamps, expected, columns)
 
-    def _corrected(self, row: int, component: int, wanted: int) -> tuple[list[int], list[int], bool]:
-        """An event's vector, the nearest right one, and whether the recording rules out larger ones.
+    def _corrected(
+        self, row: int, component: int, wanted: int
+    ) -> tuple[list[int], list[int], bool]:
+        """An event's vector, the nearest right one, and whether the recording rules out larger
+        ones.
 
         component, wanted: the component that is wrong, and its right value.
         """
@@ -454,7 +530,10 @@ class Contradicted(Facts):
 
 
 def _stamps_only_snapshots(execution: Execution) -> bool:
-    """Whether only recorded states have vectors. Those give a cut, and leave out every event that ticked."""
+    """Whether only recorded states have vectors.
+
+    Those give a cut, and leave out every event that ticked.
+    """
     trace = execution.trace
     if "snapshot.record" not in trace.names or "vclock" not in trace:
         return False
@@ -481,7 +560,11 @@ def _judge(clocks: VectorClocks) -> Finding:
     facts = {"events with unknown sends": clocks.unsent, "processes that had begun before": late}
     others = [check_contradictions(clocks)]
     if not len(others[0].broken):
-        others.append(count_sends(clocks, lambda rows, p: clocks.entries(rows, np.full(len(rows), p)), MISSING_MERGE))
+        others.append(
+            count_sends(
+                clocks, lambda rows, p: clocks.entries(rows, np.full(len(rows), p)), MISSING_MERGE
+            )
+        )
     return clocks.finding(*others, facts=facts)
 
 
@@ -514,7 +597,8 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
         undecided=undecided,
         why=Statement(
             Why.EVENTS_MISSING,
-            f"its counts of other processes are correct only if events are missing{'' if clocks.whole else DECLARE}",
+            "its counts of other processes are correct only if events are "
+            f"missing{'' if clocks.whole else DECLARE}",
         ),
         facts={"contradictions that follow from these": following} if following else {},
     )
@@ -527,7 +611,9 @@ def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
     other = int(group.other[0])
     known = int(group.component[0])
     every = range(trace.components)
-    mine, theirs = (clocks.entries(np.full(len(every), r), np.array(every)).tolist() for r in (row, other))
+    mine, theirs = (
+        clocks.entries(np.full(len(every), r), np.array(every)).tolist() for r in (row, other)
+    )
     name = trace.processes
     here = clocks.event(row)
     there = clocks.event(other)
@@ -537,13 +623,17 @@ def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
         c = lacks[0]
         facts = {"recorded": mine[lacks[0]], "expected": theirs[lacks[0]]}
         sentence = (
-            f"{here} counts {count(mine[known], 'event')} of {name[known]}, so it follows {there}. But {there} counts "
-            f"{count(theirs[c], 'event')} of {name[c]}, and {here} counts only {mine[c]}."
+            f"{here} counts {count(mine[known], 'event')} of {name[known]}, so it follows {there}. "
+            f"But {there} counts {count(theirs[c], 'event')} of {name[c]}, "
+            f"and {here} counts only {mine[c]}."
         )
     else:
         code = FROM_THE_FUTURE
         c = int(trace.process[row])
         facts = {"recorded": theirs[trace.process[row]]}
-        sentence = f"The clocks of {here} and {there} each include the other event, so neither can have happened first."
+        sentence = (
+            f"The clocks of {here} and {there} each include the other event, "
+            "so neither can have happened first."
+        )
     account = Account(sentence, [other], {"component": name[c], **facts})
     return clocks.report(code, account, row, len(group) - 1)

@@ -2,18 +2,19 @@
 
 Start with the files that all models share:
 
-1. `history`: the recorded operations, how to describe one, and how to build a witness from a few of them.
+1. `history`: the recorded operations, how to describe one, and how to build a witness from a few of
+   them.
 2. `subhistories`: the operations grouped by the object that they act on.
 3. `findings`: what a method reports for each key: it holds, it is violated, or it is undecided.
-4. `client_check`: what every check shares. `doubts` allows for missing events, `corrected_clocks` for clocks that
-   differ, and `caveats` says what would explain a violation. `initial` guesses initial values, and `examined` says why
-   nothing could have failed.
-5. `session_history`: each client's reads and writes in program order, with the write that each read saw.
-   `session_checks` declares the checks that use it.
+4. `client_check`: what every check shares. `doubts` allows for missing events, `corrected_clocks`
+   for clocks that differ, and `caveats` says what would explain a violation. `initial` guesses
+   initial values, and `examined` says why nothing could have failed.
+5. `session_history`: each client's reads and writes in program order, with the write that each read
+   saw. `session_checks` declares the checks that use it.
 6. `ladder`: which model implies which. `effort`: how long each check is expected to take.
 
-`linearizability/` judges one key at a time. Read its `check`, then `methods`, which picks the first of these that
-applies:
+`linearizability/` judges one key at a time. Read its `check`, then `methods`, which picks the first
+of these that applies:
 
 =====================  ==========================================================================================
 `revisions`            registers whose store numbers its changes
@@ -23,8 +24,8 @@ applies:
 `search/`              everything else: tracks all possible orders, event by event
 =====================  ==========================================================================================
 
-Its `skewed` then judges the violations again if the clients' clocks may differ. The other models look at whole
-histories:
+Its `skewed` then judges the violations again if the clients' clocks may differ. The other models
+look at whole histories:
 
 =====================  ==========================================================================================
 `causal/`              causal consistency, causal convergence, causal memory, PRAM and sequential consistency

@@ -1,4 +1,6 @@
-"""Weighs a verdict on a history in which a client gave up on a call without a line (`tracekit.history.timeouts`)."""
+"""Weighs a verdict on a history in which a client gave up on a call without a line
+(`tracekit.history.timeouts`).
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,8 @@ if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
 
 TIMED_OUT = Statement(
-    Assumed.SESSIONS, "a client that calls again before a response has timed out, and gets none (assumed)"
+    Assumed.SESSIONS,
+    "a client that calls again before a response has timed out, and gets none (assumed)",
 )
 NUMBER_CALLS = "record an id (op) with each call and its response, or a line for each timeout"
 
@@ -25,12 +28,16 @@ NUMBER_CALLS = "record an id (op) with each call and its response, or a line for
 def allow_for_late_responses(
     check: str, execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
 ) -> CheckResult:
-    """Keeps the violations that remain if responses belong to earlier calls, and says what the verdict rests on."""
+    """Keeps the violations that remain if responses belong to earlier calls, and says what the
+    verdict rests on.
+    """
     if result.verdict is Verdict.NOT_APPLICABLE:
         return result
     if result.violations_total:
         lenient = execution.assuming(doubts_of, execution.derive(doubts_of))
-        lenient.operations = with_any_matching(execution.trace, execution.operations, check == LINEARIZABLE)
+        lenient.operations = with_any_matching(
+            execution.trace, execution.operations, check == LINEARIZABLE
+        )
         certain = judge(lenient, options)
         if not certain.violations_total:
             return _excuse(execution, result)
@@ -42,7 +49,8 @@ def _excuse(execution: Execution, result: CheckResult) -> CheckResult:
     """Makes the result UNKNOWN, and its first violation a suspect."""
     first = execution.trace.event(execution.operations.problems[ABANDONED].rows[0])
     sentence = (
-        f"But a response may belong to an earlier call that is still open (first: {first}), which may explain it."
+        f"But a response may belong to an earlier call that is still open (first: {first}), "
+        "which may explain it."
     )
     finding = result.violations[0].summary if result.violations else "It is violated as recorded."
     return replace(

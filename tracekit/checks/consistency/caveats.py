@@ -1,4 +1,6 @@
-"""Says for each violation which single missing line, or which difference between clocks, would explain it."""
+"""Says for each violation which single missing line, or which difference between clocks, would
+explain it.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,8 @@ UNWRITTEN = ("thin-air-read", "garbage-read")
 """The anomalies of transactions that say that nobody wrote a value."""
 
 SKEW_FACTS = frozenset({"linearizable_from_skew_ns", "broken_with_skew_ns"})
-"""A violation with one of these facts comes from a check that has worked out what skew can explain."""
+"""A violation with one of these facts comes from a check that has worked out what skew can
+explain."""
 
 
 def add_caveats(execution: Execution, result: CheckResult) -> CheckResult:
@@ -33,8 +36,15 @@ def add_caveats(execution: Execution, result: CheckResult) -> CheckResult:
     whole = clients <= execution.derive(Gaps).declared_whole
 
     def with_caveat(violation: Violation) -> Violation:
-        line = "" if whole or is_tally(violation) or not violation.events else _missing_line(execution, violation)
-        sentences = (line and f"One missing line would explain this: {line}.", _clocks(execution, violation))
+        line = (
+            ""
+            if whole or is_tally(violation) or not violation.events
+            else _missing_line(execution, violation)
+        )
+        sentences = (
+            line and f"One missing line would explain this: {line}.",
+            _clocks(execution, violation),
+        )
         return replace(violation, unless=" ".join(filter(None, sentences)))
 
     return replace(result, violations=tuple(map(with_caveat, result.violations)))
@@ -47,7 +57,9 @@ def _operation_at(execution: Execution, event: str) -> int:
 
 
 def _missing_line(execution: Execution, violation: Violation) -> str:
-    """The call whose invocation, if it were recorded, could make the last response right; empty if there is none."""
+    """The call whose invocation, if it were recorded, could make the last response right; empty if
+    there is none.
+    """
     if transactional(execution) or (history := execution.derive(history_of)).choice is None:
         return "a transaction that wrote what was read" if violation.anomaly in UNWRITTEN else ""
     a = history.actions
@@ -61,24 +73,40 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
         return f"another update of {where}, if it is consistent with the other responses"
     if expected == ABSENT:
         return f"a delete of {where}"
-    again = ((a.effect == expected) & (history.keys[0][a.operation] == history.keys[0][culprit])).any()
+    again = (
+        (a.effect == expected) & (history.keys[0][a.operation] == history.keys[0][culprit])
+    ).any()
     return f"{'another' if again else 'a'} write of {a.values.text(expected)} to {where}"
 
 
 def _clocks(execution: Execution, violation: Violation) -> str:
-    """The sentence about the smallest skew that would explain a violation; empty if clocks play no part in it."""
+    """The sentence about the smallest skew that would explain a violation; empty if clocks play no
+    part in it.
+    """
     real_time = execution.operations.real_time
-    if real_time.column != "time_ns" or not (real_time.skew_ns or real_time.assumed) or real_time.refuted:
+    if (
+        real_time.column != "time_ns"
+        or not (real_time.skew_ns or real_time.assumed)
+        or real_time.refuted
+    ):
         return ""
     searched = SKEW_FACTS & violation.facts.keys()
-    skew = violation.facts.get("linearizable_from_skew_ns") if searched else _smallest_margin(execution, violation)
+    skew = (
+        violation.facts.get("linearizable_from_skew_ns")
+        if searched
+        else _smallest_margin(execution, violation)
+    )
     if skew is None:
         return "Clock skew cannot explain it." if "linearizable_from_skew_ns" in searched else ""
-    return f"If the clients' clocks differ by {duration(skew)} or more, this may not be a violation."
+    return (
+        f"If the clients' clocks differ by {duration(skew)} or more, this may not be a violation."
+    )
 
 
 def _smallest_margin(execution: Execution, violation: Violation) -> int | None:
-    """The shortest time between two operations of different clients that the witness orders by the clock."""
+    """The shortest time between two operations of different clients that the witness orders by the
+    clock.
+    """
     operations = execution.operations
     margins = []
     for edge in violation.edges:
@@ -86,6 +114,9 @@ def _smallest_margin(execution: Execution, violation: Violation) -> int | None:
             one, other = (_operation_at(execution, event) for event in (edge.start, edge.end))
             end = int(operations.end[[one, other]].min())
             start = int(operations.start[[one, other]].max())
-            if operations.process[one] != operations.process[other] and BEGINNING < end < start < NEVER:
+            if (
+                operations.process[one] != operations.process[other]
+                and BEGINNING < end < start < NEVER
+            ):
                 margins.append(start - end)
     return min(margins, default=None)

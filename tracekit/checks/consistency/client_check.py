@@ -1,4 +1,6 @@
-"""Registers a check of client operations, and applies what all of them share: gaps, clocks and caveats."""
+"""Registers a check of client operations, and applies what all of them share: gaps, clocks and
+caveats.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,9 @@ def client_check(
     """
 
     def fits(execution: Execution) -> bool:
-        """Checks of single operations do not apply to transactions, whose writes they would not see."""
+        """Checks of single operations do not apply to transactions, whose writes they would not
+        see.
+        """
         return (applies is transactional or not transactional(execution)) and applies(execution)
 
     def register(function: CheckFunction) -> CheckFunction:
@@ -46,13 +50,17 @@ def client_check(
     return register
 
 
-def judge_clients(name: str, function: CheckFunction, execution: Execution, options: Options) -> CheckResult:
+def judge_clients(
+    name: str, function: CheckFunction, execution: Execution, options: Options
+) -> CheckResult:
     """Runs a check of client operations, and weighs its violations against the gaps."""
     result = _judge_with_any_clocks(function, execution, options)
     if ABANDONED in execution.operations.problems:
         from tracekit.checks.consistency.abandoned import allow_for_late_responses
 
-        result = allow_for_late_responses(name, execution, options, result, partial(_judge, function))
+        result = allow_for_late_responses(
+            name, execution, options, result, partial(_judge, function)
+        )
     result = add_caveats(execution, result)
     if result.violations and not transactional(execution):
         result = _with_evidence(name, execution, result)
@@ -66,10 +74,15 @@ def _with_evidence(check: str, execution: Execution, result: CheckResult) -> Che
     if history.choice is None:
         return result
     by_real_time = check == "consistency.linearizable"
-    return replace(result, violations=tuple(with_evidence(history, one, by_real_time) for one in result.violations))
+    return replace(
+        result,
+        violations=tuple(with_evidence(history, one, by_real_time) for one in result.violations),
+    )
 
 
-def _judge_with_any_clocks(function: CheckFunction, execution: Execution, options: Options) -> CheckResult:
+def _judge_with_any_clocks(
+    function: CheckFunction, execution: Execution, options: Options
+) -> CheckResult:
     result = _judge(function, execution, options)
     if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
         return judge_with_corrected_clocks(execution, options, result, partial(_judge, function))

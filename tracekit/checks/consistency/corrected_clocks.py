@@ -1,10 +1,14 @@
-"""Judges a history whose messages refute one shared clock, within the bounds that those messages give.
+"""Judges a history whose messages refute one shared clock, within the bounds that those messages
+give.
 
-Each client's times are corrected by its estimated offset. What is left is an error of at most `slack` between any two
-clients, about the shortest round trip. A verdict counts only if no such error could reverse it:
+Each client's times are corrected by its estimated offset. What is left is an error of at most
+`slack` between any two clients, about the shortest round trip. A verdict counts only if no such
+error could reverse it:
 
-- VIOLATED, if it is so although every call ends `slack` later. That orders only calls that are certainly ordered.
-- HOLDS, if it is so although every call ends `slack` earlier. That orders all calls that may be ordered.
+- VIOLATED, if it is so although every call ends `slack` later. That orders only calls that are
+  certainly ordered.
+- HOLDS, if it is so although every call ends `slack` earlier. That orders all calls that may be
+  ordered.
 """
 
 from __future__ import annotations
@@ -30,28 +34,38 @@ if TYPE_CHECKING:
 def judge_with_corrected_clocks(
     execution: Execution, options: Options, undecided: CheckResult, judge: CheckFunction
 ) -> CheckResult:
-    """The verdict that holds for all offsets which the messages allow. undecided: the result without the clocks."""
+    """The verdict that holds for all offsets which the messages allow.
+
+    undecided: the result without the clocks.
+    """
     corrected = execution.derive(correct_clocks) if execution.operations.real_time.refuted else None
     if corrected is None:
         return undecided
     lenient, strict, slack = corrected
     result = judge(lenient, options)
-    if result.verdict is Verdict.HOLDS and (strict is None or judge(strict, options).verdict is not Verdict.HOLDS):
+    if result.verdict is Verdict.HOLDS and (
+        strict is None or judge(strict, options).verdict is not Verdict.HOLDS
+    ):
         sentence = (
-            f"messages show clock skew between the clients, but determine it only to within {duration(slack)}, and an "
-            "error of that size could hide a violation"
+            "messages show clock skew between the clients, but determine it only to within "
+            f"{duration(slack)}, and an error of that size could hide a violation"
         )
         return replace(undecided, reasons=(Statement(Why.CLOCKS_DIFFER, sentence),))
     chosen = f"real time: each client's clock, corrected to within {duration(slack)}"
     guess = Guess(
-        Assumed.REAL_TIME, chosen, "from the messages, assuming that no clock drifts or jumps", "--skew DURATION"
+        Assumed.REAL_TIME,
+        chosen,
+        "from the messages, assuming that no clock drifts or jumps",
+        "--skew DURATION",
     )
     others = (one for one in result.rests_on if code_of(one) is not Assumed.REAL_TIME)
     return replace(result, rests_on=(guess, *others))
 
 
 def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, int] | None:
-    """The run with corrected times, first with the slack as its skew, then with shortened calls; and the slack."""
+    """The run with corrected times, first with the slack as its skew, then with shortened calls;
+    and the slack.
+    """
     trace = execution.trace
     operations = execution.operations
     offsets = offsets_of(execution.happens_before)
@@ -74,12 +88,16 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
     corrected = lenient.operations
     shortened = times.copy()
     ended = corrected.end != NEVER
-    shortened[corrected.completion[ended]] = np.maximum(corrected.end[ended] - slack, corrected.start[ended])
+    shortened[corrected.completion[ended]] = np.maximum(
+        corrected.end[ended] - slack, corrected.start[ended]
+    )
     return lenient, with_times(shortened, 0) if _can_shorten(corrected, slack) else None, slack
 
 
 def _can_shorten(operations: Operations, slack: int) -> bool:
-    """Whether no call that is shorter than the slack may precede another client's call that began no later than it."""
+    """Whether no call that is shorter than the slack may precede another client's call that began
+    no later than it.
+    """
     order = order_by(operations.start)
     start = operations.start[order]
     end = operations.end[order]

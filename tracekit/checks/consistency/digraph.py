@@ -16,20 +16,35 @@ def narrow(numbers: NDArray[np.integer[Any]]) -> Int32:
     return np.ascontiguousarray(numbers, np.int32)
 
 
-def adjacency(nodes: int, tail: NDArray[Any], label: NDArray[Any], work: int = 0) -> tuple[Int32, Int32]:
-    """Sorts the labels of edges by the node that they leave. Returns where each node's begin, and the labels. O(n + e).
+def adjacency(
+    nodes: int, tail: NDArray[Any], label: NDArray[Any], work: int = 0
+) -> tuple[Int32, Int32]:
+    """Sorts the labels of edges by the node that they leave.
+
+    Returns where each node's begin, and the labels. O(n + e).
 
     work: the size of the whole task, if that is larger; see `kernels`.
     """
     first = np.zeros(nodes + 1, np.int32)
     labels = np.empty(len(tail), np.int32)
-    kernels("graphs", work=max(work, 4 * len(tail))).by_tail(narrow(tail), narrow(label), first, labels)
+    kernels("graphs", work=max(work, 4 * len(tail))).by_tail(
+        narrow(tail), narrow(label), first, labels
+    )
     return first, labels
 
 
-def topological_order(tail: NDArray[Any], head: NDArray[Any], hint: Int64, work: int = 0) -> Int64 | None:
-    """An order that follows the hint, moving nodes earlier where edges require it; None on a cycle. O(n + e)."""
+def topological_order(
+    tail: NDArray[Any], head: NDArray[Any], hint: Int64, work: int = 0
+) -> Int64 | None:
+    """An order that follows the hint, moving nodes earlier where edges require it; None on a cycle.
+
+    O(n + e).
+    """
     first, tails = adjacency(len(hint), head, tail, work)
     order = np.empty(len(hint), np.int64)
     run = kernels("graphs", work=max(work, 4 * len(tail)))
-    return order if run.topological_order(first, tails, np.ascontiguousarray(hint), order) == len(order) else None
+    return (
+        order
+        if run.topological_order(first, tails, np.ascontiguousarray(hint), order) == len(order)
+        else None
+    )

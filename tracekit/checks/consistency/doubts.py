@@ -2,13 +2,13 @@
 
 A violation stands in two cases:
 
-- The part of the recording before the first gap already shows it. Missing events can only explain responses that came
-  after those events could have started.
-- Every recorded write has a new value, and the violation does not involve a value that nobody wrote. A missing write
-  would have a new value too, so it cannot explain a stale read.
+- The part of the recording before the first gap already shows it. Missing events can only explain
+  responses that came after those events could have started.
+- Every recorded write has a new value, and the violation does not involve a value that nobody
+  wrote. A missing write would have a new value too, so it cannot explain a stale read.
 
-A verdict of HOLDS is in doubt only if rows were skipped that may be operations. The facts about what is missing come
-from `tracekit.checks.rules.gaps`.
+A verdict of HOLDS is in doubt only if rows were skipped that may be operations. The facts about
+what is missing come from `tracekit.checks.rules.gaps`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,12 @@ from tracekit.base.arrays import Bool, Int64, difference, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
-from tracekit.checks.consistency.history import History, from_several_logs, history_of, transactional
+from tracekit.checks.consistency.history import (
+    History,
+    from_several_logs,
+    history_of,
+    transactional,
+)
 from tracekit.checks.consistency.lost_lines import time_of_first_loss
 from tracekit.checks.rules.gaps import Gaps, without_gaps
 from tracekit.execution import Execution, Options
@@ -40,15 +45,18 @@ if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
 
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
-"""Fields that no history uses. The same goes for the fields of a domain, whose names contain a dot."""
+"""Fields that no history uses. The same goes for the fields of a domain, whose names contain a
+dot."""
 
 COMPLETE = "--complete, if the file contains every event of the run"
 """The advice for a file that has no end marker."""
 
 NEW_VALUES = Statement(
-    Assumed.NEW_VALUES, "unrecorded operations wrote unique values, as the recorded ones do (assumed)"
+    Assumed.NEW_VALUES,
+    "unrecorded operations wrote unique values, as the recorded ones do (assumed)",
 )
-"""A result that lists this assumption has only violations that additional operations could not explain."""
+"""A result that lists this assumption has only violations that additional operations could not
+explain."""
 
 SELF_CONTAINED_MODELS = ("unique-ids", "bank")
 """No further call can make a wrong response of these models right."""
@@ -57,7 +65,8 @@ ALWAYS = -(2**63)
 """The start time of missing events that may have happened at any time."""
 
 MIN_NEW_VALUES = 3
-"""If events are known to be missing, so many writes must have avoided an earlier value to show that all writes do."""
+"""If events are known to be missing, so many writes must have avoided an earlier value to show that
+all writes do."""
 
 # How many unclear operations a search may treat as open, and its budget.
 MAX_RELAXED = 8
@@ -72,7 +81,8 @@ class Doubts:
     ----------
     missing: each gap, with the earliest time at which its events can have happened.
     reasons: why a model cannot be said to hold even without a violation.
-    began_late: whether some client's first operations are known to be missing, so that objects need not begin empty.
+    began_late: whether some client's first operations are known to be missing, so that objects need
+        not begin empty.
     unclosed: whether a missing end marker is among the gaps.
     """
 
@@ -105,13 +115,20 @@ def doubts_of(execution: Execution) -> Doubts:
         missing.append((_events_missing(str(sampled)), ALWAYS))
     late = [name for name in gaps.late_starts if name in clients]
     if unseen := late or _first_seen_in_a_call(execution):
-        missing.append((_events_missing(f"the first events of {listed(unseen[:3])} are not recorded"), ALWAYS))
+        missing.append(
+            (_events_missing(f"the first events of {listed(unseen[:3])} are not recorded"), ALWAYS)
+        )
     if early := [name for name in gaps.early_ends if name in clients]:
         missing.append(
-            (_events_missing(f"the last events of {listed(early[:3])} are not recorded"), first_to_end(early))
+            (
+                _events_missing(f"the last events of {listed(early[:3])} are not recorded"),
+                first_to_end(early),
+            )
         )
     if absent := _absent_clients(execution):
-        missing.append((_events_missing(f"no events are recorded for {listed(absent[:3])}"), ALWAYS))
+        missing.append(
+            (_events_missing(f"no events are recorded for {listed(absent[:3])}"), ALWAYS)
+        )
     after_gaps = _gaps_with_room(execution)
     if len(after_gaps):
         in_seq = gaps.in_seq(trace.process[after_gaps])
@@ -149,7 +166,9 @@ def _last_times(trace: Trace, time: Int64) -> Int64:
 
 
 def _skipped_rows_are_halves(execution: Execution) -> bool:
-    """Whether each skipped row is accounted for by an operation that lacks its invocation or its completion."""
+    """Whether each skipped row is accounted for by an operation that lacks its invocation or its
+    completion.
+    """
     trace = execution.trace
     operations = execution.operations
     if _skips_fields(trace) or not (operations.invoke >= 0).any():
@@ -157,13 +176,17 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
     if trace.outline:  # A part has only some of the operations, but counts all skipped rows.
         return False
     shapes = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
-    skipped = max(trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes))
+    skipped = max(
+        trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes)
+    )
     order = execution.program_order
     halves = (operations.invoke < 0) | (operations.completion < 0)
     rows = operations.row[halves]
     process = operations.process[halves]
     # A log may begin or end in the middle of a call without having lost a line.
-    inner = (order.index[rows] > 0) & (order.starts[process] + order.index[rows] + 1 < order.starts[process + 1])
+    inner = (order.index[rows] > 0) & (
+        order.starts[process] + order.index[rows] + 1 < order.starts[process + 1]
+    )
     return skipped == np.count_nonzero(inner)
 
 
@@ -172,7 +195,9 @@ def _skips_fields(trace: Trace) -> bool:
 
 
 def _first_seen_in_a_call(execution: Execution) -> list[str]:
-    """The clients whose first recorded operation lacks its invocation, although they record the later ones."""
+    """The clients whose first recorded operation lacks its invocation, although they record the
+    later ones.
+    """
     trace = execution.trace
     operations = execution.operations
     headless = np.flatnonzero(operations.invoke < 0)
@@ -180,7 +205,10 @@ def _first_seen_in_a_call(execution: Execution) -> list[str]:
         return []
     _, first = np.unique(operations.process, return_index=True)
     late = operations.process[first[isin(first, headless)]]
-    names = [trace.processes[code] for code in late[isin(late, operations.process[operations.invoke >= 0])]]
+    names = [
+        trace.processes[code]
+        for code in late[isin(late, operations.process[operations.invoke >= 0])]
+    ]
     return [name for name in names if name not in execution.derive(Gaps).declared_starts]
 
 
@@ -200,8 +228,14 @@ def _gaps_with_room(execution: Execution) -> Int64:
     single = (order.index[rows] > 0) & (trace.seq[rows] - trace.seq[order.rows[place - 1]] == 2)
     calls = np.flatnonzero(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)[order.rows])
     following = np.searchsorted(calls, place)
-    before, after = (order.rows[calls[np.clip(at, 0, len(calls) - 1)]] for at in (following - 1, following))
-    begun = (following > 0) & (trace.process[before] == trace.process[rows]) & (trace.kind[before] == Kind.INVOKE)
+    before, after = (
+        order.rows[calls[np.clip(at, 0, len(calls) - 1)]] for at in (following - 1, following)
+    )
+    begun = (
+        (following > 0)
+        & (trace.process[before] == trace.process[rows])
+        & (trace.kind[before] == Kind.INVOKE)
+    )
     ending = (following < len(calls)) & (trace.process[after] == trace.process[rows])
     ending &= isin(after, operations.completion[operations.invoke < 0])
     with_room: Int64 = rows[~(single & (begun | ending))]
@@ -209,21 +243,29 @@ def _gaps_with_room(execution: Execution) -> Int64:
 
 
 def _time_of_first_gap(execution: Execution, rows: Int64, time: Int64) -> int:
-    """The earliest time at which an event can have happened that is left out of `seq` before one of these rows."""
+    """The earliest time at which an event can have happened that is left out of `seq` before one of
+    these rows.
+    """
     order = execution.program_order
-    before = order.rows[np.maximum(order.starts[execution.trace.process[rows]] + order.index[rows] - 1, 0)]
-    since = np.minimum(time[before], time[rows] - 1)  # A coarse clock may give both events the same time.
+    before = order.rows[
+        np.maximum(order.starts[execution.trace.process[rows]] + order.index[rows] - 1, 0)
+    ]
+    # A coarse clock may give both events the same time.
+    since = np.minimum(time[before], time[rows] - 1)
     return int(np.where(order.index[rows] > 0, since, ALWAYS).min())
 
 
 def _unclosed_log(execution: Execution) -> Statement | None:
-    """Says so if a client may have gone on after its last line, because a log of its own lacks the end marker.
+    """Says so if a client may have gone on after its last line, because a log of its own lacks the
+    end marker.
 
     One file without times is no such log: its lines are taken to be in the order of their events.
     """
     trace = execution.trace
     gaps = execution.derive(Gaps)
-    unclosed = {trace.processes[code] for code in unique(execution.operations.process)} - trace.closed
+    unclosed = {
+        trace.processes[code] for code in unique(execution.operations.process)
+    } - trace.closed
     if gaps.marked_complete or not unclosed:
         return None
     if len(trace.accounts) > 1:
@@ -240,7 +282,9 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
         return
     messages = execution.messages
     whole = execution.derive(Gaps).declared_whole
-    clients = {trace.processes[code]: code for code in unique(execution.operations.process).tolist()}
+    clients = {
+        trace.processes[code]: code for code in unique(execution.operations.process).tolist()
+    }
     codes = [-1 if name in whole else clients.get(name, -1) for name in peer.texts.to_pylist()]
     rows = np.append(messages.orphans, messages.nameless[1])
     sender = np.array([*codes, -1])[np.where(peer.present[rows], peer.values[rows], -1)]
@@ -251,7 +295,9 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
     ended = _last_times(trace, time)[sender]
     later = time[rows] > ended
     # A client that logs no sends at all lacks only those messages that come after its last event.
-    lost = np.where(isin(sender, trace.process[trace.is_kind(Kind.SEND)]), isin(rows, messages.orphans), later)
+    lost = np.where(
+        isin(sender, trace.process[trace.is_kind(Kind.SEND)]), isin(rows, messages.orphans), later
+    )
     if lost.any():
         first = int(lost.argmax())
         who = trace.processes[sender[first]]
@@ -263,8 +309,8 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
 def _absent_clients(execution: Execution) -> list[str]:
     """Processes that have no event and may have changed the objects.
 
-    A process that a client talks to is a server and does not count. For registers, an absent client matters only if
-    some read returned a value that no recorded client wrote.
+    A process that a client talks to is a server and does not count. For registers, an absent client
+    matters only if some read returned a value that no recorded client wrote.
     """
     trace = execution.trace
     absent = execution.derive(Gaps).absent_processes
@@ -274,7 +320,11 @@ def _absent_clients(execution: Execution) -> list[str]:
     if not absent:
         return []
     history = execution.derive(history_of)
-    if history.choice is not None and not transactional(execution) and (a := history.actions).calls is None:
+    if (
+        history.choice is not None
+        and not transactional(execution)
+        and (a := history.actions).calls is None
+    ):
         key = history.keys[0][a.operation] * len(a.values)
         read = (key + a.equals)[(a.equals != ANY) & (a.equals != a.initial) & (a.end != NEVER)]
         if not len(difference(read, (key + a.effect)[a.effect >= 0])):
@@ -283,20 +333,29 @@ def _absent_clients(execution: Execution) -> list[str]:
 
 
 def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:
-    """The part of the trace before the first gap; None if the times do not tell which part that is."""
+    """The part of the trace before the first gap; None if the times do not tell which part that
+    is.
+    """
     trace = execution.trace
     time = _event_times(execution)
     skew = execution.derive(history_of).skew
-    if since == ALWAYS or skew is None or (transactional(execution) and (execution.operations.invoke < 0).all()):
+    if (
+        since == ALWAYS
+        or skew is None
+        or (transactional(execution) and (execution.operations.invoke < 0).all())
+    ):
         return None
     kept = time <= since - skew
     if len(unique(trace.process[time == since])) > 1:
-        kept &= time < since  # A missing event may have preceded another client's event with the same timestamp.
+        # A missing event may have preceded another client's event with the same timestamp.
+        kept &= time < since
     return without_gaps(trace.select(kept))
 
 
 def _writes_new_values(history: History) -> bool:
-    """Whether the objects are registers, and no write repeats a value of its key or restores the initial one."""
+    """Whether the objects are registers, and no write repeats a value of its key or restores the
+    initial one.
+    """
     a = history.actions
     if history.choice is None or a.calls is not None or _skips_fields(history.execution.trace):
         return False
@@ -305,26 +364,41 @@ def _writes_new_values(history: History) -> bool:
     if len(unique(pairs)) < len(pairs) or isin(a.effect, [COMPUTED, ABSENT, a.initial]).any():
         return False
     # Each write after the first, of its key or of the whole run, was a chance to repeat a value.
-    groups = 1 if len(unique(a.effect[writes])) == len(pairs) else len(unique(pairs // len(a.values)))
+    groups = (
+        1 if len(unique(a.effect[writes])) == len(pairs) else len(unique(pairs // len(a.values)))
+    )
     doubts = history.execution.derive(doubts_of)
     return len(pairs) - groups >= MIN_NEW_VALUES or (doubts.unclosed and len(doubts.missing) == 1)
 
 
 class _WithUnknownWrites(History):
-    """A history of registers without the responses that an unrecorded write of a new value could explain."""
+    """A history of registers without the responses that an unrecorded write of a new value could
+    explain.
+    """
 
     @cached_property
     def actions(self) -> Actions:
-        """What each operation does, except that it expects only values which recorded operations tried to write."""
+        """What each operation does, except that it expects only values which recorded operations
+        tried to write.
+        """
         a = History(self.execution, self.choice, self.undeclared).actions
         key = self.keys[0]
         assert a.given is not None, "registers are guarded assignments"
-        known = isin(key[a.operation] * len(a.values) + a.equals, (key * len(a.values) + a.given)[a.given > ABSENT])
-        if not self.execution.derive(Gaps).skipped(_matters):  # A line that could not be read may be a delete.
+        known = isin(
+            key[a.operation] * len(a.values) + a.equals,
+            (key * len(a.values) + a.given)[a.given > ABSENT],
+        )
+        # A line that could not be read may be a delete.
+        if not self.execution.derive(Gaps).skipped(_matters):
             known |= (a.equals == a.initial) | (a.or_equals == a.initial)
         kept = known | (a.effect != ANY)
-        guards = {name: np.where(known, getattr(a, name), ANY)[kept] for name in ("equals", "or_equals")}
-        others = {name: getattr(a, name)[kept] for name in ("operation", "effect", "argument", "start", "end")}
+        guards = {
+            name: np.where(known, getattr(a, name), ANY)[kept] for name in ("equals", "or_equals")
+        }
+        others = {
+            name: getattr(a, name)[kept]
+            for name in ("operation", "effect", "argument", "start", "end")
+        }
         return replace(a, differs=np.full(kept.sum(), ANY), lost=a.lost[:0], **guards, **others)
 
 
@@ -342,13 +416,21 @@ def _with_open(execution: Execution, unclear: Bool) -> Execution:
     return relaxed
 
 
-def _certain_anywhere(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult | None:
-    """The result without everything that is unclear, and that missing operations could explain, if that can be told."""
+def _certain_anywhere(
+    execution: Execution, options: Options, judge: CheckFunction
+) -> CheckResult | None:
+    """The result without everything that is unclear, and that missing operations could explain, if
+    that can be told.
+    """
     history = execution.derive(history_of)
     unclear = execution.operations.doubtful
     if transactional(execution) or history.choice is None:
         return None
-    options = replace(options, budget_s=min(options.budget_s, RELAXED_BUDGET_S)) if unclear.any() else options
+    options = (
+        replace(options, budget_s=min(options.budget_s, RELAXED_BUDGET_S))
+        if unclear.any()
+        else options
+    )
     new_values = _writes_new_values(history)
     if not execution.derive(doubts_of).missing and not len(history.actions.lost):
         few = new_values or np.count_nonzero(unclear) <= MAX_RELAXED
@@ -365,29 +447,48 @@ def _certain_anywhere(execution: Execution, options: Options, judge: CheckFuncti
 def _certain_before_gaps(
     execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
 ) -> CheckResult | None:
-    """The result for the part of the recording before the first gap, if the times tell which part that is."""
-    whole = _prefix_before_gaps(execution, min(since for _, since in execution.derive(doubts_of).missing))
+    """The result for the part of the recording before the first gap, if the times tell which part
+    that is.
+    """
+    whole = _prefix_before_gaps(
+        execution, min(since for _, since in execution.derive(doubts_of).missing)
+    )
     if whole is None:
         return None
     certain = judge(Execution(whole, execution.options), options)
     if transactional(execution) or (execution.operations.invoke < 0).any():
-        # A write may be logged after a read of its value. Cutting between the two would create a violation.
+        # A write may be logged after a read of its value. Cutting between the two would create a
+        # violation.
         known = {(v.anomaly, v.events[-1].event) for v in result.violations}
-        certain = only(certain, [v for v in certain.violations if (v.anomaly, v.events[-1].event) in known])
+        certain = only(
+            certain, [v for v in certain.violations if (v.anomaly, v.events[-1].event) in known]
+        )
     return certain
 
 
 def _certain_by_kind(execution: Execution, result: CheckResult) -> CheckResult | None:
-    """The violations of objects other than registers that no missing call of the recorded kinds could explain."""
+    """The violations of objects other than registers that no missing call of the recorded kinds
+    could explain.
+    """
     history = execution.derive(history_of)
-    if transactional(execution) or (calls := history.actions.calls) is None or _skips_fields(execution.trace):
+    if (
+        transactional(execution)
+        or (calls := history.actions.calls) is None
+        or _skips_fields(execution.trace)
+    ):
         return None
     if history.model.name in SELF_CONTAINED_MODELS:
         return result
-    inserting = isin(calls.function, [n for n, f in enumerate(calls.functions) if f in ("enqueue", "push", "insert")])
+    inserting = isin(
+        calls.function,
+        [n for n, f in enumerate(calls.functions) if f in ("enqueue", "push", "insert")],
+    )
     if history.model.name == "set" and "remove" not in calls.functions:
         return only(result, [v for v in result.violations if v.anomaly == "lost-elements"])
-    if len(unique(calls.given[inserting])) < np.count_nonzero(inserting) or "nack" in calls.functions:
+    if (
+        len(unique(calls.given[inserting])) < np.count_nonzero(inserting)
+        or "nack" in calls.functions
+    ):
         return None
     kept = [v for v in result.violations if v.anomaly in ("removed-twice", "seen-after-removal")]
     return replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES))
@@ -399,10 +500,18 @@ def only(result: CheckResult, kept: Sequence[Violation]) -> CheckResult:
     return result if same else replace(result, violations=tuple(kept), violations_total=len(kept))
 
 
-def allow_for_gaps(execution: Execution, options: Options, result: CheckResult, judge: CheckFunction) -> CheckResult:
-    """Removes the violations that missing events may explain, and finds those that unclear operations hide."""
+def allow_for_gaps(
+    execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
+) -> CheckResult:
+    """Removes the violations that missing events may explain, and finds those that unclear
+    operations hide.
+    """
     doubts = execution.derive(doubts_of)
-    if result.violations_total and doubts.missing and not has_code(result.rests_on, Assumed.NEW_VALUES):
+    if (
+        result.violations_total
+        and doubts.missing
+        and not has_code(result.rests_on, Assumed.NEW_VALUES)
+    ):
         certain = _certain_before_gaps(execution, options, result, judge)
         if certain is None or not certain.violations_total:
             certain = _certain_by_kind(execution, result)
@@ -423,7 +532,10 @@ def allow_for_gaps(execution: Execution, options: Options, result: CheckResult, 
 def _has_unclear_operations(execution: Execution) -> bool:
     if transactional(execution) or (execution.operations.invoke < 0).all():
         return False
-    return bool(execution.operations.doubtful.any()) or len(execution.derive(history_of).actions.lost) > 0
+    return (
+        bool(execution.operations.doubtful.any())
+        or len(execution.derive(history_of).actions.lost) > 0
+    )
 
 
 def excuse_violations(result: CheckResult, doubts: Doubts) -> CheckResult:

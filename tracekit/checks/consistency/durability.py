@@ -1,8 +1,10 @@
-"""Durability: every acknowledged update of a set, counter or queue is there in the end, however late it arrives.
+"""Durability: every acknowledged update of a set, counter or queue is there in the end, however
+late it arrives.
 
-Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are judged: those that the
-recording marks as final, or else the one that began last. The workload total-queue promises the same of a queue that is
-drained. `tracekit.checks.durability` registers the check, and judges other objects.
+Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are
+judged: those that the recording marks as final, or else the one that began last. The workload
+total-queue promises the same of a queue that is drained. `tracekit.checks.durability` registers the
+check, and judges other objects.
 """
 
 from __future__ import annotations
@@ -34,7 +36,8 @@ FINAL = "final?"
 """The field that marks reads made after everything should have arrived."""
 
 MAX_SUMS = 100_000
-"""If a counter has more possible sums than this, any number between the smallest and the largest is accepted."""
+"""If a counter has more possible sums than this, any number between the smallest and the largest is
+accepted."""
 
 # The budget steps charged for each final read, and for each element that is handled in Python.
 STEPS_PER_READ = 2000
@@ -71,7 +74,9 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
     if history.model.name == "bag":
         broken, result = _drains(subhistories)
     else:
-        broken, result = _final_reads(subhistories, execution.trace.get(FINAL), Budget(options.budget_s))
+        broken, result = _final_reads(
+            subhistories, execution.trace.get(FINAL), Budget(options.budget_s)
+        )
     if not broken and not result.reasons and (why_vacuous := _why_vacuous(subhistories)):
         result = replace(result, reasons=(why_vacuous,))
     budget = Budget(options.budget_s)
@@ -84,7 +89,10 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
 
 
 def _why_vacuous(subhistories: Subhistories) -> Statement | None:
-    """The reason if no element could have been lost. A counter's final read can be wrong even without updates."""
+    """The reason if no element could have been lost.
+
+    A counter's final read can be wrong even without updates.
+    """
     calls = subhistories.calls
     history = subhistories.history
     names = np.array(calls.functions)[calls.function]
@@ -93,10 +101,14 @@ def _why_vacuous(subhistories: Subhistories) -> Statement | None:
         return why_no_real_time(history.operations)
     if np.count_nonzero(answered & (calls.answered != ABSENT)) > 1:
         return None
-    return why_no_response(history.operations, "no update was acknowledged, so none could have been lost")
+    return why_no_response(
+        history.operations, "no update was acknowledged, so none could have been lost"
+    )
 
 
-def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budget) -> tuple[list[Broken], CheckResult]:
+def _final_reads(
+    subhistories: Subhistories, final: Column | None, budget: Budget
+) -> tuple[list[Broken], CheckResult]:
     history = subhistories.history
     broken: list[Broken] = []
     compared = 0
@@ -107,10 +119,14 @@ def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budge
         if final is None:
             reads = reads[order_by(part.actions.start[reads])][-1:]
         else:
-            reads = reads[final.present[history.operations.completion[part.actions.operation[reads]]]]
+            reads = reads[
+                final.present[history.operations.completion[part.actions.operation[reads]]]
+            ]
         if not len(reads):
             continue
-        judge = _Counter(part, budget) if history.model.name == "counter" else _Set(part, reads, budget)
+        judge = (
+            _Counter(part, budget) if history.model.name == "counter" else _Set(part, reads, budget)
+        )
         for read in reads.tolist():
             if budget.left < 0:
                 left += 1
@@ -126,13 +142,18 @@ def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budge
     reasons = []
     tried = []
     if left:
-        reasons.append(budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}"))
+        reasons.append(
+            budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}")
+        )
         tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
     elif not compared:
         why = "no final read succeeded; read once more after all updates have propagated"
         reasons.append(Statement(Why.NOT_SETTLED, why))
     if unproven:
-        why = f"a final read may have started before the update that it misses ({history.operations.real_time.text})"
+        why = (
+            "a final read may have started before the update that it misses "
+            f"({history.operations.real_time.text})"
+        )
         reasons.append(Statement(Why.CLOCKS_DIFFER, why))
         tried.append(GIVE_SKEW)
     return broken, CheckResult(
@@ -150,7 +171,9 @@ def _are(subhistories: Subhistories, name: str) -> Bool:
 
 
 def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
-    """Widens the operations of all other clients by the skew, so that they can be compared with one operation."""
+    """Widens the operations of all other clients by the skew, so that they can be compared with one
+    operation.
+    """
     a = subhistories.actions
     skew = subhistories.history.skew
     process = subhistories.history.operations.process
@@ -159,18 +182,26 @@ def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
     own = process[a.operation] == process[a.operation[entry]]
     start = BEGINNING if skew is None else np.maximum(a.start, BEGINNING + skew) - skew
     end = NEVER if skew is None else np.minimum(a.end, NEVER - skew) + skew
-    return replace(subhistories, actions=replace(a, start=np.where(own, a.start, start), end=np.where(own, a.end, end)))
+    return replace(
+        subhistories,
+        actions=replace(a, start=np.where(own, a.start, start), end=np.where(own, a.end, end)),
+    )
 
 
 def _drains(subhistories: Subhistories) -> tuple[list[Broken], CheckResult]:
     outcomes = [one for _, part in each_key(subhistories) for one in _queue(part)]
     reasons = tuple(one for one in outcomes if isinstance(one, Statement))[:MAX_LISTED]
     examined = {"operations": len(unique(subhistories.actions.operation))}
-    return [one for one in outcomes if isinstance(one, Broken)], CheckResult(examined=examined, reasons=reasons)
+    return [one for one in outcomes if isinstance(one, Broken)], CheckResult(
+        examined=examined, reasons=reasons
+    )
 
 
 def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
-    """Finds elements that were dequeued but never enqueued, or never dequeued. A statement is a reason for UNKNOWN."""
+    """Finds elements that were dequeued but never enqueued, or never dequeued.
+
+    A statement is a reason for UNKNOWN.
+    """
     a = subhistories.actions
     calls = subhistories.calls
     history = subhistories.history
@@ -183,7 +214,10 @@ def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
         who = history.client(a.operation[entry])
         element = calls.values.text(int(calls.answered[entry]))
         yield broken_by(
-            subhistories, "never-inserted", f"{who} dequeued {element}, but nobody had enqueued it.", [entry]
+            subhistories,
+            "never-inserted",
+            f"{who} dequeued {element}, but nobody had enqueued it.",
+            [entry],
         )
     left = Counter(calls.answered[got].tolist())
     missing = []
@@ -196,20 +230,34 @@ def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
     last = max(drains, key=a.start.item, default=-1)
     ended = _allow_for_skew(subhistories, last).actions.end if drains else a.end
     lost = [entry for entry in missing if drains and ended[entry] < a.start[last]]
-    excused = len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
+    excused = (
+        len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
+    )
     texts = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
-    clause = f"{count(len(texts), 'acknowledged element')} ({_some(texts)}) never came out" if texts else ""
+    clause = (
+        f"{count(len(texts), 'acknowledged element')} ({_some(texts)}) never came out"
+        if texts
+        else ""
+    )
     if len(lost) > excused:
         text = f"{history.client(a.operation[last])} drained the queue, but {clause}."
         text += f" Dequeues without a response explain at most {excused}." if excused else ""
         yield broken_by(
-            subhistories, "lost-elements", text, [*lost[:4], last], breaks=last, facts={"elements": texts[:100]}
+            subhistories,
+            "lost-elements",
+            text,
+            [*lost[:4], last],
+            breaks=last,
+            facts={"elements": texts[:100]},
         )
     elif lost:
-        yield Statement(Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without a response may explain it")
+        yield Statement(
+            Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without a response may explain it"
+        )
     elif missing:
         yield Statement(
-            Why.NOT_SETTLED, f"{clause}. Nobody drained the queue afterward, so end the run with a `drain` call"
+            Why.NOT_SETTLED,
+            f"{clause}. Nobody drained the queue afterward, so end the run with a `drain` call",
         )
 
 
@@ -234,7 +282,9 @@ class _Set:
         removed = set(calls.given[_are(subhistories, "remove")].tolist())
         adds = np.flatnonzero(_are(subhistories, "add"))[::-1]
         pairs = zip(calls.given[adds].tolist(), adds.tolist(), strict=True)
-        self.added = {calls.values.text(code): entry for code, entry in pairs if code not in removed}
+        self.added = {
+            calls.values.text(code): entry for code, entry in pairs if code not in removed
+        }
         self._absent: dict[int, list[str]] = {}
 
     def absent_from(self, read: int) -> list[str]:
@@ -243,22 +293,31 @@ class _Set:
         code = int(calls.answered[read])
         if code not in self._absent:
             self.budget.take(STEPS_PER_ELEMENT * len(self.added))
-            self._absent[code] = list(filterfalse(set(calls.values.members(code)).__contains__, self.added))
+            self._absent[code] = list(
+                filterfalse(set(calls.values.members(code)).__contains__, self.added)
+            )
         return self._absent[code]
 
     @cached_property
     def readers(self) -> dict[str, Int64]:
-        """For each element that some final read lacks, the reads that returned it. Each read is parsed once."""
+        """For each element that some final read lacks, the reads that returned it.
+
+        Each read is parsed once.
+        """
         calls = self.subhistories.calls
         readers = defaultdict[str, list[int]](list)
         absent = set[str]().union(*map(self.absent_from, self.reads.tolist()))
-        for read in np.flatnonzero(_are(self.subhistories, "read") & (calls.answered != UNANSWERED)).tolist():
+        for read in np.flatnonzero(
+            _are(self.subhistories, "read") & (calls.answered != UNANSWERED)
+        ).tolist():
             for element in absent.intersection(calls.values.members(int(calls.answered[read]))):
                 readers[element].append(read)
         return {element: np.array(reads) for element, reads in readers.items()}
 
     def last_seen(self, element: str, chosen: Bool) -> list[int]:
-        """The last of the chosen operations that is a read of an absent element, if there is one."""
+        """The last of the chosen operations that is a read of an absent element, if there is
+        one.
+        """
         if element not in self.readers:
             return []
         reads = self.readers[element]
@@ -285,11 +344,21 @@ class _Set:
         where = subhistories.name(0)
         how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
         which = _some(lost)
-        clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
+        clause = (
+            f"{which}, which {how}"
+            if len(lost) == 1
+            else f"{len(lost)} elements that {how}: {which}"
+        )
         text = f"{who} read {where} without {clause}."
-        core = {entry for text in lost[:4] for entry in (self.added[text], *self.last_seen(text, before))}
+        core = {
+            entry
+            for text in lost[:4]
+            for entry in (self.added[text], *self.last_seen(text, before))
+        }
         facts = {"elements": lost[:100]}
-        return broken_by(subhistories, "lost-elements", text, {*core, read}, breaks=read, facts=facts)
+        return broken_by(
+            subhistories, "lost-elements", text, {*core, read}, breaks=read, facts=facts
+        )
 
 
 class _Counter:
@@ -304,8 +373,12 @@ class _Counter:
         calls = subhistories.calls
         declared = subhistories.history.choice_or_default.initial
         codes, of = factorize(calls.given)
-        amounts = np.array([1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64)
-        self.by = amounts[of] * np.where(_are(subhistories, "decrement"), -1, ~_are(subhistories, "read"))
+        amounts = np.array(
+            [1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64
+        )
+        self.by = amounts[of] * np.where(
+            _are(subhistories, "decrement"), -1, ~_are(subhistories, "read")
+        )
         self.initial = 0 if declared in (None, "any") else int(str(declared))
         self.budget = budget
 
@@ -313,7 +386,8 @@ class _Counter:
         """The sums of all subsets, ascending; None if there are `MAX_SUMS` or more."""
         sums = np.zeros(1, np.int64)
         for amount, copies in Counter(amounts[amounts != 0].tolist()).items():
-            # Some of the bundles of 1, 2, 4, ... copies and the remainder make up any number of copies.
+            # Some of the bundles of 1, 2, 4, ... copies and the remainder make up any number of
+            # copies.
             bundle = 1
             while copies:
                 bundle = min(bundle, copies)
@@ -326,7 +400,8 @@ class _Counter:
         return sums
 
     def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
-        """The violation if no subset of the pending updates explains the number that a read returned.
+        """The violation if no subset of the pending updates explains the number that a read
+        returned.
 
         subhistories: the counter's operations, with the times to go by.
         """
@@ -341,8 +416,13 @@ class _Counter:
         if answer is None:  # The counter may not exist before its first update.
             if not len(updates) and not self.initial:
                 return None
-            text = f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up to {total}."
-            return broken_by(subhistories, "lost-updates", text, [*updates[-3:].tolist(), read], breaks=read)
+            text = (
+                f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add "
+                f"up to {total}."
+            )
+            return broken_by(
+                subhistories, "lost-updates", text, [*updates[-3:].tolist(), read], breaks=read
+            )
         sums = self.subset_sums(by[open_])
         if sums is None:
             low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))
@@ -353,7 +433,14 @@ class _Counter:
             return None
         else:
             may = either([str(total + one) for one in sums.tolist()])
-        text = f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up to {may}."
+        text = (
+            f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up "
+            f"to {may}."
+        )
         return broken_by(
-            subhistories, "lost-updates", text, [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read], breaks=read
+            subhistories,
+            "lost-updates",
+            text,
+            [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read],
+            breaks=read,
         )

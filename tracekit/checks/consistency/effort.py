@@ -1,6 +1,8 @@
-"""Estimates how long each consistency check takes, so that optional checks never delay a verdict much.
+"""Estimates how long each consistency check takes, so that optional checks never delay a verdict
+much.
 
-The estimate depends only on sizes. The same history therefore gets the same checks however busy the machine is.
+The estimate depends only on sizes. The same history therefore gets the same checks however busy the
+machine is.
 """
 
 from __future__ import annotations
@@ -30,11 +32,13 @@ COSTS: Mapping[str, tuple[float, float]] = {
     "session.monotonic-writes": (1.0, 0.0),
     "session.writes-follow-reads": (1.0, 0.0),
 } | {name: (6.0, 0.0) for name in RELATED if name.startswith("isolation.")}
-"""Microseconds per operation, and per operation and client. Checks that are not listed cost next to nothing."""
+"""Microseconds per operation, and per operation and client. Checks that are not listed cost next to
+nothing."""
 
 
 def allowance(required: Iterable[str], execution: Execution, share: float = 1.0) -> float:
-    """The total seconds for optional checks: as many as the required ones take, and at least `MIN_ALLOWANCE_S`.
+    """The total seconds for optional checks: as many as the required ones take, and at least
+    `MIN_ALLOWANCE_S`.
 
     share: how much of its run the execution is.
     """
@@ -51,4 +55,8 @@ def seconds(name: str, execution: Execution) -> float:
 
 
 def _clients(execution: Execution) -> int:
-    return len(np.flatnonzero(np.bincount(execution.operations.process))) if len(execution.operations) else 0
+    return (
+        len(np.flatnonzero(np.bincount(execution.operations.process)))
+        if len(execution.operations)
+        else 0
+    )

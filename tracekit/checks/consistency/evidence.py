@@ -1,7 +1,8 @@
 """Adds the updates that prove a violation to its witness, whichever method found it.
 
-A method may start from a state that sums up earlier updates, and it never sees failed ones. A reader needs both: the
-update that a response lacks, or the failed one whose value it has. Every added sentence is a fact of the history.
+A method may start from a state that sums up earlier updates, and it never sees failed ones. A
+reader needs both: the update that a response lacks, or the failed one whose value it has. Every
+added sentence is a fact of the history.
 """
 
 from __future__ import annotations
@@ -35,7 +36,10 @@ COUNTS = ("add", "increment", "decrement")
 
 @immutable_value
 class _Evidence:
-    """Some operations, and what they show. `replaces` says that the sentence is a better summary than the method's."""
+    """Some operations, and what they show.
+
+    `replaces` says that the sentence is a better summary than the method's.
+    """
 
     operations: tuple[int, ...] = ()
     sentence: str = ""
@@ -45,7 +49,8 @@ class _Evidence:
 def with_evidence(history: History, violation: Violation, by_real_time: bool) -> Violation:
     """The violation with the updates that its last response contradicts. O(m).
 
-    by_real_time: whether the rule is that a response must reflect the updates acknowledged before its call.
+    by_real_time: whether the rule is that a response must reflect the updates acknowledged before
+        its call.
     """
     events = {_operation_at(history, event.event): event for event in violation.events}
     if -1 in events or len(events) < len(violation.events) or not events:
@@ -63,16 +68,29 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
         return violation
 
     added = [operation for operation in evidence.operations if operation not in events]
-    ties: list[Tie] = [(one, culprit, READS_FROM) for one in failed.operations if history.model.name != "counter"]
-    ties += [(one, culprit, BEFORE) for one in missed.operations if one in added and response.finished_before[one]]
+    ties: list[Tie] = [
+        (one, culprit, READS_FROM) for one in failed.operations if history.model.name != "counter"
+    ]
+    ties += [
+        (one, culprit, BEFORE)
+        for one in missed.operations
+        if one in added and response.finished_before[one]
+    ]
     rebuilt = history.violation(violation.anomaly, "", culprit, [*events, *added], ties, {})
-    summary = evidence.sentence if evidence.replaces else f"{violation.summary} {evidence.sentence}".strip()
+    summary = (
+        evidence.sentence
+        if evidence.replaces
+        else f"{violation.summary} {evidence.sentence}".strip()
+    )
     steps = []
     for event in rebuilt.events:
         operation = _operation_at(history, event.event)
         if operation in failed.operations and history.call(operation) == "cas":
             # Its usual description says only that it missed the old value.
-            attempt = f"tries to set {history.object_name(operation)} to {history.value(operation)} with cas (failed)"
+            attempt = (
+                f"tries to set {history.object_name(operation)} to {history.value(operation)} with "
+                "cas (failed)"
+            )
             steps.append(replace(event, text=attempt))
         else:
             steps.append(events.get(operation, event))
@@ -122,7 +140,8 @@ class _Response:
 
     Attributes
     ----------
-    given, returned: for each operation, the code of the value that it tries to store, and of its result.
+    given, returned: for each operation, the code of the value that it tries to store, and of its
+        result.
     begun: the other operations on the object that may have begun before the response.
     finished_before: the operations on the object that succeeded before the culprit's call.
     """
@@ -141,18 +160,26 @@ class _Response:
         others[culprit] = False
         self.begun = others
         if history.skew is None:
-            earlier = (operations.process == operations.process[culprit]) & (operations.row < operations.row[culprit])
+            earlier = (operations.process == operations.process[culprit]) & (
+                operations.row < operations.row[culprit]
+            )
         else:
             earlier = operations.end < int(operations.start[culprit]) - history.skew
-            self.begun = others & (operations.start <= min(int(operations.end[culprit]) + history.skew, NEVER))
-        self.finished_before: Bool = others & earlier & (operations.outcome == Outcome.OK) & ~operations.doubtful
+            self.begun = others & (
+                operations.start <= min(int(operations.end[culprit]) + history.skew, NEVER)
+            )
+        self.finished_before: Bool = (
+            others & earlier & (operations.outcome == Outcome.OK) & ~operations.doubtful
+        )
 
     def _are(self, *calls: str) -> Bool:
         f = self.history.operations.f
         model = self.history.model
         if f is None or f.texts is None:
             return np.zeros(len(self.given), np.bool_)
-        codes = [code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls]
+        codes = [
+            code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls
+        ]
         return f.present & isin(f.values, codes)
 
     def _in_order(self, chosen: Bool) -> Int64:
@@ -160,7 +187,9 @@ class _Response:
         return operations[order_by(self.history.operations.start[operations])]
 
     def _stored(self, chosen: Bool) -> list[tuple[int, str]]:
-        """Some operations in the order of their starts, each with the value that it tries to store."""
+        """Some operations in the order of their starts, each with the value that it tries to
+        store.
+        """
         operations = self._in_order(chosen)
         codes, of = factorize(self.given[operations])
         texts = [
@@ -185,12 +214,17 @@ class _Response:
             return self.values.members(code)
         if self.call == "contains":
             return [self.history.given(self.culprit)] if self._result is True else []
-        return [self.values.text(code)] if self.call in (*REMOVALS, "peek") and code != ABSENT else []
+        return (
+            [self.values.text(code)] if self.call in (*REMOVALS, "peek") and code != ABSENT else []
+        )
 
     # Values that come from failed operations
 
     def failed_sources(self, by_real_time: bool) -> _Evidence:
-        """The failed updates that explain the response. Only real time rules out an earlier write of the same value."""
+        """The failed updates that explain the response.
+
+        Only real time rules out an earlier write of the same value.
+        """
         if not (self.failed & self.begun).any():
             return _Evidence()
         if self._is_register:
@@ -210,7 +244,11 @@ class _Response:
             return _Evidence()
         value, operation = next(iter(sources.items()))
         attempt = f"{self.history.who(operation)}'s {self.history.spelled(operation)}"
-        more = f" The same goes for {count(len(sources) - 1, 'more value')}." if len(sources) > 1 else ""
+        more = (
+            f" The same goes for {count(len(sources) - 1, 'more value')}."
+            if len(sources) > 1
+            else ""
+        )
         sentence = f"The last attempt to store {value} was {attempt}, which failed.{more}"
         return _Evidence(tuple(sources.values())[:MAX_ADDED], sentence)
 
@@ -229,33 +267,60 @@ class _Response:
         text = self._result
         if self.call != "read" or not isinstance(text, str) or not (appends & self.failed).any():
             return None
-        others = "\n".join(value for _, value in self._stored(self._are("append", "write") & self.begun & ~self.failed))
+        others = "\n".join(
+            value
+            for _, value in self._stored(self._are("append", "write") & self.begun & ~self.failed)
+        )
         shown = json_text(text)
         pieces = self._stored(appends & self.failed)
-        return self._blame({value: one for one, value in pieces if value[1:-1] in shown and value[1:-1] not in others})
+        return self._blame(
+            {
+                value: one
+                for one, value in pieces
+                if value[1:-1] in shown and value[1:-1] not in others
+            }
+        )
 
     def _failed_field(self) -> _Evidence:
-        last_attempts = {field: one for one, field in self._fields_written(self.begun) if field in self._fields}
+        last_attempts = {
+            field: one for one, field in self._fields_written(self.begun) if field in self._fields
+        }
         return self._blame(
-            {f"{value} in {name}": one for (name, value), one in last_attempts.items() if self.failed[one]}
+            {
+                f"{value} in {name}": one
+                for (name, value), one in last_attempts.items()
+                if self.failed[one]
+            }
         )
 
     def _failed_amount(self) -> _Evidence:
         """A failed update by exactly the amount that the acknowledged ones leave unexplained."""
-        if self.call != "read" or type(self._result) is not int or self.history.choice_or_default.filled:
+        if (
+            self.call != "read"
+            or type(self._result) is not int
+            or self.history.choice_or_default.filled
+        ):
             return _Evidence()
         excess = self._result - int(self._amounts[self.finished_before].sum())
-        fitting = self._in_order(self.failed & self.begun & (self._amounts == excess) & (excess != 0))[-1:].tolist()
+        fitting = self._in_order(
+            self.failed & self.begun & (self._amounts == excess) & (excess != 0)
+        )[-1:].tolist()
         if not fitting:
             return _Evidence()
         attempt = f"{self.history.who(fitting[0])}'s {self.history.spelled(fitting[0])}"
-        sentence = f"{self._sum_of_updates().sentence} The result would be right with {attempt}, which failed."
+        sentence = (
+            f"{self._sum_of_updates().sentence} The result would be right with {attempt}, "
+            "which failed."
+        )
         return _Evidence((*fitting,), sentence.strip())
 
     # Updates that the response lacks
 
     def missed_updates(self, shown: list[int]) -> _Evidence:
-        """The acknowledged updates that contradict the response. shown: the operations of the witness so far."""
+        """The acknowledged updates that contradict the response.
+
+        shown: the operations of the witness so far.
+        """
         model = self.history.model.name
         if self.call == "read" and (lost := self._lost_appends()):
             return lost
@@ -279,7 +344,10 @@ class _Response:
         return _Evidence(tuple(self._last_updates(updates)))
 
     def _last_updates(self, updates: Bool) -> list[int]:
-        """The last updates before the call; else those that may have taken effect. None for a value nobody stored."""
+        """The last updates before the call; else those that may have taken effect.
+
+        None for a value nobody stored.
+        """
         if self._is_register and not self._are("append").any():
             return []
         if not {*self._members} <= {value for _, value in self._stored(updates & self.begun)}:
@@ -317,14 +385,18 @@ class _Response:
         return lost
 
     def _lost_pieces(self, appends: Bool) -> list[tuple[int, str]]:
-        """The appends that are not part of the string, although nothing can have overwritten them."""
+        """The appends that are not part of the string, although nothing can have overwritten
+        them.
+        """
         operations = self.history.operations
         skew = self.history.skew
         overwrites = self._are("write", "cas", "setnx", "delete") & self.begun & ~self.failed
         if overwrites.any():
             if skew is None:
                 return []
-            appends = appends & (operations.start > min(int(operations.end[overwrites].max()) + skew, NEVER))
+            appends = appends & (
+                operations.start > min(int(operations.end[overwrites].max()) + skew, NEVER)
+            )
         text = self._result or ""
         if not isinstance(text, str):
             return []
@@ -332,20 +404,31 @@ class _Response:
         return [(one, value) for one, value in self._stored(appends) if value[1:-1] not in shown]
 
     def _last_changes_of_members(self) -> _Evidence:
-        """For the members about which the response is wrong, the last add or remove before the call."""
+        """For the members about which the response is wrong, the last add or remove before the
+        call.
+        """
         is_add = self._are("add")
         members = set(self._members)
-        last = {value: one for one, value in self._stored(self._are("add", "remove") & self.finished_before)}
+        last = {
+            value: one
+            for one, value in self._stored(self._are("add", "remove") & self.finished_before)
+        }
         if self.call != "read":
             asked = self.history.given(self.culprit)
             return _Evidence((last[asked],) if asked in last else ())
         pending = self._are("add", "remove") & self.begun & ~self.finished_before & ~self.failed
         unsettled = {value for _, value in self._stored(pending)}
-        wrong = [one for value, one in last.items() if is_add[one] != (value in members) and value not in unsettled]
+        wrong = [
+            one
+            for value, one in last.items()
+            if is_add[one] != (value in members) and value not in unsettled
+        ]
         return _Evidence(tuple(wrong[:MAX_ADDED]))
 
     def _unbalanced_member(self) -> _Evidence | None:
-        """The inserts of a value that a response of nil overlooks, or of one that was taken more often than put in."""
+        """The inserts of a value that a response of nil overlooks, or of one that was taken more
+        often than put in.
+        """
         operations = self.history.operations
         inserts = self._are(*INSERTS)
         removals = self._are(*REMOVALS)
@@ -356,14 +439,21 @@ class _Response:
             put = self._in_order(inserts & self.finished_before)
             if len(put) <= taken:
                 return None
-            sentence = f"{count(len(put), 'insert')} had finished, and at most {taken:,} can have been removed."
+            sentence = (
+                f"{count(len(put), 'insert')} had finished, and at most {taken:,} can have been "
+                "removed."
+            )
             return _Evidence(tuple(put[taken:][-MAX_ADDED:].tolist()), sentence)
         put = self._in_order(inserts & self.begun & ~self.failed & (self.given == code))
         earlier = self._in_order(removals & self.finished_before & (self.returned == code))
         if not len(put) or len(earlier) < len(put):
             return None
-        times = f"inserted {count(len(put), 'time')} and already removed {count(len(earlier), 'time')}"
-        return _Evidence((int(put[-1]), int(earlier[-1])), f"{self.values.text(code)} had been {times}.")
+        times = (
+            f"inserted {count(len(put), 'time')} and already removed {count(len(earlier), 'time')}"
+        )
+        return _Evidence(
+            (int(put[-1]), int(earlier[-1])), f"{self.values.text(code)} had been {times}."
+        )
 
     # Counters and multi-registers
 
@@ -383,24 +473,43 @@ class _Response:
         if not len(updates):
             return _Evidence(tuple(self._last_updates(self._are(*COUNTS))))
         total = int(self._amounts[updates].sum())
-        sentence = f"{count(len(updates), 'update')} with a sum of {total:,} had finished before the read started."
+        sentence = (
+            f"{count(len(updates), 'update')} with a sum of {total:,} had finished before the read "
+            "started."
+        )
         return _Evidence(tuple(updates[-MAX_ADDED:].tolist()), sentence)
 
     @cached_property
     def _fields(self) -> set[tuple[str, str]]:
         """The names and values that a read of a multi-register returned."""
         result = self._result
-        return {(name, json_text(value)) for name, value in result.items()} if isinstance(result, dict) else set()
+        return (
+            {(name, json_text(value)) for name, value in result.items()}
+            if isinstance(result, dict)
+            else set()
+        )
 
     def _fields_written(self, chosen: Bool) -> list[tuple[int, tuple[str, str]]]:
-        writes = [(one, text) for one, text in self._stored(self._are("write") & chosen) if text.startswith("{")]
-        return [(one, (name, json_text(value))) for one, text in writes for name, value in json.loads(text).items()]
+        writes = [
+            (one, text)
+            for one, text in self._stored(self._are("write") & chosen)
+            if text.startswith("{")
+        ]
+        return [
+            (one, (name, json_text(value)))
+            for one, text in writes
+            for name, value in json.loads(text).items()
+        ]
 
     def _last_writes_of_fields(self) -> _Evidence:
-        """For the registers whose value is not the last one acknowledged, that write and the one that was read."""
+        """For the registers whose value is not the last one acknowledged, that write and the one
+        that was read.
+        """
         writes = self._fields_written(self.finished_before)
         read = dict(self._fields)
         last = {name: (one, value) for one, (name, value) in writes}
         stale = [name for name, (_, value) in last.items() if read.get(name, value) != value][:1]
-        sources = [one for one, (name, value) in writes if name in stale and read[name] == value][-1:]
+        sources = [one for one, (name, value) in writes if name in stale and read[name] == value][
+            -1:
+        ]
         return _Evidence((*sources, *(last[name][0] for name in stale)))

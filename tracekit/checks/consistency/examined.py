@@ -1,4 +1,7 @@
-"""Why a history gave a check nothing to compare. A check that could not have failed does not pass."""
+"""Why a history gave a check nothing to compare.
+
+A check that could not have failed does not pass.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ def nothing_examined(sentence: str) -> Statement:
 
 
 def why_no_response(operations: Operations, otherwise: str) -> Statement:
-    """The reason for a check that found no response to judge. otherwise: the reason if some operations succeeded."""
+    """The reason for a check that found no response to judge.
+
+    otherwise: the reason if some operations succeeded.
+    """
     failed = int((operations.outcome == Outcome.FAIL).sum())
     total = len(operations)
     if (operations.outcome == Outcome.OK).any():
@@ -28,14 +34,17 @@ def why_no_response(operations: Operations, otherwise: str) -> Statement:
     if not failed:
         return nothing_examined("no operation got a response, so there is nothing to check")
     unknown = f", and the outcome of {total - failed:,} is unknown" if failed < total else ""
-    return nothing_examined(f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked")
+    return nothing_examined(
+        f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked"
+    )
 
 
 def why_no_real_time(operations: Operations) -> Statement | None:
     """The reason if the times are so coarse that all calls of several clients are concurrent. O(m).
 
-    Calls that really overlap are no such case. Times count as coarse if three or more calls share one instant, if they
-    are whole minutes, or if they are whole milliseconds and most calls take no time.
+    Calls that really overlap are no such case. Times count as coarse if three or more calls share
+    one instant, if they are whole minutes, or if they are whole milliseconds and most calls take no
+    time.
     """
     done = (operations.outcome == Outcome.OK) & (operations.start != BEGINNING)
     start = operations.start[done]
@@ -51,6 +60,6 @@ def why_no_real_time(operations: Operations) -> Statement | None:
     if not (equal or minutes or milliseconds):
         return None
     return nothing_examined(
-        f"the timestamps are too coarse to order any two of the {count(len(start), 'call')}, so a stale read would go "
-        "unnoticed"
+        f"the timestamps are too coarse to order any two of the {count(len(start), 'call')}, "
+        "so a stale read would go unnoticed"
     )

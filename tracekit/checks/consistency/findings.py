@@ -1,6 +1,7 @@
 """What a method reports for the keys that it judged: each one holds, is violated, or is undecided.
 
-Operations are identified by their index in ``execution.operations``, so the findings of several methods can be merged.
+Operations are identified by their index in ``execution.operations``, so the findings of several
+methods can be merged.
 """
 
 from __future__ import annotations
@@ -112,7 +113,9 @@ class Findings:
     @property
     def method(self) -> str:
         """Says which method decided how many keys, and why it was chosen."""
-        counted = [f"{text}: {n} key{'s' if n > 1 else ''}" for text, n in self.methods.values() if n]
+        counted = [
+            f"{text}: {n} key{'s' if n > 1 else ''}" for text, n in self.methods.values() if n
+        ]
         return "; ".join(counted) or "nothing to check"
 
 
@@ -131,20 +134,27 @@ def broken_by(
     Parameters
     ----------
     breaks: the entry whose completion reveals the violation; -1 for the one that ended last.
-    ties: the edges of the witness. By default there is one wherever an operation ended before another began.
+    ties: the edges of the witness. By default there is one wherever an operation ended before
+        another began.
     """
     a = subhistories.actions
     history = subhistories.history
     shown = tuple(core)
     if ties is None:
-        ties = [(one, other, BEFORE) for one in shown for other in shown if a.end[one] < a.start[other]]
+        ties = [
+            (one, other, BEFORE) for one in shown for other in shown if a.end[one] < a.start[other]
+        ]
     if breaks < 0:
-        breaks = max((e for e in shown if a.end[e] != NEVER), key=lambda e: int(a.end[e]), default=shown[-1])
+        breaks = max(
+            (e for e in shown if a.end[e] != NEVER), key=lambda e: int(a.end[e]), default=shown[-1]
+        )
     tied = [(a.operation[one], a.operation[other], reason) for one, other, reason in ties]
     operation = int(a.operation[breaks])
     others = a.operation[[e for e in shown if e != breaks]].tolist()
 
     def describe(budget: Budget) -> Violation:
-        return history.violation(anomaly, text, operation, others, tied, history.facts(operation) | dict(facts or {}))
+        return history.violation(
+            anomaly, text, operation, others, tied, history.facts(operation) | dict(facts or {})
+        )
 
     return Broken(operation, describe)

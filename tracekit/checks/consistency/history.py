@@ -32,10 +32,15 @@ from tracekit.trace.columns import Column, ListColumn
 Operation = int | np.integer[Any]
 
 Tie = tuple[Operation, Operation, Statement]
-"""Two operations, and why the first precedes the second. The reason is displayed next to the second."""
+"""Two operations, and why the first precedes the second. The reason is displayed next to the
+second."""
 
-BEFORE = Statement(Link.REAL_TIME, "started after the other finished", tie="started after {} finished")
-BEFORE_REVERSED = Statement(Link.REAL_TIME, "finished before the other started", tie="finished before {} started")
+BEFORE = Statement(
+    Link.REAL_TIME, "started after the other finished", tie="started after {} finished"
+)
+BEFORE_REVERSED = Statement(
+    Link.REAL_TIME, "finished before the other started", tie="finished before {} started"
+)
 READS_FROM = Statement(Link.READS_FROM, "read-from")
 """The reasons why one operation precedes another."""
 
@@ -89,11 +94,16 @@ class History:
 
     @property
     def skew(self) -> int | None:
-        """How far the clocks that order the operations may differ, in nanoseconds; None if nothing bounds that."""
+        """How far the clocks that order the operations may differ, in nanoseconds; None if nothing
+        bounds that.
+        """
         return self.operations.real_time.skew_ns
 
     def row(self, operation: Operation, completed: bool = False) -> int:
-        """The row of the invocation or of the completion. If that one is missing, the row of the other."""
+        """The row of the invocation or of the completion.
+
+        If that one is missing, the row of the other.
+        """
         invoke = int(self.operations.invoke[operation])
         completion = int(self.operations.completion[operation])
         return completion if completion >= 0 and (completed or invoke < 0) else invoke
@@ -107,7 +117,10 @@ class History:
         return self.execution.trace.processes[int(self.operations.process[operation])]
 
     def who(self, operation: Operation) -> str:
-        """The client's name in a sentence. Jepsen numbers its clients, and "11 read 2" would be confusing."""
+        """The client's name in a sentence.
+
+        Jepsen numbers its clients, and "11 read 2" would be confusing.
+        """
         name = self.client(operation)
         return f"process {name}" if name.isdecimal() else name
 
@@ -134,7 +147,9 @@ class History:
 
     @cached_property
     def keys(self) -> tuple[NDArray[np.int64], list[str | int | None]]:
-        """Like `Operations.keys`, except that a model that is not `keyed` treats the history as one object."""
+        """Like `Operations.keys`, except that a model that is not `keyed` treats the history as one
+        object.
+        """
         if self.model.by_answer and self.operations.returned is not None:
             return replace(self.operations, key=self.operations.returned).keys
         if self.model.make is not None and not self.model.keyed:
@@ -161,7 +176,10 @@ class History:
         return f"the {kind.replace('-', ' ')}"
 
     def given(self, operation: Operation) -> str:
-        """The argument: ``3``, ``"x"`` or ``nil``. Without an invocation, it is taken from the completion."""
+        """The argument: ``3``, ``"x"`` or ``nil``.
+
+        Without an invocation, it is taken from the completion.
+        """
         given = _text(self.operations.invoked, operation)
         unseen = self.operations.invoke[operation] < 0 and given == "nil"
         return _text(self.operations.returned, operation) if unseen else given
@@ -184,7 +202,11 @@ class History:
         """The value that the operation read, wrote or removed."""
         if self.call(operation) == "cas" and self.model.make is None:
             return self._pair(operation)[1]
-        return self.answer(operation) if self.call(operation) in DESCRIBED_BY_RESULT else self.given(operation)
+        return (
+            self.answer(operation)
+            if self.call(operation) in DESCRIBED_BY_RESULT
+            else self.given(operation)
+        )
 
     def _pair(self, operation: Operation) -> list[str]:
         """The expected and the new value of a compare-and-set."""
@@ -211,13 +233,19 @@ class History:
         if f in VERBS:
             present, ago, where = VERBS[f]
             silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
-            return f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} {where} {place}"
+            return (
+                f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} "
+                f"{where} {place}"
+            )
         if f == "contains" and outcome == Outcome.OK:
             if self.answer(operation) == "true":
                 verb = "found" if past else "finds"
             else:
                 verb = None
-            return f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
+            return (
+                f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} "
+                f"in {place}"
+            )
         argument = "" if self.given(operation) == "nil" else self.given(operation)
         repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
         silent = repeated or self.answer(operation) == "nil"
@@ -225,7 +253,10 @@ class History:
             answer = ""
         else:
             answer = f" and {'got' if past else 'gets'} {self.answer(operation)}"
-        return f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on {place}{answer}"
+        return (
+            f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on "
+            f"{place}{answer}"
+        )
 
     def brief(self, operation: Operation) -> str:
         """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
@@ -236,7 +267,11 @@ class History:
         has_argument = not answering and (given != "nil" or f in VERBS)
         call = self.spelled(operation) + (f" {given}" if has_argument else "")
         if self.operations.outcome[operation] != Outcome.OK:
-            return f"{call} failed" if self.operations.outcome[operation] == Outcome.FAIL else f"{call} ?"
+            return (
+                f"{call} failed"
+                if self.operations.outcome[operation] == Outcome.FAIL
+                else f"{call} ?"
+            )
         return f"{call} → {answer}" if answering or answer not in ("nil", given) else call
 
     def did(self, operation: Operation) -> str:
@@ -248,7 +283,8 @@ class History:
         return {"key": self.keys[1][int(self.keys[0][operation])], "client": self.client(operation)}
 
     def unwritten(self, read: Operation, anomaly: str = "") -> Violation:
-        """The violation for a read whose value was never written, was written only later, or by a failed write.
+        """The violation for a read whose value was never written, was written only later, or by a
+        failed write.
 
         anomaly: the name to report, if the model has its own.
         """
@@ -262,7 +298,9 @@ class History:
         writes = writes[writes != read]
         # A failed write that began after the read had ended cannot be what the read saw.
         refused = operations.outcome[writes] == Outcome.FAIL
-        in_time = self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
+        in_time = (
+            self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
+        )
         failed = writes[refused & in_time]
         writes = writes[~refused]
         others = [*failed[:1], *writes][:1]
@@ -277,14 +315,22 @@ class History:
             ties = [(read, others[0], BEFORE)]
         else:
             text = "but no recorded operation wrote it"
-        return self.violation(anomaly or name, f"{self.did(read)}, {text}.", read, others, ties, self.facts(read))
+        return self.violation(
+            anomaly or name, f"{self.did(read)}, {text}.", read, others, ties, self.facts(read)
+        )
 
     def _stores_argument(self) -> NDArray[np.bool_]:
-        """Which operations put their argument into their object. Some logs give a read its result as an argument."""
+        """Which operations put their argument into their object.
+
+        Some logs give a read its result as an argument.
+        """
         f = self.operations.f
         if f is None or f.texts is None:
             return np.zeros(len(self.operations), np.bool_)
-        stores = [(self.model.canonical(name) or name) not in STORES_NOTHING for name in f.texts.to_pylist()]
+        stores = [
+            (self.model.canonical(name) or name) not in STORES_NOTHING
+            for name in f.texts.to_pylist()
+        ]
         chosen: NDArray[np.bool_] = np.array([*stores, False])[f.values]
         return chosen
 
@@ -297,10 +343,11 @@ class History:
         ties: Iterable[Tie],
         facts: Mapping[str, Any],
     ) -> Violation:
-        """Builds a violation from the few operations that prove it, in real-time order with the culprit last.
+        """Builds a violation from the few operations that prove it, in real-time order with the
+        culprit last.
 
-        An operation that ended no later than the culprit is shown at its completion. One that was still open is shown
-        at its invocation, and so is a write that was read before it completed.
+        An operation that ended no later than the culprit is shown at its completion. One that was
+        still open is shown at its invocation, and so is a write that was read before it completed.
         """
         start = self.operations.start
         end = self.operations.end
@@ -308,10 +355,16 @@ class History:
         shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
         tied = [(int(one), int(other), reason) for one, other, reason in ties]
         for write, read, reason in tied:
-            if reason.code is Link.READS_FROM and write != culprit and start[write] <= end[read] < end[write]:
+            if (
+                reason.code is Link.READS_FROM
+                and write != culprit
+                and start[write] <= end[read] < end[write]
+            ):
                 shown[write] = False
         rows = {o: self.row(o, ended) for o, ended in shown.items()}
-        ordered = sorted(rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o]))
+        ordered = sorted(
+            rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o])
+        )
         place = {o: at for at, o in enumerate(ordered)}
         edges = []
         for one, other, reason in tied:
@@ -325,10 +378,13 @@ class History:
     def _event(self, operation: int, time: int) -> str:
         """Describes an operation and its state at the given time."""
         outcome, start, end = (
-            c[operation] for c in (self.operations.outcome, self.operations.start, self.operations.end)
+            c[operation]
+            for c in (self.operations.outcome, self.operations.start, self.operations.end)
         )
         if outcome == Outcome.OK:
-            return self.does(operation) + ("" if end <= time else " (still pending)" if start <= time else " (later)")
+            return self.does(operation) + (
+                "" if end <= time else " (still pending)" if start <= time else " (later)"
+            )
         return f"{self.does(operation)} ({'failed' if outcome == Outcome.FAIL else 'no response'})"
 
 
@@ -338,23 +394,34 @@ def _text(column: Column | None, at: Operation) -> str:
 
 
 def contradiction(clauses: Sequence[str], why: str) -> str:
-    """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all be true."""
-    facts = f"{', '.join(clauses[:-1])}, and {clauses[-1]}" if len(clauses) > 1 else "".join(clauses)
+    """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all
+    be true.
+    """
+    facts = (
+        f"{', '.join(clauses[:-1])}, and {clauses[-1]}" if len(clauses) > 1 else "".join(clauses)
+    )
     return f"{facts}. {why[0].upper()}{why[1:]}."
 
 
 def either(texts: list[str]) -> str:
     """Lists alternatives, such as ``1, 2 or 3``, and abbreviates a long list."""
     texts = list(dict.fromkeys(texts))
-    return listed(texts, "or") if len(texts) <= 4 else f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
+    return (
+        listed(texts, "or")
+        if len(texts) <= 4
+        else f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
+    )
 
 
 def history_of(execution: Execution) -> History:
-    """The operations with their model, which is requested, declared or inferred. Use it through `execution.derive`.
+    """The operations with their model, which is requested, declared or inferred.
+
+    Use it through `execution.derive`.
 
     Raises
     ------
-    TracekitError: TK302 if the requested model does not exist, TK306 if the requested file defines none.
+    TracekitError: TK302 if the requested model does not exist, TK306 if the requested file defines
+        none.
     """
     declared = execution.trace.run.model
     try:
@@ -364,7 +431,11 @@ def history_of(execution: Execution) -> History:
             raise
         why = f"the run declares the model {declared}, but {error.summary}"
         return History(execution, None, Statement(Why.UNSUPPORTED, why))
-    if choice is not None and choice.origin is Chosen.DECLARED and execution.trace.run.model_inferred:
+    if (
+        choice is not None
+        and choice.origin is Chosen.DECLARED
+        and execution.trace.run.model_inferred
+    ):
         choice = replace(choice, origin=Chosen.BY_READER)
     return History(execution, choice, None)
 
@@ -372,19 +443,27 @@ def history_of(execution: Execution) -> History:
 def _operations_of_run(execution: Execution) -> Operations:
     """The operations from which the model is inferred. All parts of a large run use the same."""
     trace = execution.trace
-    return execution.operations if trace.outline is None else Execution(trace.whole, execution.options).operations
+    return (
+        execution.operations
+        if trace.outline is None
+        else Execution(trace.whole, execution.options).operations
+    )
 
 
 def from_several_logs(execution: Execution) -> bool:
     """Whether the operations were read from more than one file."""
     source = execution.trace.whole.get("source")
-    return source is not None and len(np.unique(source.values[execution.derive(_operations_of_run).row])) > 1
+    return (
+        source is not None
+        and len(np.unique(source.values[execution.derive(_operations_of_run).row])) > 1
+    )
 
 
 def transactional(execution: Execution) -> bool:
     """Whether the operations are transactions, which `tracekit.checks.isolation` judges.
 
-    They are if the model says so, or if they have micro-operations and the model is not that of another object.
+    They are if the model says so, or if they have micro-operations and the model is not that of
+    another object.
     """
     model = MODELS.get(execution.model_name or "kv")
     f = execution.trace.get("f")

@@ -1,6 +1,7 @@
 """What objects held before the recording, if nobody declares it.
 
-They are assumed to begin empty until a read speaks against that, by returning a value before any write of it began::
+They are assumed to begin empty until a read speaks against that, by returning a value before any
+write of it began::
 
     the value is ...                                        the reading
     never written, and the same for all keys                It is inferred as the initial value.
@@ -20,7 +21,11 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.checks.consistency.doubts import doubts_of
-from tracekit.checks.consistency.subhistories import Subhistories, first_update_times, infer_initial_values
+from tracekit.checks.consistency.subhistories import (
+    Subhistories,
+    first_update_times,
+    infer_initial_values,
+)
 from tracekit.history.models import ABSENT, Choice
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 
@@ -43,7 +48,10 @@ class FirstReads:
     written: Bool
 
     def guess(self, chosen: Bool) -> Guess:
-        """The guess that the chosen keys began with these values. Unless that is inferred, nil is its alternative."""
+        """The guess that the chosen keys began with these values.
+
+        Unless that is inferred, nil is its alternative.
+        """
         a = self.subhistories.actions
         keys = np.flatnonzero(chosen).tolist()
         choice = self.subhistories.history.choice_or_default
@@ -53,16 +61,29 @@ class FirstReads:
         written = bool(self.written[chosen].any())
         if not written and doubts.began_late:
             return inferred(choice, None)
-        agreed = value is not None and self._are_read_early(chosen) and not _began_empty(self.subhistories, ~chosen)
+        agreed = (
+            value is not None
+            and self._are_read_early(chosen)
+            and not _began_empty(self.subhistories, ~chosen)
+        )
         if agreed and not written and not doubts.missing:
             return inferred(choice, value)
-        return doubtful(choice, self.subhistories.listed(keys), value if len(keys) == len(chosen) else None, written)
+        return doubtful(
+            choice,
+            self.subhistories.listed(keys),
+            value if len(keys) == len(chosen) else None,
+            written,
+        )
 
     def _are_read_early(self, chosen: Bool) -> bool:
-        """Whether each key showed its value to a read that began before the key's first update had finished."""
+        """Whether each key showed its value to a read that began before the key's first update had
+        finished.
+        """
         a = self.subhistories.actions
         key = self.subhistories.key
-        early = (a.equals == self.values[key]) & (a.start <= first_update_times(self.subhistories)[key])
+        early = (a.equals == self.values[key]) & (
+            a.start <= first_update_times(self.subhistories)[key]
+        )
         return bool(self.subhistories.having(early)[chosen].all())
 
 
@@ -87,41 +108,65 @@ def _began_empty(subhistories: Subhistories, keys: Bool) -> bool:
 
 
 def assumed_empty(choice: Choice) -> tuple[Guess, ...]:
-    """The default as a guess; nothing if the initial value is declared, or if the model has no such default."""
+    """The default as a guess; nothing if the initial value is declared, or if the model has no such
+    default.
+    """
     if choice.initial is not None or not choice.model.empty:
         return ()
     empty = choice.model.empty
-    return (Guess(Assumed.INITIAL_VALUE, f"initial value: {empty}", "assumed", choice.option(initial=empty)),)
+    return (
+        Guess(
+            Assumed.INITIAL_VALUE,
+            f"initial value: {empty}",
+            "assumed",
+            choice.option(initial=empty),
+        ),
+    )
 
 
 def inferred(choice: Choice, value: str | None) -> Guess:
-    """The guess that all keys began with a value that the run never writes. None: each key began with its own."""
+    """The guess that all keys began with a value that the run never writes.
+
+    None: each key began with its own.
+    """
     evidence = f"{AS_FIRST_READ}; the run never writes " + ("it" if value else "them")
     chosen = f"initial value: {value}" if value else "initial values: one for each key"
     return Guess(Assumed.INITIAL_VALUE, chosen, evidence, choice.option(initial=value or "any"))
 
 
 def doubtful(choice: Choice, objects: str, value: str | None, written: bool = False) -> Guess:
-    """The guess that some objects began with whatever was read first, although they may well have begun empty.
+    """The guess that some objects began with whatever was read first, although they may well have
+    begun empty.
 
-    value: what all objects began with, if that is one value. written: whether the run writes such a value too.
+    value: what all objects began with, if that is one value. written: whether the run writes such a
+        value too.
     """
     empty = choice.model.empty
-    evidence = "the run also writes what was read" if written else "nothing declares an initial value"
+    evidence = (
+        "the run also writes what was read" if written else "nothing declares an initial value"
+    )
     model = choice.spelled(initial=empty)
     other = Alternative(
-        f"the initial value is {empty}", evidence, choice.option(initial=empty), options={"model": model}
+        f"the initial value is {empty}",
+        evidence,
+        choice.option(initial=empty),
+        options={"model": model},
     )
     chosen = f"initial value of {objects}: {value or 'any value'}"
-    return Guess(Assumed.INITIAL_VALUE, chosen, AS_FIRST_READ, choice.option(initial=value or "any"), [other])
+    return Guess(
+        Assumed.INITIAL_VALUE, chosen, AS_FIRST_READ, choice.option(initial=value or "any"), [other]
+    )
 
 
 def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> Guess:
-    """The default as a guess, for a violation that is gone if some objects began with what was read first."""
+    """The default as a guess, for a violation that is gone if some objects began with what was read
+    first.
+    """
     value = values[0] if len(set(values)) == 1 else None
     other = Alternative(
         f"{objects} began with {value or 'those values'}",
-        f"{value or 'values'} {'was' if value else 'were'} read before the run wrote {'it' if value else 'them'}",
+        f"{value or 'values'} {'was' if value else 'were'} read before the run wrote "
+        f"{'it' if value else 'them'}",
         choice.option(initial=value or "any"),
         reverses=(VIOLATION,),
     )
@@ -129,8 +174,12 @@ def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> 
 
 
 def empty_or_occupied(choice: Choice, objects: str) -> Guess:
-    """The default as a guess, for a violation that is gone if some objects began with a value that nobody read."""
+    """The default as a guess, for a violation that is gone if some objects began with a value that
+    nobody read.
+    """
     evidence = f"a call found a value in {objects} before any was written"
     declare = choice.option(initial="VALUE")
-    other = Alternative("that value was there from the start", evidence, declare, reverses=(VIOLATION,))
+    other = Alternative(
+        "that value was there from the start", evidence, declare, reverses=(VIOLATION,)
+    )
     return assumed_empty(choice)[0].with_alternatives([other])

@@ -1,8 +1,8 @@
 """The hierarchy of consistency models, and what the verdict on one model says about the others.
 
-A model implies another if every history that it allows is also allowed by the other. If a model holds, so does
-everything that it implies. If it is violated, so is everything that implies it. The table describes the variants that
-our checks decide.
+A model implies another if every history that it allows is also allowed by the other. If a model
+holds, so does everything that it implies. If it is violated, so is everything that implies it. The
+table describes the variants that our checks decide.
 """
 
 from __future__ import annotations
@@ -24,7 +24,8 @@ LINEARIZABLE = "consistency.linearizable"
 IMPLIES: Mapping[str, tuple[str, ...]] = {
     # A linearization respects each client's order, because that order is part of real time.
     LINEARIZABLE: ("consistency.sequential",),
-    # One legal order of all operations gives both an arbitration of the writes and a view for every session.
+    # One legal order of all operations gives both an arbitration of the writes and a view for every
+    # session.
     "consistency.sequential": ("consistency.causal-convergence", "consistency.causal-memory"),
     # With causal order as visibility, a single arbitration satisfies all four session guarantees.
     "consistency.causal-convergence": (
@@ -36,9 +37,16 @@ IMPLIES: Mapping[str, tuple[str, ...]] = {
     ),
     # A view that respects causal order also respects each session's order.
     "consistency.causal-memory": ("consistency.causal", "consistency.pram"),
-    # Read committed, read atomic and causal include session order, so only levels with that order imply them.
-    "isolation.strict-serializable": ("isolation.strong-session-serializable", "isolation.strong-snapshot"),
-    "isolation.strong-session-serializable": ("isolation.serializable", "isolation.strong-session-snapshot"),
+    # Read committed, read atomic and causal include session order, so only levels with that order
+    # imply them.
+    "isolation.strict-serializable": (
+        "isolation.strong-session-serializable",
+        "isolation.strong-snapshot",
+    ),
+    "isolation.strong-session-serializable": (
+        "isolation.serializable",
+        "isolation.strong-session-snapshot",
+    ),
     "isolation.strong-snapshot": ("isolation.strong-session-snapshot",),
     "isolation.strong-session-snapshot": ("isolation.snapshot", "isolation.causal"),
     "isolation.serializable": ("isolation.snapshot", "isolation.repeatable-read"),
@@ -48,7 +56,8 @@ IMPLIES: Mapping[str, tuple[str, ...]] = {
     "isolation.read-atomic": ("isolation.read-committed",),
     "isolation.read-committed": ("isolation.read-uncommitted",),
 }
-"""The direct implications (Bouajjani et al., POPL 2017; Viotti & Vukolić, ACM Computing Surveys 49(1), 2016).
+"""The direct implications (Bouajjani et al., POPL 2017; Viotti & Vukolić, ACM Computing Surveys
+49(1), 2016).
 
 PRAM implies no session guarantee here, because those share one arbitration among all sessions.
 """
@@ -58,19 +67,26 @@ RELATED = frozenset(IMPLIES).union(*IMPLIES.values())
 
 _DIRTY = "G1a G1b G1c dirty-update internal"
 FORBIDS: Mapping[str, str] = {
-    "isolation.read-uncommitted": "G0 thin-air-read garbage-read future-read duplicate-elements incompatible-order "
-    "reordered-appends cyclic-versions",
+    "isolation.read-uncommitted": (
+        "G0 thin-air-read garbage-read future-read duplicate-elements incompatible-order "
+        "reordered-appends cyclic-versions"
+    ),
     "isolation.read-committed": f"{_DIRTY} G0-process G1c-process",
     "isolation.read-atomic": "non-repeatable-read phantom-read",
     "isolation.repeatable-read": f"{_DIRTY} non-repeatable-read lost-update G2-item",
-    "isolation.snapshot": f"{_DIRTY} non-repeatable-read phantom-read lost-update G-single G-nonadjacent",
+    "isolation.snapshot": (
+        f"{_DIRTY} non-repeatable-read phantom-read lost-update G-single G-nonadjacent"
+    ),
     "isolation.serializable": "G2",
     "isolation.strong-session-snapshot": "G-single-process G-nonadjacent-process",
     "isolation.strong-session-serializable": "G2-item-process G2-process",
-    "isolation.strong-snapshot": "G0-realtime G1c-realtime G-single-realtime G-nonadjacent-realtime",
+    "isolation.strong-snapshot": (
+        "G0-realtime G1c-realtime G-single-realtime G-nonadjacent-realtime"
+    ),
     "isolation.strict-serializable": "G2-item-realtime G2-realtime",
 }
-"""The anomalies that each level forbids in addition to those of the levels that it implies (Adya 1999)."""
+"""The anomalies that each level forbids in addition to those of the levels that it implies (Adya
+1999)."""
 
 FAMILIES = ("consistency", "session", "isolation")
 
@@ -90,10 +106,12 @@ def ruled_out(anomaly: str) -> tuple[str, ...]:
 
 
 def in_turn(names: Iterable[str]) -> list[str]:
-    """Sorts checks into the order in which to run them: other checks by name, then models from strong to weak.
+    """Sorts checks into the order in which to run them: other checks by name, then models from
+    strong to weak.
 
-    A strong model that holds settles the weaker ones. Causal consistency is the exception and runs early: it costs no
-    more than the models that imply it, fails just as often, and then settles them all.
+    A strong model that holds settles the weaker ones. Causal consistency is the exception and runs
+    early: it costs no more than the models that imply it, fails just as often, and then settles
+    them all.
     """
     first = "consistency.causal-convergence"
 
@@ -107,14 +125,16 @@ def in_turn(names: Iterable[str]) -> list[str]:
 def expected(model: str, check_names: Iterable[str]) -> frozenset[str]:
     """The checks that ``--expect MODEL`` requires: the model itself and everything that it implies.
 
-    An isolation level is required alone, because it reports the anomalies of weaker levels itself. ``causal`` names
-    both a model and a level, but only one of them applies to any history.
+    An isolation level is required alone, because it reports the anomalies of weaker levels itself.
+    ``causal`` names both a model and a level, but only one of them applies to any history.
 
     Raises
     ------
     TracekitError: TK301 if no check decides the model.
     """
-    short = {name: name.partition(".")[2] for name in check_names if name.partition(".")[0] in FAMILIES}
+    short = {
+        name: name.partition(".")[2] for name in check_names if name.partition(".")[0] in FAMILIES
+    }
     names = frozenset(name for name in short if own_name(model) in (name, short[name]))
     rungs = set(short.values())
     if not names:
@@ -132,8 +152,8 @@ def expected(model: str, check_names: Iterable[str]) -> frozenset[str]:
 def comparable(execution: Execution) -> frozenset[str]:
     """The models whose implications are valid for this history.
 
-    Linearizability is excluded if the clock leaves two operations of one client unordered, or if causality includes
-    messages, which can order more than real time does.
+    Linearizability is excluded if the clock leaves two operations of one client unordered, or if
+    causality includes messages, which can order more than real time does.
     """
     if execution.options.causality == "sessions" and _clients_in_real_time(execution):
         return RELATED
@@ -141,7 +161,10 @@ def comparable(execution: Execution) -> frozenset[str]:
 
 
 def _clients_in_real_time(execution: Execution) -> bool:
-    """Whether, by the clock, each operation ends strictly before its client's next one begins. O(n log n)."""
+    """Whether, by the clock, each operation ends strictly before its client's next one begins.
+
+    O(n log n).
+    """
     operations = execution.operations
     order = order_by(operations.process, operations.row)
     process = operations.process[order]
@@ -151,7 +174,9 @@ def _clients_in_real_time(execution: Execution) -> bool:
     return not bool((same & (end[:-1] >= start[1:]) & (end[:-1] != np.iinfo(np.int64).max)).any())
 
 
-def follows(name: str, earlier: Mapping[str, CheckResult], names: frozenset[str]) -> CheckResult | None:
+def follows(
+    name: str, earlier: Mapping[str, CheckResult], names: frozenset[str]
+) -> CheckResult | None:
     """The result of a check if earlier results imply it, else None.
 
     Parameters
@@ -165,7 +190,9 @@ def follows(name: str, earlier: Mapping[str, CheckResult], names: frozenset[str]
         if other not in names or result.implied_by is not None:
             continue
         if name in implied(other) and result.verdict is Verdict.HOLDS:
-            return CheckResult(examined=result.examined, implied_by=other, method=f"implied by {other}")
+            return CheckResult(
+                examined=result.examined, implied_by=other, method=f"implied by {other}"
+            )
         if other in implied(name) and result.verdict is Verdict.VIOLATED:
             return amend(
                 result,
@@ -195,7 +222,9 @@ def any_violated(results: Iterable[CheckResult]) -> bool:
 
 
 def summary(results: Iterable[CheckResult]) -> str:
-    """One line, such as ``sequential holds, but linearizable does not (1 violation)``; empty if none was decided."""
+    """One line, such as ``sequential holds, but linearizable does not (1 violation)``; empty if
+    none was decided.
+    """
     results = list(results)
     strongest, weakest = position(results)
     if not strongest and not weakest:
@@ -207,15 +236,26 @@ def summary(results: Iterable[CheckResult]) -> str:
         parts = []
     if weakest:
         total = sum(by_name[name].violations_total for name in weakest)
-        anomalies = {v.anomaly for name in weakest if name.startswith("isolation.") for v in by_name[name].violations}
+        anomalies = {
+            v.anomaly
+            for name in weakest
+            if name.startswith("isolation.")
+            for v in by_name[name].violations
+        }
         detail = ", ".join(sorted(anomalies)) or count(total, "violation")
-        fails = f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} not{'' if strongest else ' hold'}"
+        fails = (
+            f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} "
+            f"not{'' if strongest else ' hold'}"
+        )
         parts.append(f"{fails} ({detail})")
     stale = by_name.get("consistency.bounded-staleness")
     behind = f"; {stale.remark}" if weakest and stale is not None and stale.remark else ""
     plain = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)
     if plain and (implied("isolation.causal") | {"isolation.causal"}).intersection(weakest):
-        behind = f"; unlike {_names(plain)}, it requires each client's transactions to take effect in order"
+        behind = (
+            f"; unlike {_names(plain)}, it requires each client's transactions to take effect in "
+            "order"
+        )
     return ", but ".join(parts) + behind
 
 

@@ -10,7 +10,10 @@ from tracekit.trace.trace import DROPPED_EARLIER, SetAside, SetAsides, Trace
 
 
 def time_of_first_loss(trace: Trace, time: Int64) -> int | None:
-    """Returns a time up to which no event is lost, or None if the trace does not show one. time: that of each event."""
+    """Returns a time up to which no event is lost, or None if the trace does not show one.
+
+    time: that of each event.
+    """
     source = trace.get("source")
     losses = trace.set_aside.losses.first
     if source is None or not losses:
@@ -27,7 +30,13 @@ def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
     file, _, number = loss.place.rpartition(":")
     source = trace.get("source")
     line = trace.get("line")
-    if source is None or source.texts is None or line is None or line.texts is not None or not number.isdecimal():
+    if (
+        source is None
+        or source.texts is None
+        or line is None
+        or line.texts is not None
+        or not number.isdecimal()
+    ):
         return None
     is_call = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     rows = np.flatnonzero(is_call & source.present & (source.values == source.code(file)))
@@ -37,7 +46,9 @@ def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
         return None
 
     # If each event is logged as it happens, the lost ones follow all that were logged before them.
-    has_line_per_event = (np.diff(line.values[rows]) > 0).all() and (trace.kind[rows] == Kind.INVOKE).any()
+    has_line_per_event = (np.diff(line.values[rows]) > 0).all() and (
+        trace.kind[rows] == Kind.INVOKE
+    ).any()
     if has_line_per_event and (np.diff(time[rows]) >= 0).all() and loss.reason != DROPPED_EARLIER:
         return int(time[earlier[-1]])
 

@@ -1,4 +1,6 @@
-"""Each client's reads and writes in program order, and the frame that all checks of sessions share."""
+"""Each client's reads and writes in program order, and the frame that all checks of sessions
+share.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,12 @@ from tracekit.base.words import count, listed
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.examined import nothing_examined, why_no_response
 from tracekit.checks.consistency.history import History, Tie, history_of, transactional
-from tracekit.checks.consistency.initial import FirstReads, assumed_empty, empty_or_first_read, first_reads
+from tracekit.checks.consistency.initial import (
+    FirstReads,
+    assumed_empty,
+    empty_or_first_read,
+    first_reads,
+)
 from tracekit.checks.consistency.linearizability.readings import ONLY_READS
 from tracekit.checks.consistency.subhistories import Subhistories, first_update_times, split_by_key
 from tracekit.execution import Execution, Options
@@ -56,7 +63,11 @@ def applies(execution: Execution) -> bool:
 
 def _has_reads_and_writes(execution: Execution) -> bool:
     f = execution.trace.get("f")
-    if f is None or f.texts is None or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any():
+    if (
+        f is None
+        or f.texts is None
+        or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any()
+    ):
         return False
     texts = set(f.texts.to_pylist())
     if not texts & READS or not (texts & {"write", "put", "cas", "setnx"} or texts <= READS):
@@ -77,7 +88,11 @@ def why_not(execution: Execution) -> str:
     model = execution.derive(history_of).model.name
     if model not in MEMORIES:
         return f"it checks reads and writes of registers, but the model of this run is {model}"
-    return f"it needs both reads and writes, but the clients called only {listed(called[:6])}" if called else ""
+    return (
+        f"it needs both reads and writes, but the clients called only {listed(called[:6])}"
+        if called
+        else ""
+    )
 
 
 def _why_no_order(history: SessionHistory) -> str:
@@ -86,7 +101,8 @@ def _why_no_order(history: SessionHistory) -> str:
         return ""
     first = history.event(overlapping[0])
     return (
-        f"{count(len(overlapping), 'operation')} started while the same client had another one pending (first: {first})"
+        f"{count(len(overlapping), 'operation')} started while the same client had another one "
+        f"pending (first: {first})"
     )
 
 
@@ -111,18 +127,35 @@ class SessionHistory(History):
     first: FirstReads | None
 
     def tied(
-        self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any], culprit: int | None = None
+        self,
+        anomaly: str,
+        summary: str,
+        ties: Iterable[Tie],
+        facts: Mapping[str, Any],
+        culprit: int | None = None,
     ) -> Violation:
-        """Builds a violation from the edges between its operations. The default culprit is the last read to end."""
+        """Builds a violation from the edges between its operations.
+
+        The default culprit is the last read to end.
+        """
         plain = [(int(one), int(other), reason) for one, other, reason in ties]
         shown = dict.fromkeys(operation for one, other, _ in plain for operation in (one, other))
         if culprit is None:
-            culprit = max(shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o])))
-        violation = self.violation(anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts)
+            culprit = max(
+                shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o]))
+            )
+        violation = self.violation(
+            anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts
+        )
         picture = {
             "picture": "causality",
-            "operations": [{"event": event.event, "text": event.text} for event in violation.events],
-            "ties": [{"from": edge.start, "to": edge.end, "reason": edge.reason} for edge in violation.edges],
+            "operations": [
+                {"event": event.event, "text": event.text} for event in violation.events
+            ],
+            "ties": [
+                {"from": edge.start, "to": edge.end, "reason": edge.reason}
+                for edge in violation.edges
+            ],
         }
         return replace(violation, moment=picture)
 
@@ -149,7 +182,8 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     first = None
     sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
     if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
-        # Sessions are often listed one after another, so the order of the lines says nothing about them.
+        # Sessions are often listed one after another, so the order of the lines says nothing about
+        # them.
         first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
         unwritten = (first.values != ABSENT) & ~first.written
         if unwritten.any():
@@ -158,7 +192,9 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
             sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
             why = ONLY_READS
-            sessions = sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
+            sessions = sessions_of(
+                trace, operations, subhistories.actions, initial, began_late=True
+            )
     unjudged = None
     if len(sessions.unclear):
         event = history.event(sessions.unclear[0])
@@ -167,20 +203,28 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
         unjudged = Statement(
             Why.UNSUPPORTED,
             f"{count(many, 'operation')} cannot be interpreted as "
-            f"{'reads or writes' if many > 1 else 'a read or a write'} (first: {event}), so reads of {where} are not "
-            "checked",
+            f"{'reads or writes' if many > 1 else 'a read or a write'} (first: {event}), "
+            f"so reads of {where} are not checked",
         )
     ambiguity = _ambiguity(history, sessions)
-    return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first)
+    return SessionHistory(
+        execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first
+    )
 
 
 def reads_of_initial_values(history: SessionHistory) -> Int64:
-    """The reads that may have seen an undeclared initial value, although the run writes that value too."""
+    """The reads that may have seen an undeclared initial value, although the run writes that value
+    too.
+    """
     first = history.first
     sessions = history.sessions
     if first is None or not first.written.any():
         return np.empty(0, np.int64)
-    initial = ~sessions.write & first.written[sessions.key] & (sessions.value == first.values[sessions.key])
+    initial = (
+        ~sessions.write
+        & first.written[sessions.key]
+        & (sessions.value == first.values[sessions.key])
+    )
     # A client that has written a key, or seen another value, does not go back to its initial value.
     own = factorize(sessions.session.astype(np.int64) * len(sessions.names) + sessions.key)[1]
     moved_on = np.full(len(sessions), len(sessions))
@@ -197,11 +241,13 @@ def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
     source = sessions.source
     operations = subhistories.history.operations
     write = np.maximum(source, 0)
-    later = (operations.start[of[write]] > operations.end[of]) | (sessions.session[write] == sessions.session) & (
-        write > np.arange(len(of))
-    )
+    later = (operations.start[of[write]] > operations.end[of]) | (
+        sessions.session[write] == sessions.session
+    ) & (write > np.arange(len(of)))
     early = operations.start[of] <= first_update_times(subhistories)[sessions.key]
-    return bool(((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any())
+    return bool(
+        ((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any()
+    )
 
 
 def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
@@ -213,7 +259,11 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     if not len(reads):
         return None
     first = int(reads[0])
-    same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
+    same = (
+        (sessions.key == sessions.key[first])
+        & (sessions.value == sessions.value[first])
+        & sessions.write
+    )
     read = sessions.operation[first]
     times = int(same.sum())
     if times == 2:
@@ -224,8 +274,9 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
         written = "and is also the initial value"
     return Statement(
         Why.AMBIGUOUS,
-        f"it is unclear which write {count(len(reads), 'read')} saw, because {history.answer(read)} was written to "
-        f"{history.object_name(read)} {written} (repeated values make the problem NP-hard)",
+        f"it is unclear which write {count(len(reads), 'read')} saw, "
+        f"because {history.answer(read)} was written to {history.object_name(read)} {written} "
+        "(repeated values make the problem NP-hard)",
     )
 
 
@@ -253,8 +304,13 @@ class SessionFindings:
     vacuous: str = ""
 
 
-def result_of(history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False) -> CheckResult:
-    """Combines what a check found with the reads of unwritten values. repeated: see `session_check`."""
+def result_of(
+    history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False
+) -> CheckResult:
+    """Combines what a check found with the reads of unwritten values.
+
+    repeated: see `session_check`.
+    """
     sessions = history.sessions
     thin = history.thin_air()
     most = history.execution.options.listed
@@ -265,12 +321,22 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
     total = len(thin) + findings.total
     ambiguity = None if repeated else history.ambiguity
     reasons = [
-        why for why in (history.unjudged, history.undeclared, ambiguity, history.beginning, *findings.reasons) if why
+        why
+        for why in (
+            history.unjudged,
+            history.undeclared,
+            ambiguity,
+            history.beginning,
+            *findings.reasons,
+        )
+        if why
     ]
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
     if not reads and not reasons:
-        reasons.append(why_no_response(history.operations, "no read succeeded, so there is nothing to check"))
+        reasons.append(
+            why_no_response(history.operations, "no read succeeded, so there is nothing to check")
+        )
     elif findings.vacuous and not reasons and not total:
         reasons.append(nothing_examined(findings.vacuous))
     # A violation that remains with the most lenient initial values needs no comparison with others.
@@ -284,8 +350,16 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
         tried=findings.tried,
         method=findings.method or method,
         certificate=None if reasons or total else findings.certificate,
-        facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **findings.facts},
-        rests_on=(*((history.choice.text,) if history.choice else ()), *assumes, *findings.rests_on),
+        facts={
+            "keys": len(sessions.names),
+            "open_writes_nobody_read": sessions.unread,
+            **findings.facts,
+        },
+        rests_on=(
+            *((history.choice.text,) if history.choice else ()),
+            *assumes,
+            *findings.rests_on,
+        ),
         remark=findings.remark,
         remarkable=False,
     )
@@ -294,9 +368,12 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
 def session_check(
     name: str, method: str, repeated: bool = False, **more: Any
 ) -> Callable[[Callable[[SessionHistory, Options], SessionFindings]], CheckFunction]:
-    """Registers a check of sessions. It applies only if each client has one operation open at a time.
+    """Registers a check of sessions.
 
-    If a value was written more than once, the check first runs on one guess of which write each read saw.
+    It applies only if each client has one operation open at a time.
+
+    If a value was written more than once, the check first runs on one guess of which write each
+    read saw.
     If the guess passes, the history does. If it fails, nothing follows.
 
     repeated: whether the check can decide histories with repeated values itself.
@@ -308,36 +385,53 @@ def session_check(
             history = execution.derive(session_history)
             if why := _why_no_order(history):
                 remark = f"{why}, so session order is not defined"
-                return CheckResult(applicable=False, remark=remark, remarkable=False, facts={"overlapping": why})
+                return CheckResult(
+                    applicable=False, remark=remark, remarkable=False, facts={"overlapping": why}
+                )
             if history.ambiguity and not history.unjudged:
                 other = execution.derive(guess_reads_from)
                 guess = result_of(
-                    other, judge(other, replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)), method
+                    other,
+                    judge(
+                        other, replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)
+                    ),
+                    method,
                 )
                 if guess.verdict is Verdict.HOLDS:
                     return _add_guess(guess, history, other)
             result = result_of(history, judge(history, options), method, repeated)
             if result.violations_total and len(early := reads_of_initial_values(history)):
-                # A violation that remains without these reads does not depend on the initial values.
+                # A violation that remains without these reads does not depend on the initial
+                # values.
                 other = _without_reads(execution, early)
                 certain = result_of(other, judge(other, options), method, repeated)
                 result = certain if certain.violations_total else doubt_empty_start(result, history)
-            undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.AMBIGUOUS]
+            undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [
+                Why.AMBIGUOUS
+            ]
             return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
 
-        return client_check(name, applies, columns=("f", "value"), measured=True, why_not=why_not, **more)(check)
+        return client_check(
+            name, applies, columns=("f", "value"), measured=True, why_not=why_not, **more
+        )(check)
 
     return register
 
 
 def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
-    """The sessions without some reads, in a copy of the execution that derives everything else from them."""
+    """The sessions without some reads, in a copy of the execution that derives everything else from
+    them.
+    """
     history = session_history(execution, unread)
-    return execution.assuming(session_history, lambda copy: replace(history, execution=copy)).derive(session_history)
+    return execution.assuming(
+        session_history, lambda copy: replace(history, execution=copy)
+    ).derive(session_history)
 
 
 def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
-    """Adds the other reading to a violation that is gone if some keys began with the values that were read first."""
+    """Adds the other reading to a violation that is gone if some keys began with the values that
+    were read first.
+    """
     assert history.first is not None, "some value was read first"
     subhistories = history.first.subhistories
     keys = np.flatnonzero(history.first.written).tolist()
@@ -353,7 +447,10 @@ def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHisto
     source = other.sessions.source
     certificate = result.certificate
     if certificate is not None and "omitted" not in certificate:
-        matched = {history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None for r in reads}
+        matched = {
+            history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None
+            for r in reads
+        }
         certificate = certificate | {"reads_from": matched}
     matched_by = f"{len(reads):,} reads of repeated values each matched to the latest earlier write"
     return replace(
@@ -365,11 +462,13 @@ def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHisto
 
 
 def guess_reads_from(execution: Execution) -> SessionHistory:
-    """The history in which each ambiguous read saw the last write of its value that was recorded before its response.
+    """The history in which each ambiguous read saw the last write of its value that was recorded
+    before its response.
 
-    This is like giving every write a unique value, so any order that explains the guess explains the real history.
-    Trying every choice would be NP-hard. A read of a value that was not yet written gets the initial value if that
-    fits, and otherwise the next write. Use it through `execution.derive`. O(n log n).
+    This is like giving every write a unique value, so any order that explains the guess explains
+    the real history. Trying every choice would be NP-hard. A read of a value that was not yet
+    written gets the initial value if that fits, and otherwise the next write. Use it through
+    `execution.derive`. O(n log n).
     """
     history = execution.derive(session_history)
     sessions = history.sessions
@@ -388,7 +487,9 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     earlier = (at >= 0) & (pairs[order[np.maximum(at, 0)]] == pairs[reads])
     following = np.minimum(at + 1, len(order) - 1)
     later = pairs[order[following]] == pairs[reads] if len(order) else earlier
-    chosen = np.where(later, order[following], INITIAL) if len(order) else np.full(len(reads), INITIAL)
+    chosen = (
+        np.where(later, order[following], INITIAL) if len(order) else np.full(len(reads), INITIAL)
+    )
     chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen

@@ -1,7 +1,8 @@
 """Splits a history into one subhistory for each object.
 
-Linearizability is local: a history is linearizable if every subhistory is (Herlihy and Wing, 1990). An *entry* is an
-    index into the arrays of `Subhistories.actions`, and a *key* is the number of an object.
+Linearizability is local: a history is linearizable if every subhistory is (Herlihy and Wing, 1990).
+    An *entry* is an index into the arrays of `Subhistories.actions`, and a *key* is the number of
+    an object.
 """
 
 from __future__ import annotations
@@ -30,8 +31,8 @@ class Subhistories:
     key: int64, shape (k,): the key of each entry, in 0..len(names)-1.
     names: for each key, its value in the column `key`, or None if that is absent.
     initial: int64, shape (keys,): the code of each object's initial state.
-    program: int64, shape (k, 2): each operation's client (-1 if its program order is unknown) and its position in that
-        order. It is set only if the clocks do not imply program order.
+    program: int64, shape (k, 2): each operation's client (-1 if its program order is unknown) and
+        its position in that order. It is set only if the clocks do not imply program order.
     with_orders: whether methods keep the linearizations that they find, however long those are.
     """
 
@@ -80,7 +81,9 @@ def split_by_key(history: History) -> Subhistories:
     # Zeros that are never written take no memory.
     key = key[actions.operation] if len(names) > 1 else np.zeros(len(actions.operation), np.int64)
     subhistories = Subhistories(history, actions, key, names, np.full(len(names), actions.initial))
-    any_initial = history.choice is not None and history.choice.initial == "any" and actions.calls is None
+    any_initial = (
+        history.choice is not None and history.choice.initial == "any" and actions.calls is None
+    )
     return (
         replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))
         if any_initial
@@ -89,11 +92,12 @@ def split_by_key(history: History) -> Subhistories:
 
 
 def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> Int64:
-    """Shape (keys,): the value that each register must have held at first, because it was read before any write of it.
+    """Shape (keys,): the value that each register must have held at first, because it was read
+    before any write of it.
 
-    The code is `ANY` if every value that was read may have been written earlier. If several values qualify, the first
-    one read wins. A value does not qualify if a failed write may have leaked it, unless ``initial=any`` is declared.
-    O(n log n).
+    The code is `ANY` if every value that was read may have been written earlier. If several values
+    qualify, the first one read wins. A value does not qualify if a failed write may have leaked it,
+    unless ``initial=any`` is declared. O(n log n).
 
     by_clock: whether times show that a read came before another client's write.
     """
@@ -102,8 +106,10 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     operations = subhistories.history.operations
     size = len(a.values) + 1
     skew = subhistories.history.skew
-    writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))  # A cas from 2 to 2 does not explain a 2.
-    # Find the earliest write of each key and value. An append can produce any value, so it gets the last code.
+    # A cas from 2 to 2 does not explain a 2.
+    writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))
+    # Find the earliest write of each key and value. An append can produce any value, so it gets the
+    # last code.
     pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
     order = order_by(pair, a.start[writes])
     pairs, first = np.unique(pair[order], return_index=True)
@@ -125,19 +131,26 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     declared = subhistories.history.execution.derive(history_of).choice
     if declared is None or declared.initial != "any":
         unseen &= ~expect_failed_writes(subhistories)[reads]
-    # A value that was never written is better evidence than one written later, since clocks may be wrong.
+    # A value that was never written is better evidence than one written later, since clocks may be
+    # wrong.
     proofs = np.flatnonzero(unseen)
     initial = np.full(len(subhistories), ANY)
     proofs = reads[proofs[order_by(never[proofs], -a.end[reads[proofs]])]]
     initial[key[proofs]] = a.equals[proofs]
     # These operations may have written anything.
     unexplained = unique(subhistories.history.keys[0][np.concatenate([a.malformed, a.lost])])
-    initial[unexplained if None not in [subhistories.names[key] for key in unexplained.tolist()] else slice(None)] = ANY
+    initial[
+        unexplained
+        if None not in [subhistories.names[key] for key in unexplained.tolist()]
+        else slice(None)
+    ] = ANY
     return initial
 
 
 def expect_failed_writes(subhistories: Subhistories) -> Bool:
-    """Shape (k,): operations that expect a value which a failed write had begun to store in their register."""
+    """Shape (k,): operations that expect a value which a failed write had begun to store in their
+    register.
+    """
     a = subhistories.actions
     history = subhistories.history
     size = len(subhistories.actions.values) + 1
@@ -153,7 +166,8 @@ def expect_failed_writes(subhistories: Subhistories) -> Bool:
     if history.skew is None:
         return expects
     return expects & (
-        history.operations.start[failed[first[place]]] <= np.minimum(a.end, NEVER - history.skew) + history.skew
+        history.operations.start[failed[first[place]]]
+        <= np.minimum(a.end, NEVER - history.skew) + history.skew
     )
 
 
@@ -168,9 +182,9 @@ def first_update_times(subhistories: Subhistories) -> Int64:
 def without_unobserved(subhistories: Subhistories) -> Subhistories:
     """Drops writes that never completed and whose value no operation on the key expects.
 
-    Such a write need not have happened. Removing it from a linearization leaves the rest legal, because nothing saw its
-    value before the next write. This does not hold if an operation requires the value to *differ* from another, or
-    appends to it, so those keys are left alone.
+    Such a write need not have happened. Removing it from a linearization leaves the rest legal,
+    because nothing saw its value before the next write. This does not hold if an operation requires
+    the value to *differ* from another, or appends to it, so those keys are left alone.
     """
     a = subhistories.actions
     key = subhistories.key
@@ -181,21 +195,32 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
     size = max(len(a.values), 1)
     looking = a.equals != ANY
     either = a.or_equals != ANY
-    wanted = unique(np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]]))
+    wanted = unique(
+        np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]])
+    )
     unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
     return select_entries(subhistories, ~unread)
 
 
 def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
-    """Drops every expectation of a value that no recorded operation wrote. Use it on a part of a history."""
+    """Drops every expectation of a value that no recorded operation wrote.
+
+    Use it on a part of a history.
+    """
     a = subhistories.actions
     key = subhistories.key
     size = max(len(a.values), 1)
     written = unique((key * size + a.effect)[a.effect >= 0])
     unexplained = (a.equals != ANY) & ~isin(key * size + a.equals, written)
     unexplained &= (a.or_equals == ANY) | ~isin(key * size + a.or_equals, written)
-    relaxed = replace(a, equals=np.where(unexplained, ANY, a.equals), or_equals=np.where(unexplained, ANY, a.or_equals))
-    return select_entries(replace(subhistories, actions=relaxed), ~(unexplained & (a.effect == ANY)))
+    relaxed = replace(
+        a,
+        equals=np.where(unexplained, ANY, a.equals),
+        or_equals=np.where(unexplained, ANY, a.or_equals),
+    )
+    return select_entries(
+        replace(subhistories, actions=relaxed), ~(unexplained & (a.effect == ANY))
+    )
 
 
 def single_key(subhistories: Subhistories, key: int) -> Subhistories:
@@ -209,12 +234,19 @@ def each_key(subhistories: Subhistories) -> Iterator[tuple[int, Subhistories]]:
     sizes = subhistories.sizes
     ends = np.cumsum(sizes)
     for key in np.flatnonzero(sizes).tolist():
-        yield key, _as_only_key(select_entries(subhistories, order[ends[key] - sizes[key] : ends[key]]), key)
+        yield (
+            key,
+            _as_only_key(
+                select_entries(subhistories, order[ends[key] - sizes[key] : ends[key]]), key
+            ),
+        )
 
 
 def _as_only_key(part: Subhistories, key: int) -> Subhistories:
     initial = part.initial[key : key + 1]
-    return replace(part, key=np.zeros(len(part.key), np.int64), names=[part.names[key]], initial=initial)
+    return replace(
+        part, key=np.zeros(len(part.key), np.int64), names=[part.names[key]], initial=initial
+    )
 
 
 def of_keys(subhistories: Subhistories, chosen: Bool) -> Subhistories:
@@ -225,14 +257,32 @@ def of_keys(subhistories: Subhistories, chosen: Bool) -> Subhistories:
 def select_entries(subhistories: Subhistories, kept: Bool | Int64) -> Subhistories:
     """The operations chosen by a mask or by entries. Keys keep their numbers."""
     if kept.dtype == np.bool_ and kept.all():
-        return subhistories  # Copying nine columns of a million operations costs as much as judging them.
+        # Copying nine columns of a million operations costs as much as judging them.
+        return subhistories
     a = subhistories.actions
     calls = a.calls and replace(
-        a.calls, function=a.calls.function[kept], given=a.calls.given[kept], answered=a.calls.answered[kept]
+        a.calls,
+        function=a.calls.function[kept],
+        given=a.calls.given[kept],
+        answered=a.calls.answered[kept],
     )
     fields = {
         name: getattr(a, name)[kept]
-        for name in ("operation", "equals", "or_equals", "differs", "effect", "argument", "start", "end")
+        for name in (
+            "operation",
+            "equals",
+            "or_equals",
+            "differs",
+            "effect",
+            "argument",
+            "start",
+            "end",
+        )
     }
     program = None if subhistories.program is None else subhistories.program[kept]
-    return replace(subhistories, actions=replace(a, calls=calls, **fields), key=subhistories.key[kept], program=program)
+    return replace(
+        subhistories,
+        actions=replace(a, calls=calls, **fields),
+        key=subhistories.key[kept],
+        program=program,
+    )

@@ -1,4 +1,7 @@
-"""The sentence that counts a run's lost writes. A run has one such violation, even if it is checked in parts."""
+"""The sentence that counts a run's lost writes.
+
+A run has one such violation, even if it is checked in parts.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ ACKNOWLEDGED = "acknowledged writes"
 
 def is_tally(violation: Violation) -> bool:
     """Whether a violation is the one that counts lost writes."""
-    return violation.anomaly == LOST_WRITES and {"lost", "acknowledged", "exact"} <= violation.facts.keys()
+    return (
+        violation.anomaly == LOST_WRITES
+        and {"lost", "acknowledged", "exact"} <= violation.facts.keys()
+    )
 
 
 def has_tally(result: CheckResult) -> bool:
@@ -31,7 +37,9 @@ def describe_tally(lost: int, acknowledged: int, is_exact: bool) -> str:
 
 
 def add_tallies(total: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
-    """Leaves only the first violation in the sum of some parts' results, and lets it count the losses of all."""
+    """Leaves only the first violation in the sum of some parts' results, and lets it count the
+    losses of all.
+    """
     first = total.violations[0]
     lost = sum(violation.facts["lost"] for part in parts for violation in part.violations)
     acknowledged = total.examined[ACKNOWLEDGED]
@@ -40,4 +48,6 @@ def add_tallies(total: CheckResult, parts: Sequence[CheckResult]) -> CheckResult
     proof = first.summary.partition(". ")[2]
     summary = f"{describe_tally(lost, acknowledged, is_exact)} {proof}"
     facts = {**first.facts, "lost": lost, "acknowledged": acknowledged, "exact": is_exact}
-    return replace(total, violations=(replace(first, summary=summary, facts=facts),), violations_total=1)
+    return replace(
+        total, violations=(replace(first, summary=summary, facts=facts),), violations_total=1
+    )

@@ -1,4 +1,6 @@
-"""Pictures the ring at each step of a violation: its nodes, their successors, and who holds the key."""
+"""Pictures the ring at each step of a violation: its nodes, their successors, and who holds the
+key.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,9 @@ MAX_NODES = 16
 class DrawnRing(Ring):
     """A `Ring` whose violations come with a picture."""
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """The ring at each step."""
         return rings(self, positions)
 
@@ -25,8 +29,9 @@ class DrawnRing(Ring):
 def rings(ring: Ring, events: Sequence[int]) -> Mapping[str, Any] | None:
     """The data for `Violation.moment`.
 
-    ``steps`` lists the nodes at each step, in ring order. ``mark`` is the position or key in question, and ``rank`` is
-    where it lies on the ring, or None if that is unknown. ``key`` says whether the mark is a key.
+    ``steps`` lists the nodes at each step, in ring order. ``mark`` is the position or key in
+    question, and ``rank`` is where it lies on the ring, or None if that is unknown. ``key`` says
+    whether the mark is a key.
     """
     asked = _last(ring, "dht.position", events)
     key = _last(ring, "dht.key", events)
@@ -67,8 +72,14 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
     copies = ring.stored[ring.stored.key == key]
     copies = copies[_until(ring, copies.at, at)][::-1].first("process", "key")
     holders = copies.process[copies.held]
-    concerned = {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")} if last else set()
-    near = order_by(abs(states.node - position))[:MAX_NODES] if position >= 0 else np.arange(len(states))[:MAX_NODES]
+    concerned = (
+        {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")} if last else set()
+    )
+    near = (
+        order_by(abs(states.node - position))[:MAX_NODES]
+        if position >= 0
+        else np.arange(len(states))[:MAX_NODES]
+    )
     nodes = []
     for k in np.sort(near).tolist():
         process = int(states.process[k])

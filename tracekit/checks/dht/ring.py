@@ -1,4 +1,5 @@
-"""What a recording says about a distributed hash table: when nodes were on the ring, and who holds which keys.
+"""What a recording says about a distributed hash table: when nodes were on the ring, and who holds
+which keys.
 
 In this package, "position" means a position on the ring. An index into the timeline is `at`.
 """
@@ -51,7 +52,9 @@ class States(Facts):
 
 @immutable
 class Spans(Facts):
-    """Intervals from event `at` to event `until` in which a node was certainly on or certainly off the ring."""
+    """Intervals from event `at` to event `until` in which a node was certainly on or certainly off
+    the ring.
+    """
 
     until: Int64
     node: Int64
@@ -62,8 +65,8 @@ class Spans(Facts):
 class Stays(Spans):
     """Intervals on the ring.
 
-    `gone` is the event after which the node may have left, because it says so later or its process stopped; -1 if there
-    is none.
+    `gone` is the event after which the node may have left, because it says so later or its process
+    stopped; -1 if there is none.
     """
 
     gone: Int64
@@ -71,7 +74,10 @@ class Stays(Spans):
 
 @immutable
 class Calls(Facts):
-    """Calls, at their last event. `began` is their first event, and `node` is the node that was found."""
+    """Calls, at their last event.
+
+    `began` is their first event, and `node` is the node that was found.
+    """
 
     began: Int64
     process: Int64
@@ -81,7 +87,11 @@ class Calls(Facts):
 
 @immutable
 class Lookups(Calls):
-    """Lookups. If `bounded` is false, the lookup may have begun before `began`, which is then the start of the log."""
+    """Lookups.
+
+    If `bounded` is false, the lookup may have begun before `began`, which is then the start of the
+    log.
+    """
 
     bounded: Bool
 
@@ -118,13 +128,18 @@ class Puts(Facts):
 
 
 class Ring(Timeline):
-    """The nodes and keys of a run. Each position on the ring is replaced by its rank among all that occur."""
+    """The nodes and keys of a run.
+
+    Each position on the ring is replaced by its rank among all that occur.
+    """
 
     @cached_property
     def _ranks(self) -> dict[str, int]:
         texts: set[str] = set()
         for column in filter(None, map(self.trace.get, POSITIONS)):
-            numbers = unique(column.values[column.present]) if column.texts is None else column.texts
+            numbers = (
+                unique(column.values[column.present]) if column.texts is None else column.texts
+            )
             texts.update(map(str, numbers.tolist()))
         for base in (10, 16):
             with suppress(ValueError):
@@ -140,8 +155,12 @@ class Ring(Timeline):
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports missing fields, and positions that are not numbers."""
         mentioned = any(self.present(column).any() for column in POSITIONS)
-        why = Statement(Why.FIELD_MISSING, "some ring positions are not numbers, so their order is not known")
-        return missing_fields(self.execution, *needs) or ((why,) if mentioned and not self._ranks else ())
+        why = Statement(
+            Why.FIELD_MISSING, "some ring positions are not numbers, so their order is not known"
+        )
+        return missing_fields(self.execution, *needs) or (
+            (why,) if mentioned and not self._ranks else ()
+        )
 
     @cached_property
     def time(self) -> RealTime:
@@ -154,7 +173,9 @@ class Ring(Timeline):
     @cached_property
     def stops(self) -> Bool:
         """Where processes stop or start."""
-        return self.kind(Kind.CRASH, Kind.RESTART) | self.named("dht.init", "dht.crash", "dht.restart")
+        return self.kind(Kind.CRASH, Kind.RESTART) | self.named(
+            "dht.init", "dht.crash", "dht.restart"
+        )
 
     @cached_property
     def incarnation(self) -> Int64:
@@ -163,7 +184,9 @@ class Ring(Timeline):
         return incarnation
 
     def _next_stop(self, at: Int64) -> Int64:
-        """The next stop or start after each event, at any process; the length of the timeline if there is none."""
+        """The next stop or start after each event, at any process; the length of the timeline if
+        there is none.
+        """
         stops = np.append(np.flatnonzero(self.stops), len(self.rows))
         return stops[np.searchsorted(stops, at, "right")]
 
@@ -183,15 +206,25 @@ class Ring(Timeline):
         status = self.texts("dht.status", lambda text: STATUSES.get(text, MAYBE_IN), at)
         unstated = ~self.present("dht.status")[at]
         member = np.where(unstated & (successor >= 0), IN, status)
-        # In Chord a node joins before anyone knows it. The first node to learn of it becomes its predecessor.
-        known = ~unstated | (predecessor >= 0) | ~self.shows(self.present("dht.predecessor"))[self.process[at]]
+        # In Chord a node joins before anyone knows it. The first node to learn of it becomes its
+        # predecessor.
+        known = (
+            ~unstated
+            | (predecessor >= 0)
+            | ~self.shows(self.present("dht.predecessor"))[self.process[at]]
+        )
         says = np.stack([node[at], self.incarnation[at], member, successor, predecessor])
         changed = np.append(True, (says[:, 1:] != says[:, :-1]).any(axis=0))[: len(at)]
-        return States(at, node[at], self.process[at], self.incarnation[at], member, successor, known, changed)
+        return States(
+            at, node[at], self.process[at], self.incarnation[at], member, successor, known, changed
+        )
 
     @cached_property
     def inside(self) -> Stays:
-        """When nodes were on the ring. If two consecutive states say so, it was also true in between."""
+        """When nodes were on the ring.
+
+        If two consecutive states say so, it was also true in between.
+        """
         states = self.states
         member = (self.states.member == IN) & self.states.known
         again = np.append(np.diff(states.node) == 0, False)[: len(states)]
@@ -201,18 +234,25 @@ class Ring(Timeline):
         last = member & ~goes_on
         stop = self._next_stop(states.at)
         later = np.where(again, np.roll(states.at, -1), -1)
-        gone = np.where(lives_on, states.at, np.where(stop <= self.last[states.process], stop, later))
-        return Stays(states.at[first], states.at[last], states.node[first], states.process[first], gone[last])
+        gone = np.where(
+            lives_on, states.at, np.where(stop <= self.last[states.process], stop, later)
+        )
+        return Stays(
+            states.at[first], states.at[last], states.node[first], states.process[first], gone[last]
+        )
 
     @cached_property
     def outside(self) -> Spans:
-        """When nodes were off the ring: from leaving or stopping until the next state, or the process's last event."""
+        """When nodes were off the ring: from leaving or stopping until the next state, or the
+        process's last event.
+        """
         states = self.states
         left = states.member == OUT
         since = np.where(left, states.at, self._next_stop(states.at))
         again = np.append(np.diff(states.node) == 0, False)[: len(states)]
         until = np.where(again, np.roll(states.at, -1), self.last[states.process])
-        # A process that does not record joins may have its nodes back on the ring as soon as it restarts.
+        # A process that does not record joins may have its nodes back on the ring as soon as it
+        # restarts.
         joins = self.shows(self.texts("dht.status", lambda text: int(text == "joining")) == 1)
         down = since + np.append(self.kind(Kind.CRASH), False)[since]
         until = np.where(left | joins[states.process], until, np.minimum(until, down))
@@ -223,11 +263,14 @@ class Ring(Timeline):
     def final(self) -> States:
         """The last state of each node, in ring order.
 
-        A node whose process crashed is off the ring. If the process restarted, or may have, the node may be back.
+        A node whose process crashed is off the ring. If the process restarted, or may have, the
+        node may be back.
         """
         states = self.states[::-1].first("node")
         last = self.last[states.process]
-        now = np.where(self.kind(Kind.CRASH)[last] & self.declared_to_end[states.process], OUT, MAYBE_IN)
+        now = np.where(
+            self.kind(Kind.CRASH)[last] & self.declared_to_end[states.process], OUT, MAYBE_IN
+        )
         stopped = (states.member == IN) & (states.incarnation != self.incarnation[last])
         return replace(states, member=np.where(stopped, now, states.member))
 
@@ -245,18 +288,27 @@ class Ring(Timeline):
     def gone(self) -> Bool:
         """Shape (names,): hosts that left or crashed for good, so that their copies do not count.
 
-        A host whose log ends early may have come back, unless the others have settled into a ring without it.
+        A host whose log ends early may have come back, unless the others have settled into a ring
+        without it.
         """
         latest = self.states[np.argsort(-self.states.at)].first("process")
-        crashed = self.kind(Kind.CRASH)[self.last[latest.process]] & self.declared_to_end[latest.process]
-        closed = isin(self.members.successor, self.members.node) & self.recorded_to_end[self.members.process]
-        left = (latest.member == OUT) & (self.recorded_to_end[latest.process] | (closed.all() and not self.unsettled))
+        crashed = (
+            self.kind(Kind.CRASH)[self.last[latest.process]] & self.declared_to_end[latest.process]
+        )
+        closed = (
+            isin(self.members.successor, self.members.node)
+            & self.recorded_to_end[self.members.process]
+        )
+        left = (latest.member == OUT) & (
+            self.recorded_to_end[latest.process] | (closed.all() and not self.unsettled)
+        )
         return isin(np.arange(len(self.names)), latest.process[crashed | left])
 
     def throughout(self, nodes: Stays, since: Int64, until: Int64) -> Answers:
         """Whether each node was on the ring for the whole of its interval.
 
-        MAYBE means that it was there before the interval and nothing says that it had gone by the end.
+        MAYBE means that it was there before the interval and nothing says that it had gone by the
+        end.
         """
         before = self.time.before
         there = before(nodes.at, since)
@@ -273,8 +325,8 @@ class Ring(Timeline):
     def call_start(self, name: str, at: Int64) -> Int64:
         """Where the call of each event began; -1 if that is not recorded.
 
-        Processes may number their calls independently. The latest call with that number at the same process counts, or
-        else the only one anywhere.
+        Processes may number their calls independently. The latest call with that number at the same
+        process counts, or else the only one anywhere.
         """
         begins = np.flatnonzero(self.named(name) & (self.call >= 0))
         begins = np.append(begins[order_by(self.call[begins])], -1)
@@ -288,7 +340,10 @@ class Ring(Timeline):
 
     @cached_property
     def lookups(self) -> Lookups:
-        """Lookups that found a node. One whose start is not recorded may have begun when its process did."""
+        """Lookups that found a node.
+
+        One whose start is not recorded may have begun when its process did.
+        """
         at = np.flatnonzero(self.named("dht.found"))
         began = self.call_start("dht.lookup", at)
         position = self.rank("dht.position")
@@ -296,7 +351,10 @@ class Ring(Timeline):
         # Another process may have used the same number for a different lookup.
         recorded = (began >= 0) & ((position[began] < 0) | (position[began] == position[at]))
         bounded = (
-            recorded | (self.starts_with("dht.init", "dht.restart") | self.among(self.gaps.declared_starts))[process]
+            recorded
+            | (self.starts_with("dht.init", "dht.restart") | self.among(self.gaps.declared_starts))[
+                process
+            ]
         )
         began = np.where(recorded, began, self.begin[at])
         return Lookups(at, began, process, position[at], self.rank("dht.owner")[at], bounded)
@@ -353,7 +411,9 @@ class Ring(Timeline):
 
     @cached_property
     def failed(self) -> Int64:
-        """Shape (copies,): the event at which the host lost the copy in a failure; -1 if it did not."""
+        """Shape (copies,): the event at which the host lost the copy in a failure; -1 if it did
+        not.
+        """
         copies = self.copies
         resets = np.append(self.resets, len(self.rows))
         after = resets[np.searchsorted(resets, copies.at)]
@@ -375,8 +435,9 @@ class Ring(Timeline):
     def recorded_to_end(self) -> Bool:
         """Shape (names,): processes whose logs reach the end of the run.
 
-        That is either declared, or the log continues past the last change anywhere and into the last round of states.
-        Any other process may have stopped, or done something that is not recorded.
+        That is either declared, or the log continues past the last change anywhere and into the
+        last round of states. Any other process may have stopped, or done something that is not
+        recorded.
         """
         states = self.states
         earlier = states.changed | ~isin(states.at, self.final.at)
@@ -386,17 +447,23 @@ class Ring(Timeline):
             latest = changes[self.time.in_order(changes)[-1]]
             processes = unique(self.process)
             last = self.last[processes]
-            there[processes] |= self.time.before(np.full(len(last), latest), last) | (self.process[latest] == processes)
+            there[processes] |= self.time.before(np.full(len(last), latest), last) | (
+                self.process[latest] == processes
+            )
         return there
 
     def assumed_ends(self, answers: Answers) -> tuple[Statement, ...]:
-        """The assumption behind a violation at the end of the run. No log can prove that it has its last events."""
+        """The assumption behind a violation at the end of the run.
+
+        No log can prove that it has its last events.
+        """
         if NO not in answers or self.declared_to_end[self.states.process].all():
             return ()
         return (
             Statement(
                 Assumed.COVERAGE,
-                "a host whose log continues after the last recorded change made no later change (assumed)",
+                "a host whose log continues after the last recorded change made no later change "
+                "(assumed)",
             ),
         )
 
@@ -410,13 +477,18 @@ class Ring(Timeline):
         silent = ~self.recorded_to_end | ~records | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
         unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
-        return int(silent.sum()) + max((self.trace.run.n or 0) - len(known), int((unknown >= 0).sum()))
+        return int(silent.sum()) + max(
+            (self.trace.run.n or 0) - len(known), int((unknown >= 0).sum())
+        )
 
     @cached_property
     def unsettled(self) -> Statement | None:
-        """Why the ring may still have been changing at the end; None if the run is declared settled."""
+        """Why the ring may still have been changing at the end; None if the run is declared
+        settled.
+        """
         if not self.trace.run.quiescent:
             return Statement(
-                Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended before the ring stabilized"
+                Why.NOT_SETTLED,
+                "the run is not marked quiescent, so it may have ended before the ring stabilized",
             )
         return self.unhealed

@@ -1,7 +1,8 @@
 """The rules of distributed hash tables. ``docs/reference/checks/dht.md`` explains them.
 
-Karger et al. 1997, "Consistent Hashing and Random Trees"; Stoica et al. 2003, "Chord: A Scalable Peer-to-Peer Lookup
-Protocol for Internet Applications"; Zave 2017, "Reasoning about Identifier Spaces: How to Make Chord Correct".
+Karger et al. 1997, "Consistent Hashing and Random Trees"; Stoica et al. 2003, "Chord: A Scalable
+Peer-to-Peer Lookup Protocol for Internet Applications"; Zave 2017, "Reasoning about Identifier
+Spaces: How to Make Chord Correct".
 """
 
 from __future__ import annotations
@@ -34,7 +35,8 @@ def occurs(name: str) -> Callable[[Execution], bool]:
 
 
 def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The nodes in each arc [start, end), as a range of indices into `nodes`, which are in ring order.
+    """The nodes in each arc [start, end), as a range of indices into `nodes`, which are in ring
+    order.
 
     Indices past the last node wrap around to the first.
     """
@@ -56,17 +58,25 @@ def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
     selects=("dht.state", "dht.lookup", "dht.found"),
 )
 def lookup(ring: Ring) -> Finding:
-    """A lookup finds the successor of its position, counting each node as it was at some time during the lookup."""
+    """A lookup finds the successor of its position, counting each node as it was at some time
+    during the lookup.
+    """
     calls = ring.lookups
     nodes = ring.inside
     gone = ring.outside
     judged = (calls.position >= 0) & (calls.node >= 0)
-    absent, skipped, answers = *np.full((2, len(calls)), -1), answer(True, judged & calls.among(ring.states, "node"))
+    absent, skipped, answers = (
+        *np.full((2, len(calls)), -1),
+        answer(True, judged & calls.among(ring.states, "node")),
+    )
     case, span = calls.join(gone, "node")
-    whole = ring.time.before(gone.at[span], calls.began[case]) & ring.time.before(calls.at[case], gone.until[span])
+    whole = ring.time.before(gone.at[span], calls.began[case]) & ring.time.before(
+        calls.at[case], gone.until[span]
+    )
     absent[case[whole]] = span[whole]
     low, high = on_the_way(nodes, calls.position, calls.node)
-    for step in range(int((high - low).max(initial=0))):  # One node at a time; most lookups pass none.
+    # One node at a time; most lookups pass none.
+    for step in range(int((high - low).max(initial=0))):
         left = np.flatnonzero(judged & (skipped < 0) & (low + step < high))
         which = (low[left] + step) % len(nodes)
         there = ring.throughout(nodes[which], calls.began[left], calls.at[left])
@@ -86,17 +96,23 @@ def lookup(ring: Ring) -> Finding:
         begins = [began] if ring.named("dht.lookup")[began] else []
         return ring.violation(
             "nearer-node-skipped" if skipped[i] >= 0 else "absent-node-found",
-            f"{ring.name(at)} found node {owner} for position {position}, {why}. A position belongs to the first node "
-            "at or after it.",
+            f"{ring.name(at)} found node {owner} for position {position}, {why}. "
+            "A position belongs to the first node at or after it.",
             [(event, ring.text(event)) for event in (other, *begins, at)],
             facts={"position": position, "found": owner},
         )
 
     wrong = judged & ((skipped >= 0) | (absent >= 0))
     answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
-    sentence = "dht.state of the node that was found is not recorded, or a closer one may still have been on the ring"
+    sentence = (
+        "dht.state of the node that was found is not recorded, or a closer one may still have been "
+        "on the ring"
+    )
     if (wrong & ~calls.bounded).any():
-        sentence = f"a lookup may have started before its log begins (record dht.lookup or dht.init), or {sentence}"
+        sentence = (
+            "a lookup may have started before its log begins (record dht.lookup or dht.init), "
+            f"or {sentence}"
+        )
     why = Statement(Why.EVENTS_MISSING, sentence)
     order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
     return every(calls, answers, describe, why, rests_on=(order,) if NO in answers else ())
@@ -105,7 +121,14 @@ def lookup(ring: Ring) -> Finding:
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")
 
 
-@dht_rule("dht.ring", "node", "dht.node", "dht.successor", applies=occurs("dht.state"), selects=("dht.state",))
+@dht_rule(
+    "dht.ring",
+    "node",
+    "dht.node",
+    "dht.successor",
+    applies=occurs("dht.state"),
+    selects=("dht.state",),
+)
 def one_ring(ring: Ring) -> Finding:
     """Once the ring is settled, every node's successor is the next node."""
     nodes = ring.members
@@ -114,7 +137,11 @@ def one_ring(ring: Ring) -> Finding:
     right = nodes.successor == following.node
     row = np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)
     # A successor that is not recorded, or is about to join, may be the next node.
-    known = (final.node[row] == nodes.successor) & (final.member[row] != MAYBE_IN) & (not ring.unsettled)
+    known = (
+        (final.node[row] == nodes.successor)
+        & (final.member[row] != MAYBE_IN)
+        & (not ring.unsettled)
+    )
     for among in (nodes, following, final[row]):
         known &= ring.recorded_to_end[among.process]
 
@@ -124,7 +151,11 @@ def one_ring(ring: Ring) -> Finding:
         other = int(final.at[row[i]])
         node, successor, missed = (ring.value("dht.node", p) for p in (at, other, after))
         gone = final.node[row[i]] not in nodes.node
-        why = "which is no longer on the ring" if gone else f"skipping node {missed} of {ring.name(after)}"
+        why = (
+            "which is no longer on the ring"
+            if gone
+            else f"skipping node {missed} of {ring.name(after)}"
+        )
         end = int(ring.last[final.process[row[i]]])
         if final.member[row[i]] == OUT:
             shown = [end if ring.kind(Kind.CRASH)[end] else other]
@@ -132,31 +163,46 @@ def one_ring(ring: Ring) -> Finding:
             shown = []
         return ring.violation(
             "successor-gone" if gone else "node-skipped",
-            f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. On a stable ring, every "
-            f"node's successor is the next node{f', here {missed}' * gone}.",
+            f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. "
+            "On a stable ring, every node's successor is the next "
+            f"node{f', here {missed}' * gone}.",
             [(p, ring.text(p)) for p in (*shown, after, at)],
             facts={"node": node, "successor": successor, "next": missed},
         )
 
     why = ring.unsettled or Statement(
-        Why.EVENTS_MISSING, "nodes may have changed after their last event, or their links are not recorded"
+        Why.EVENTS_MISSING,
+        "nodes may have changed after their last event, or their links are not recorded",
     )
     answers = answer(right, right | known)
     return every(nodes, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
 
-# Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia et al. 2007, 4.3)
+# Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia
+# et al. 2007, 4.3)
 
 
-@dht_rule("dht.replication", "key", "dht.key", "dht.replicas", applies=occurs("dht.put"), reads=("dht.node",))
+@dht_rule(
+    "dht.replication",
+    "key",
+    "dht.key",
+    "dht.replicas",
+    applies=occurs("dht.put"),
+    reads=("dht.node",),
+)
 def replication(ring: Ring) -> Finding:
-    """Once the ring is settled, every key has its copies, or one on every host if there are fewer."""
+    """Once the ring is settled, every key has its copies, or one on every host if there are
+    fewer.
+    """
     on_ring = ring.held[isin(ring.held.process, ring.hosts)]
-    puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]  # The next rule handles lost keys.
+    # The next rule handles lost keys.
+    puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]
     copies = _count_copies(on_ring, puts)
     most = _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
     needed = np.minimum(puts.replicas, len(ring.hosts))
-    answers = answer(copies >= needed, (puts.replicas >= 0) & ((copies >= needed) | (most < needed)))
+    answers = answer(
+        copies >= needed, (puts.replicas >= 0) & ((copies >= needed) | (most < needed))
+    )
     answers = unless(bool(ring.unsettled), answers)
 
     def describe(i: int) -> Violation:
@@ -167,8 +213,10 @@ def replication(ring: Ring) -> Finding:
         dropped = ring.copies[(ring.copies.key == puts.key[i]) & ~ring.copies.held].at.tolist()[-1:]
         return ring.violation(
             "too-few-copies",
-            f"{key} ended with {count(len(names), 'replica')}{f' (on {listed(names)})' * bool(names)}, although "
-            f"{len(ring.hosts)} hosts were on the ring. It must be on {needed[i]} of them.",
+            f"{key} ended with "
+            f"{count(len(names), 'replica')}{f' (on {listed(names)})' * bool(names)}, "
+            f"although {len(ring.hosts)} hosts were on the ring. "
+            f"It must be on {needed[i]} of them.",
             [(event, ring.text(event)) for event in (at, *mine.at, *dropped)],
             facts={"key": key, "copies": names, "needed": needed[i]},
         )
@@ -186,7 +234,9 @@ def _count_copies(copies: Copies, keys: Facts) -> Int64:
 
 @dht_rule("dht.durability", "key", "dht.key", applies=occurs("dht.put"), reads=())
 def durability(ring: Ring) -> Finding:
-    """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has copies."""
+    """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has
+    copies.
+    """
     gone = ring.puts[~ring.puts.among(ring.held, "key")]
     key, copy = gone.join(ring.copies, "key")
     failed = ring.failed[copy] >= 0
@@ -197,8 +247,12 @@ def durability(ring: Ring) -> Finding:
     repaired = (last_copy[key] >= 0) & ring.time.before(at, last_copy[key])
     failures = np.bincount(key[failed & ~repaired], minlength=len(gone))
     survives, keeper = _surviving_node(ring, last_copy, end)
-    too_many = answer((failures > 0) & (failures >= gone.replicas), (gone.replicas >= 0) | (failures == 0))
-    excused = np.where((last_copy >= 0) & (ring.unseen == 0), np.maximum(too_many, YES - survives), MAYBE)
+    too_many = answer(
+        (failures > 0) & (failures >= gone.replicas), (gone.replicas >= 0) | (failures == 0)
+    )
+    excused = np.where(
+        (last_copy >= 0) & (ring.unseen == 0), np.maximum(too_many, YES - survives), MAYBE
+    )
 
     def describe(i: int) -> Violation:
         at_once = failed & ~repaired & (key == i)
@@ -206,18 +260,29 @@ def durability(ring: Ring) -> Finding:
         who = [ring.name(event) for event in at[at_once]]
         return ring.violation(
             "acknowledged-key-lost",
-            f"{name} is lost. {ring.name(gone.at[i])} acknowledged it, but no host holds it anymore, although "
-            f"{f'only {listed(who)}' if who else 'no host'} failed since it was last replicated. A key must survive "
-            "as long as fewer hosts fail than it has replicas.",
-            [(int(event), ring.text(event)) for event in (gone.at[i], last_copy[i], *at[key == i], end[i])],
-            facts={"key": name, "failed": who, "could have kept it": ring.names[ring.inside.process[keeper[i]]]},
+            f"{name} is lost. {ring.name(gone.at[i])} acknowledged it, "
+            "but no host holds it anymore, although "
+            f"{f'only {listed(who)}' if who else 'no host'} failed since it was last replicated. "
+            "A key must survive as long as fewer hosts fail than it has replicas.",
+            [
+                (int(event), ring.text(event))
+                for event in (gone.at[i], last_copy[i], *at[key == i], end[i])
+            ],
+            facts={
+                "key": name,
+                "failed": who,
+                "could have kept it": ring.names[ring.inside.process[keeper[i]]],
+            },
         )
 
     return every(
         gone,
         excused,
         describe,
-        Statement(Why.EVENTS_MISSING, "other hosts may hold it, or may have left, or dht.replicas is not recorded"),
+        Statement(
+            Why.EVENTS_MISSING,
+            "other hosts may hold it, or may have left, or dht.replicas is not recorded",
+        ),
         examined=len(ring.puts),
         facts={"lost": len(gone), "lost as too many hosts failed": int((excused == YES).sum())},
         rests_on=ring.assumed_ends(excused),
@@ -239,7 +304,8 @@ def _latest(ring: Ring, cases: int, case: Int64, at: Int64) -> Int64:
 
 
 def _surviving_node(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int64]:
-    """Whether some node stayed on the ring for each interval, so that its host could have kept a key.
+    """Whether some node stayed on the ring for each interval, so that its host could have kept a
+    key.
 
     Also returns that node, as a row of `Ring.inside`.
     """
@@ -256,7 +322,8 @@ def _surviving_node(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int6
     return survives, keeper
 
 
-# A node that joins or leaves moves only the keys of its own arcs (Karger et al. 1997; Stoica et al. 2003, Theorem 1)
+# A node that joins or leaves moves only the keys of its own arcs (Karger et al. 1997; Stoica et al.
+# 2003, Theorem 1)
 
 TAIL_PROBABILITY = 1e-6
 """The probability that even hashing moves more keys than the stated bound."""
@@ -284,8 +351,12 @@ def movement(ring: Ring) -> Finding:
         """Distinct pairs of a row of `moved` and a host that has a nearer node."""
         return np.unique(np.stack([case, nodes.process[which]])[:, there >= least], axis=1)
 
-    certain, possible = (np.bincount(nearer(least)[0], minlength=len(moved)) for least in (YES, MAYBE))
-    answers = answer(certain < replicas, (replicas > 0) & ((certain >= replicas) | (possible < replicas)))
+    certain, possible = (
+        np.bincount(nearer(least)[0], minlength=len(moved)) for least in (YES, MAYBE)
+    )
+    answers = answer(
+        certain < replicas, (replicas > 0) & ((certain >= replicas) | (possible < replicas))
+    )
 
     def describe(i: int) -> Violation:
         at = int(moved.at[i])
@@ -296,9 +367,10 @@ def movement(ring: Ring) -> Finding:
         hosts = [ring.names[p] for p in host[of == i]]
         return ring.violation(
             "moved-to-wrong-host",
-            f"{ring.name(began)} moved {key} to {ring.name(at)}, where it does not belong: {listed(hosts)} "
-            f"{'has a node' if len(hosts) == 1 else 'have nodes'} closer to its position {position}. When a node "
-            "joins or leaves, only the keys in its own ranges may move.",
+            f"{ring.name(began)} moved {key} to {ring.name(at)}, where it does not belong: "
+            f"{listed(hosts)} {'has a node' if len(hosts) == 1 else 'have nodes'} closer to its "
+            f"position {position}. When a node joins or leaves, only the keys in its own ranges "
+            "may move.",
             [(event, ring.text(event)) for event in (began, at)],
             facts={"key": key, "position": position, "nearer": hosts},
         )
@@ -307,10 +379,18 @@ def movement(ring: Ring) -> Finding:
         moved,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "closer nodes may still have been on the ring, or dht.replicas is not recorded"),
+        Statement(
+            Why.EVENTS_MISSING,
+            "closer nodes may still have been on the ring, or dht.replicas is not recorded",
+        ),
         examined=len(ring.moved),
         **_measure_share(ring, replicas),
-        rests_on=(Statement(Assumed.CONVENTION, "placement: replicas belong on the first hosts after a key (assumed)"),)
+        rests_on=(
+            Statement(
+                Assumed.CONVENTION,
+                "placement: replicas belong on the first hosts after a key (assumed)",
+            ),
+        )
         if NO in answers
         else (),
     )
@@ -319,8 +399,8 @@ def movement(ring: Ring) -> Finding:
 def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     """Measures the share of keys that moved for each node that joined or left.
 
-    With n nodes, 1/n of the copies are expected to move. Hoeffding's inequality bounds the average of independent
-    shares.
+    With n nodes, 1/n of the copies are expected to move. Hoeffding's inequality bounds the average
+    of independent shares.
     """
     moved = ring.moved
     puts = ring.puts
@@ -338,9 +418,16 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     most = min(expected + sqrt(log(1 / TAIL_PROBABILITY) / (2 * changes)), 1.0)
     words = f"each join or leave moved {share:.0%} of the keys on average ({expected:.0%} expected)"
     measured = f"A node that joined or left moved {share:.0%} of the keys on average"
-    uneven = Statement(Assumed.CONVENTION, f"{measured}, but uniform hashing moves at most {most:.0%}.")
+    uneven = Statement(
+        Assumed.CONVENTION, f"{measured}, but uniform hashing moves at most {most:.0%}."
+    )
     return {
-        "facts": {"changes": changes, "share moved": share, "share expected": expected, "share at most": most},
+        "facts": {
+            "changes": changes,
+            "share moved": share,
+            "share expected": expected,
+            "share at most": most,
+        },
         "remark": words,
         "remarkable": False,
         "broken_assumptions": (uneven,) if share > most else (),
@@ -359,7 +446,13 @@ def load_balance(ring: Ring) -> Finding:
     share = float(held[most]) / average
     return Finding(
         len(held),
-        facts={"keys": dict(zip(names, held.tolist(), strict=True)), "average": average, "largest share": share},
-        remark=f"{names[most]} holds {count(int(held[most]), 'key')}, {share:.2g} times the average",
+        facts={
+            "keys": dict(zip(names, held.tolist(), strict=True)),
+            "average": average,
+            "largest share": share,
+        },
+        remark=(
+            f"{names[most]} holds {count(int(held[most]), 'key')}, {share:.2g} times the average"
+        ),
         remarkable=share >= 2,
     )

@@ -1,4 +1,6 @@
-"""Collects the writes and the final reads of a history, in one form for plain operations and for transactions."""
+"""Collects the writes and the final reads of a history, in one form for plain operations and for
+transactions.
+"""
 
 from __future__ import annotations
 
@@ -46,8 +48,10 @@ class Objects:
     Attributes
     ----------
     writes: those that did not fail.
-    final_reads: those that succeeded. For queues, they are the final dequeues that found nothing left.
-    seen: the elements that final reads of lists, or any dequeues, returned. Of registers, the final values.
+    final_reads: those that succeeded. For queues, they are the final dequeues that found nothing
+        left.
+    seen: the elements that final reads of lists, or any dequeues, returned. Of registers, the final
+        values.
     name_key, name_value: turn a code into words.
     initial: the values that a register has if nothing was written.
     unanswered: the dequeues with an unknown outcome.
@@ -89,7 +93,9 @@ def _why_unreadable(history: History) -> list[Statement]:
     if not len(unclear):
         return []
     some = count(len(unclear), "operation")
-    sentence = f"the model {history.model.name} cannot read {some} (first: {history.event(unclear[0])})"
+    sentence = (
+        f"the model {history.model.name} cannot read {some} (first: {history.event(unclear[0])})"
+    )
     return [Statement(Why.UNSUPPORTED, sentence)]
 
 
@@ -104,9 +110,19 @@ def _from_assignments(history: History, is_final: Bool) -> Objects:
     written = np.where(isin(actions.effect, like_absent), ABSENT, actions.effect)
     returned = np.where(isin(actions.equals, like_absent), ABSENT, actions.equals)
     writes = Accesses(actions.operation, key, written)[written != ANY]
-    reads = Accesses(actions.operation, key, returned)[is_final & (written == ANY) & (returned != ANY)]
+    reads = Accesses(actions.operation, key, returned)[
+        is_final & (written == ANY) & (returned != ANY)
+    ]
     name_key = partial(_name_object, history)
-    return Objects(Sort.REGISTER, writes, reads, reads, name_key, actions.values.text, (ABSENT, actions.initial))
+    return Objects(
+        Sort.REGISTER,
+        writes,
+        reads,
+        reads,
+        name_key,
+        actions.values.text,
+        (ABSENT, actions.initial),
+    )
 
 
 def _from_calls(history: History, is_final: Bool) -> Objects:
@@ -117,20 +133,32 @@ def _from_calls(history: History, is_final: Bool) -> Objects:
     name_key = partial(_name_object, history)
 
     def are(*names: str) -> Bool:
-        return isin(calls.function, [code for code, name in enumerate(calls.functions) if name in names])
+        return isin(
+            calls.function, [code for code, name in enumerate(calls.functions) if name in names]
+        )
 
     writes = Accesses(operation, key, calls.given)[are("append", "enqueue")]
     results = Accesses(operation, key, calls.answered)
     if history.model.name == "log":
         reads = results[is_final & are("read")]
-        seen = _split_lists(reads, writes, partial(_spell_value, calls.values), calls.values.members)
+        seen = _split_lists(
+            reads, writes, partial(_spell_value, calls.values), calls.values.members
+        )
         return Objects(Sort.LIST, writes, reads, seen, name_key, calls.values.text)
 
     drains = results[is_final & are("dequeue") & (calls.answered == ABSENT)]
     dequeues = results[are("dequeue")]
     is_unanswered = dequeues.value == UNANSWERED
     seen = dequeues[~is_unanswered]
-    return Objects(Sort.QUEUE, writes, drains, seen, name_key, calls.values.text, unanswered=dequeues[is_unanswered])
+    return Objects(
+        Sort.QUEUE,
+        writes,
+        drains,
+        seen,
+        name_key,
+        calls.values.text,
+        unanswered=dequeues[is_unanswered],
+    )
 
 
 def _spell_value(values: Values, code: int) -> str:
@@ -141,12 +169,16 @@ def _spell_value(values: Values, code: int) -> str:
 
 def _from_transactions(txns: Transactions, is_final: Bool) -> tuple[list[Objects], list[Statement]]:
     steps = txns.steps[~txns.failed[txns.steps.txn]]
-    accesses = Accesses(steps.txn.astype(np.int64), steps.key.astype(np.int64), steps.value.astype(np.int64))
+    accesses = Accesses(
+        steps.txn.astype(np.int64), steps.key.astype(np.int64), steps.value.astype(np.int64)
+    )
     is_append = steps.f == F.APPEND
     is_write = steps.f == F.WRITE
     of_list = isin(steps.key, steps.key[is_append])
     is_other = ~isin(steps.f, (F.READ, F.SCAN, F.APPEND, F.WRITE)) | (is_write & of_list)
-    txns.skip(steps.txn[is_other], "with an update that neither writes a register nor appends to a list")
+    txns.skip(
+        steps.txn[is_other], "with an update that neither writes a register nor appends to a list"
+    )
 
     is_read = (steps.f == F.READ) & (is_final & txns.answered)[steps.txn]
     if txns.nil_is_unknown:
@@ -157,7 +189,9 @@ def _from_transactions(txns: Transactions, is_final: Bool) -> tuple[list[Objects
 
     appends = accesses[is_append]
     list_reads = accesses[is_read & of_list]
-    list_reads = list_reads[(list_reads.value == NIL) | txns.values.matching(r"^\[.*\]$", list_reads.value)]
+    list_reads = list_reads[
+        (list_reads.value == NIL) | txns.values.matching(r"^\[.*\]$", list_reads.value)
+    ]
     seen = _split_lists(list_reads, appends, txns.values.text, partial(_list_members, txns.values))
     lists = Objects(Sort.LIST, appends, list_reads, seen, txns.keys.text, name_value)
 
@@ -181,12 +215,18 @@ def _list_members(values: Dictionary, code: int) -> list[str]:
 
 
 def _split_lists(
-    reads: Accesses, appends: Accesses, spell: Callable[[int], str], split: Callable[[int], list[str]]
+    reads: Accesses,
+    appends: Accesses,
+    spell: Callable[[int], str],
+    split: Callable[[int], list[str]],
 ) -> Accesses:
     """Returns a row for each appended element in each distinct result of a key."""
     code_of = {spell(code): code for code in np.unique(appends.value).tolist()}
     _, first = np.unique(combine_codes(reads.key, reads.value), return_index=True)
-    lists = [[code_of[text] for text in split(code) if text in code_of] for code in reads.value[first].tolist()]
+    lists = [
+        [code_of[text] for text in split(code) if text in code_of]
+        for code in reads.value[first].tolist()
+    ]
     owners = reads[np.repeat(first, np.fromiter(map(len, lists), np.int64))]
     elements = np.array([code for members in lists for code in members], np.int64)
     return Accesses(owners.at, owners.key, elements)

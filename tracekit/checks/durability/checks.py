@@ -1,4 +1,7 @@
-"""Registers `consistency.durability`. The code in `verdict` is imported only if final reads are marked."""
+"""Registers `consistency.durability`.
+
+The code in `verdict` is imported only if final reads are marked.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ def _applies(execution: Execution) -> bool:
 def _why_not(execution: Execution) -> str:
     if not len(execution.operations) or is_read_back(execution):
         return ""
-    return f"it needs reads that are marked {FINAL} on a set or a counter, or --model set-full or --model total-queue"
+    return (
+        f"it needs reads that are marked {FINAL} on a set or a counter, "
+        "or --model set-full or --model total-queue"
+    )
 
 
 @check(NAME, applies=_applies, why_not=_why_not)

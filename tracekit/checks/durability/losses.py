@@ -1,7 +1,7 @@
 """Finds the acknowledged writes that no final read accounts for. O(n log n).
 
-A write is *missing* if nothing explains why the final reads of its key lack it. It is *due* if it was acknowledged
-before all of them started. Only a write that is both was lost.
+A write is *missing* if nothing explains why the final reads of its key lack it. It is *due* if it
+was acknowledged before all of them started. Only a write that is both was lost.
 """
 
 from __future__ import annotations
@@ -16,7 +16,9 @@ from tracekit.checks.durability.accesses import Accesses, Objects, Sort, collect
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
 
-WEAK_LEVELS = frozenset(f"isolation.{name}" for name in ("read-uncommitted", "read-committed", "read-atomic", "causal"))
+WEAK_LEVELS = frozenset(
+    f"isolation.{name}" for name in ("read-uncommitted", "read-committed", "read-atomic", "causal")
+)
 """At these levels, a transaction may overwrite the update of a concurrent one."""
 
 
@@ -27,7 +29,8 @@ class Losses:
     Attributes
     ----------
     lost: how many were certainly lost.
-    suspects: the writes among which those are. There are more if values repeat or dequeues went unanswered.
+    suspects: the writes among which those are. There are more if values repeat or dequeues went
+        unanswered.
     is_exact: whether no other due write can have been lost.
     unread: how many went to a key without a final read.
     undue: how many more are missing, but not known to be due.
@@ -45,7 +48,10 @@ class Losses:
 
 
 def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
-    """Returns the losses of each sort of object, and why some operations are left out. Use `execution.derive`."""
+    """Returns the losses of each sort of object, and why some operations are left out.
+
+    Use `execution.derive`.
+    """
     collected, reasons = collect_objects(execution)
     levels = {claim for claim in execution.trace.run.claims or () if claim.startswith("isolation.")}
     allows_lost_updates = bool(levels) and levels <= WEAK_LEVELS and transactional(execution)
@@ -86,7 +92,10 @@ def _count_equal(values: Int64, wanted: Int64) -> Int64:
 
 
 class _Audit:
-    """Compares the acknowledged writes with the final reads. The masks have one entry for each such write."""
+    """Compares the acknowledged writes with the final reads.
+
+    The masks have one entry for each such write.
+    """
 
     def __init__(self, objects: Objects, operations: Operations) -> None:
         self.objects = objects
@@ -99,7 +108,9 @@ class _Audit:
         reads = objects.final_reads
         first_start = -_find_largest(reads.key, -self.start[reads.at], self.writes.key, -NEVER)
         self.is_read = isin(self.writes.key, reads.key)
-        self.is_due = self.is_read & (self.latest_end[self.writes.at] < first_start) & (skew is not None)
+        self.is_due = (
+            self.is_read & (self.latest_end[self.writes.at] < first_start) & (skew is not None)
+        )
 
     def judge_registers(self) -> Losses:
         """A write is missing if every write of a final value had finished before it started."""
@@ -109,7 +120,9 @@ class _Audit:
         source_pair, read_pair = _pair_jointly(sources, reads)
         is_unwritten = ~isin(read_pair, source_pair) & ~isin(reads.value, self.objects.initial)
         survivors = sources[isin(source_pair, read_pair)]
-        last_end = _find_largest(survivors.key, self.latest_end[survivors.at], writes.key, BEGINNING - 1)
+        last_end = _find_largest(
+            survivors.key, self.latest_end[survivors.at], writes.key, BEGINNING - 1
+        )
 
         is_newer = self.is_read & (self.start[writes.at] > last_end)
         is_obscured = is_newer & isin(writes.key, reads.key[is_unwritten])
@@ -127,7 +140,9 @@ class _Audit:
         )
 
     def judge_elements(self, allows_lost_updates: bool) -> Losses:
-        """Elements are missing if they were put into a list or a queue more often than they were seen."""
+        """Elements are missing if they were put into a list or a queue more often than they were
+        seen.
+        """
         is_judged = self.is_read
         if allows_lost_updates:
             is_judged = is_judged & ~self._may_be_overwritten()
@@ -151,7 +166,9 @@ class _Audit:
         return len(self._find_unseen(self.writes[chosen])[0])
 
     def _find_unseen(self, writes: Accesses) -> tuple[Int64, Bool]:
-        """Returns the key of each element that was not seen, and which writes have the value of such an element."""
+        """Returns the key of each element that was not seen, and which writes have the value of
+        such an element.
+        """
         seen = self.objects.seen
         pair, seen_pair = _pair_jointly(writes, seen)
         if self.objects.sort is Sort.QUEUE:
@@ -164,7 +181,9 @@ class _Audit:
         return np.repeat(writes.key[first], shortfall[first]), shortfall > 0
 
     def _count_missing(self, chosen: Bool) -> tuple[int, Accesses]:
-        """Returns how many of the chosen writes are missing, and the writes among which they are."""
+        """Returns how many of the chosen writes are missing, and the writes among which they
+        are.
+        """
         writes = self.writes[chosen]
         unseen_keys, is_short = self._find_unseen(writes)
         keys, missing = np.unique(unseen_keys, return_counts=True)
@@ -173,7 +192,9 @@ class _Audit:
         return int(missing.sum()), writes[is_short & isin(writes.key, keys[missing > 0])]
 
     def _may_be_overwritten(self) -> Bool:
-        """Which appends overlap a surviving one to their list, which may have written back an older list."""
+        """Which appends overlap a surviving one to their list, which may have written back an older
+        list.
+        """
         writes = self.writes
         pair, seen_pair = _pair_jointly(self.objects.writes, self.objects.seen)
         survivors = self.objects.writes[isin(pair, seen_pair)]
@@ -181,8 +202,12 @@ class _Audit:
         size = len(survivors)
 
         # Both counts include all survivors of smaller keys, so those cancel out.
-        starts = combine_codes(keys, factorize(np.append(self.start[survivors.at], self.latest_end[writes.at]))[1])
-        ends = combine_codes(keys, factorize(np.append(self.latest_end[survivors.at], self.start[writes.at]))[1])
+        starts = combine_codes(
+            keys, factorize(np.append(self.start[survivors.at], self.latest_end[writes.at]))[1]
+        )
+        ends = combine_codes(
+            keys, factorize(np.append(self.latest_end[survivors.at], self.start[writes.at]))[1]
+        )
         started = np.searchsorted(np.sort(starts[:size]), starts[size:], "right")
         finished = np.searchsorted(np.sort(ends[:size]), ends[size:], "left")
         return started > finished

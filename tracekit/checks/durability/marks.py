@@ -10,7 +10,10 @@ MODELS = ("log", "queue", "register", "cas-register")
 
 
 def is_read_back(execution: Execution) -> bool:
-    """Whether the run marks final reads of lists, registers or queues. All parts of a large run agree on that."""
+    """Whether the run marks final reads of lists, registers or queues.
+
+    All parts of a large run agree on that.
+    """
     run = execution.trace.whole
     if FINAL not in run or not run.columns[FINAL].present.any():
         return False

@@ -12,7 +12,13 @@ from tracekit.checks.consistency.caveats import add_caveats
 from tracekit.checks.consistency.client_check import CALLS
 from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
 from tracekit.checks.consistency.doubts import ALWAYS, doubts_of, excuse_violations
-from tracekit.checks.consistency.history import BEFORE, GIVE_SKEW, History, from_several_logs, history_of
+from tracekit.checks.consistency.history import (
+    BEFORE,
+    GIVE_SKEW,
+    History,
+    from_several_logs,
+    history_of,
+)
 from tracekit.checks.consistency.tally import ACKNOWLEDGED, LOST_WRITES, describe_tally
 from tracekit.checks.durability.accesses import Sort
 from tracekit.checks.durability.losses import Losses, find_losses
@@ -29,14 +35,20 @@ VERBS = {
     Sort.REGISTER: ("writes", "wrote", "to"),
     Sort.QUEUE: ("enqueues", "enqueued", "in"),
 }
-OVERWRITTEN = Statement(Assumed.CONVENTION, "durability: a write that may have been overwritten does not count as lost")
+OVERWRITTEN = Statement(
+    Assumed.CONVENTION, "durability: a write that may have been overwritten does not count as lost"
+)
 MAX_VALUE_WIDTH = 40
 READ_AGAIN = "read every key once more, after all writes have finished and the system has recovered"
 
 
 def judge_writes(execution: Execution, options: Options) -> CheckResult:
     """Checks that some final read accounts for each acknowledged write."""
-    if FINAL in execution.trace and execution.trace.columns[FINAL].present.any() and (why := execution.unusable(FINAL)):
+    if (
+        FINAL in execution.trace
+        and execution.trace.columns[FINAL].present.any()
+        and (why := execution.unusable(FINAL))
+    ):
         return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
     result = _judge(execution, options)
     if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
@@ -66,7 +78,8 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
 
     violation = _build_violation(history, all_losses, are_all_judged=not unjudged)
     result = replace(result, violations=(violation,), violations_total=1)
-    # Any gap may hide the final read that has the writes. So, unlike with other checks, no prefix proves a loss.
+    # Any gap may hide the final read that has the writes. So, unlike with other checks, no prefix
+    # proves a loss.
     gaps = doubts.missing or tuple((why, ALWAYS) for why in _why_uncertain(execution, unreadable))
     if not gaps and _may_be_cut_short(execution):
         gaps = ((Statement(Why.EVENTS_MISSING, "the file is not marked complete"), ALWAYS),)
@@ -103,16 +116,28 @@ def _why_unjudged(history: History, all_losses: Sequence[Losses]) -> Iterator[St
 
     if unread := sum(losses.unread for losses in all_losses):
         is_queue = all_losses[0].objects.sort is Sort.QUEUE
-        where = "a queue that no final dequeue found empty" if is_queue else "a key without a successful final read"
+        where = (
+            "a queue that no final dequeue found empty"
+            if is_queue
+            else "a key without a successful final read"
+        )
         yield Statement(Why.NOT_SETTLED, f"{some(unread)} went to {where}")
     if undue := sum(losses.undue for losses in all_losses):
         code = Why.NOT_SETTLED if history.skew == 0 else Why.CLOCKS_DIFFER
-        yield Statement(code, f"the final reads lack {some(undue)}, but may have started before the acknowledgment")
+        yield Statement(
+            code,
+            f"the final reads lack {some(undue)}, but may have started before the acknowledgment",
+        )
     if obscured := sum(losses.obscured for losses in all_losses):
-        yield Statement(Why.AMBIGUOUS, f"{some(obscured)} went to a key whose final value no recorded write explains")
+        yield Statement(
+            Why.AMBIGUOUS,
+            f"{some(obscured)} went to a key whose final value no recorded write explains",
+        )
 
 
-def _build_violation(history: History, all_losses: Sequence[Losses], are_all_judged: bool) -> Violation:
+def _build_violation(
+    history: History, all_losses: Sequence[Losses], are_all_judged: bool
+) -> Violation:
     lost = sum(losses.lost for losses in all_losses)
     acknowledged = sum(losses.acknowledged for losses in all_losses)
     is_exact = are_all_judged and all(losses.is_exact for losses in all_losses)
@@ -146,7 +171,10 @@ class _Proof:
     def describe(self) -> str:
         """Says why the write counts as lost."""
         _, verb, preposition = VERBS[self.objects.sort]
-        did = f"{self.history.who(self.write)} {verb} {self._name(self.value)} {preposition} {self.place}"
+        did = (
+            f"{self.history.who(self.write)} {verb} {self._name(self.value)} {preposition} "
+            f"{self.place}"
+        )
         if self.objects.sort is Sort.REGISTER:
             return f"{did}, but every final read found an older state."
         is_repeated = (self.writes.value == self.value).sum() > 1
@@ -155,11 +183,17 @@ class _Proof:
             return f"{did}, but no final read returned it{often}."
         sentence = f"{did}, but no dequeue returned it{often}, and the queue ended up empty."
         if unanswered := int((self.objects.unanswered.key == self.key).sum()):
-            sentence += f" {count(unanswered, 'dequeue')} without a response cannot have taken all missing elements."
+            sentence += (
+                f" {count(unanswered, 'dequeue')} without a response cannot have taken all missing "
+                "elements."
+            )
         return sentence
 
     def list_steps(self) -> list[tuple[int, str]]:
-        """Returns the row and the text of each step. A register's begin with the write of the older value."""
+        """Returns the row and the text of each step.
+
+        A register's begin with the write of the older value.
+        """
         result = int(self.read.value)
         steps = []
         sources = self.writes.at[self.writes.value == result]

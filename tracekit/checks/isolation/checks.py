@@ -1,4 +1,7 @@
-"""Registers the checks `isolation.*`. The code in `verdicts` is imported only if there are transactions."""
+"""Registers the checks `isolation.*`.
+
+The code in `verdicts` is imported only if there are transactions.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ def without_real_time(execution: Execution) -> Statement | None:
     """Why nobody can tell which transactions ended before others began; None if one can."""
     real_time = execution.operations.real_time
     if not (execution.operations.invoke >= 0).any():
-        return Statement(Why.ORDER_UNKNOWN, "no invocation is recorded, so it is not known when transactions started")
+        return Statement(
+            Why.ORDER_UNKNOWN,
+            "no invocation is recorded, so it is not known when transactions started",
+        )
     if real_time.skew_ns is not None:
         return None
     why = real_time.description if real_time.refuted else "the clients' clock skew has no bound"
@@ -31,14 +37,17 @@ COUNTERPARTS = {
     "consistency.linearizable": "strict-serializable",
     "consistency.sequential": "strong-session-serializable",
 }
-"""The isolation levels that correspond to models of single operations. For the others, causal is closest."""
+"""The isolation levels that correspond to models of single operations. For the others, causal is
+closest."""
 
 
-def on_request(asked: Set[str], execution: Execution, find: Callable[[str], Check]) -> dict[str, Check]:
+def on_request(
+    asked: Set[str], execution: Execution, find: Callable[[str], Check]
+) -> dict[str, Check]:
     """The checks to run if none of the requested ones applies by itself.
 
-    An isolation level can judge plain operations as one-step transactions. A consistency model cannot judge
-    transactions, so it suggests a level instead.
+    An isolation level can judge plain operations as one-step transactions. A consistency model
+    cannot judge transactions, so it suggests a level instead.
 
     find: returns the check with a given name.
     """
@@ -50,7 +59,11 @@ def on_request(asked: Set[str], execution: Execution, find: Callable[[str], Chec
         return {name: find(name) for name in names if registers and name.startswith("isolation.")}
     name = next((name for name in COUNTERPARTS if name in names), names[0])
     advice = CheckResult(
-        reasons=(Statement(Why.UNSUPPORTED, "it checks single operations, but this history has transactions"),),
+        reasons=(
+            Statement(
+                Why.UNSUPPORTED, "it checks single operations, but this history has transactions"
+            ),
+        ),
         tried=(f"--expect {COUNTERPARTS.get(name, 'causal')}, the nearest isolation level",),
     )
     return {name: replace(find(name), run=lambda execution, options: advice)}
@@ -60,24 +73,39 @@ def _why_not(execution: Execution) -> str:
     if not len(execution.operations):
         return ""
     model = execution.derive(history_of).model.name
-    return f"it checks transactions, or reads and writes of registers, but the model of this run is {model}"
+    return (
+        "it checks transactions, or reads and writes of registers, "
+        f"but the model of this run is {model}"
+    )
 
 
 def default_level(check: str) -> Guess:
-    """The assumption that a history of transactions is meant to have this level, because nobody named one."""
+    """The assumption that a history of transactions is meant to have this level, because nobody
+    named one.
+    """
     level = check.removeprefix("isolation.")
     return Guess(
-        Assumed.MODEL, f"isolation level: {level}", "the default; change it with --expect", f"--expect {level}"
+        Assumed.MODEL,
+        f"isolation level: {level}",
+        "the default; change it with --expect",
+        f"--expect {level}",
     )
 
 
 def _register(level: Level) -> None:
     def by_default(execution: Execution) -> bool:
-        # Clocks that turn out to be wrong must not lower the bar: the run would pass without anybody noticing.
+        # Clocks that turn out to be wrong must not lower the bar: the run would pass without
+        # anybody noticing.
         timed = without_real_time(execution) is None or execution.operations.real_time.refuted
         return level.name == ("strict-serializable" if timed else "serializable")
 
-    @client_check(f"isolation.{level.name}", transactional, measured=True, declared=by_default, why_not=_why_not)
+    @client_check(
+        f"isolation.{level.name}",
+        transactional,
+        measured=True,
+        declared=by_default,
+        why_not=_why_not,
+    )
     def check(execution: Execution, options: Options) -> CheckResult:
         from tracekit.checks.isolation.verdicts import judge
 
@@ -90,7 +118,10 @@ def _register(level: Level) -> None:
             if untimed.violations_total:
                 return untimed
         about_clocks = (GIVE_SKEW,) if execution.operations.real_time.refuted else ()
-        tried = (*about_clocks, "--expect strong-session-serializable, which needs only each client's order")
+        tried = (
+            *about_clocks,
+            "--expect strong-session-serializable, which needs only each client's order",
+        )
         return CheckResult(reasons=(why,), tried=tried)
 
 

@@ -1,4 +1,7 @@
-"""Sets of dependencies of which only some must hold. With a graph, they form a polygraph (Papadimitriou 1979)."""
+"""Sets of dependencies of which only some must hold.
+
+With a graph, they form a polygraph (Papadimitriou 1979).
+"""
 
 from __future__ import annotations
 
@@ -36,47 +39,80 @@ class Choices:
     def either(cls, at: Int64, *alternatives: Edges) -> Choices:
         """One choice for each step, between the edges in its row of the alternatives."""
         choice = np.tile(np.arange(len(at)), len(alternatives))
-        return cls(sum(alternatives[1:], alternatives[0]), np.arange(len(choice)), choice, np.ones_like(at), at)
+        return cls(
+            sum(alternatives[1:], alternatives[0]),
+            np.arange(len(choice)),
+            choice,
+            np.ones_like(at),
+            at,
+        )
 
     @classmethod
     def single(cls, at: int, edges: Edges, option: Int64, needed: int = 1) -> Choices:
-        """A single choice. option: the option of each edge, numbered from 0."""
-        return cls(edges, option, np.zeros(option.max(initial=-1) + 1, np.int64), np.array([needed]), np.array([at]))
+        """A single choice.
+
+        option: the option of each edge, numbered from 0.
+        """
+        return cls(
+            edges,
+            option,
+            np.zeros(option.max(initial=-1) + 1, np.int64),
+            np.array([needed]),
+            np.array([at]),
+        )
 
     @classmethod
     def joined(cls, parts: Sequence[Choices]) -> Choices:
         """Concatenates one or more sets of choices."""
-        options, choices = np.cumsum([(0, 0), *((len(part.choice), len(part)) for part in parts[:-1])], axis=0).T
+        options, choices = np.cumsum(
+            [(0, 0), *((len(part.choice), len(part)) for part in parts[:-1])], axis=0
+        ).T
         return cls(
             Edges.joined([part.edges for part in parts]),
-            np.concatenate([part.option + before for part, before in zip(parts, options, strict=True)]),
-            np.concatenate([part.choice + before for part, before in zip(parts, choices, strict=True)]),
+            np.concatenate(
+                [part.option + before for part, before in zip(parts, options, strict=True)]
+            ),
+            np.concatenate(
+                [part.choice + before for part, before in zip(parts, choices, strict=True)]
+            ),
             np.concatenate([part.needed for part in parts]),
             np.concatenate([part.at for part in parts]),
         )
 
     def best(self, cost: Int64) -> Bool:
-        """Shape (options,): as many of the cheapest options as each choice needs. Ties go to the first."""
+        """Shape (options,): as many of the cheapest options as each choice needs.
+
+        Ties go to the first.
+        """
         order = order_by(self.choice, cost)
         choice = self.choice[order]
         chosen = np.zeros(len(order), np.bool_)
-        chosen[order] = np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
+        chosen[order] = (
+            np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
+        )
         return chosen
 
     def pruned(self, impossible: Bool) -> tuple[Edges, Choices]:
-        """Removes impossible edges. Returns the edges that this forces, and the open choices (Tan et al. 2020, 3.3).
+        """Removes impossible edges.
 
-        A choice with too few options left takes impossible ones, so that a cycle shows the conflict. A choice that
-        never had enough options stays open.
+        Returns the edges that this forces, and the open choices (Tan et al. 2020, 3.3).
+
+        A choice with too few options left takes impossible ones, so that a cycle shows the
+        conflict. A choice that never had enough options stays open.
         """
         dead = np.bincount(self.option[impossible], minlength=len(self.choice))
-        alive, offered = (np.bincount(some, minlength=len(self)) for some in (self.choice[dead == 0], self.choice))
+        alive, offered = (
+            np.bincount(some, minlength=len(self)) for some in (self.choice[dead == 0], self.choice)
+        )
         left = (alive > self.needed) | (offered < self.needed)
         forced = self.best(np.minimum(dead, 1)) & ~left[self.choice]
         return self.edges[forced[self.option]], self._select(left, (dead == 0) & left[self.choice])
 
     def only(self, wanted: Bool) -> Choices:
-        """Some of the choices. wanted: shape (choices,)."""
+        """Some of the choices.
+
+        wanted: shape (choices,).
+        """
         return self._select(wanted, wanted[self.choice])
 
     def _select(self, choices: Bool, options: Bool) -> Choices:

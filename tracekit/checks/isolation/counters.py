@@ -1,4 +1,8 @@
-"""Counters. A read shows a sum but not which increments it includes, so only the search for an order can judge it."""
+"""Counters.
+
+A read shows a sum but not which increments it includes, so only the search for an order can judge
+it.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +22,14 @@ MAX_AMOUNT = 2**40
 
 
 class Counters:
-    """The steps on keys that are incremented. Their values are numbers instead of codes, and nil counts as 0.
+    """The steps on keys that are incremented.
+
+    Their values are numbers instead of codes, and nil counts as 0.
 
     Attributes
     ----------
-    changes: the net effect on each key of each transaction that did not fail: an increment or a write.
+    changes: the net effect on each key of each transaction that did not fail: an increment or a
+        write.
     reads: the value that each counter must have had before a transaction that read it.
     initial: the initial value of every counter.
     """
@@ -36,11 +43,15 @@ class Counters:
         numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
         wrong = (numbers == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
         txns.skip(steps.txn[wrong], "with a counter value that is not an integer below 2^40")
-        steps = replace(steps, value=numbers)[~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
+        steps = replace(steps, value=numbers)[
+            ~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]
+        ]
         read = steps.f == F.READ
         written = own_last(steps, steps.f == F.WRITE)
         own = sums(np.where(read, 0, steps.value), np.maximum(written, run_starts(steps)))
-        changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[~read]
+        changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[
+            ~read
+        ]
         self.changes = changes[final(changes)]
         read &= txns.ok[steps.txn]
         self.reads = replace(steps, value=steps.value - own)[read & (written == NONE)]
@@ -48,12 +59,21 @@ class Counters:
         self.anomalies = {"internal": Anomalies(steps.at, steps.at[written])[forgets]}
         if txns.declared_initial is None and len(self.reads):
             preloaded = self._preloaded(txns)
-            why = "with a read of a counter that may not have started at 0; record its first value as a write, or use"
-            txns.skip(self.reads.txn[preloaded], f"{why} --model rw-register:initial=NUMBER", Why.UNDECLARED)
+            why = (
+                "with a read of a counter that may not have started at 0; "
+                "record its first value as a write, or use"
+            )
+            txns.skip(
+                self.reads.txn[preloaded],
+                f"{why} --model rw-register:initial=NUMBER",
+                Why.UNDECLARED,
+            )
             self.reads = self.reads[~preloaded]
 
     def _preloaded(self, txns: Transactions) -> Bool:
-        """The reads of counters that nobody set, and whose first read cannot be reached from 0 by increments."""
+        """The reads of counters that nobody set, and whose first read cannot be reached from 0 by
+        increments.
+        """
         first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
         read, change = first.join(self.changes, "key")
         changes = self.changes[change]
@@ -61,14 +81,22 @@ class Counters:
         begun = (txns.start[changes.txn] <= txns.committed_by[reader]) & (changes.txn != reader)
         low, high, sets = (
             np.bincount(read, begun * amount, len(first))
-            for amount in (np.minimum(changes.value, 0), np.maximum(changes.value, 0), changes.f == F.WRITE)
+            for amount in (
+                np.minimum(changes.value, 0),
+                np.maximum(changes.value, 0),
+                changes.f == F.WRITE,
+            )
         )
-        unreachable = ((first.value < low) | (first.value > high)) & before_changes(txns, first, changes)
+        unreachable = ((first.value < low) | (first.value > high)) & before_changes(
+            txns, first, changes
+        )
         return isin(self.reads.key, first.key[(sets == 0) & (unreachable | txns.any_initial)])
 
 
 def sums(amounts: Int64, since: Int64) -> Int64:
-    """For each position, the sum of the amounts from the position `since` up to and including it."""
+    """For each position, the sum of the amounts from the position `since` up to and including
+    it.
+    """
     total = np.cumsum(amounts)
     partial_sums: Int64 = total - (total - amounts)[since]
     return partial_sums

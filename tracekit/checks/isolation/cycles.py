@@ -1,6 +1,8 @@
-"""Picks the cycles to report: the shortest of each kind, with the paths that justify its inferred edges.
+"""Picks the cycles to report: the shortest of each kind, with the paths that justify its inferred
+edges.
 
-A cycle's kind depends on its read-write edges. In this write skew, both transactions read x and y as empty::
+A cycle's kind depends on its read-write edges. In this write skew, both transactions read x and y
+as empty::
 
     T1   r(x, nil)   r(y, nil)   w(x, 1)
     T2   r(x, nil)   r(y, nil)   w(y, 1)
@@ -8,11 +10,12 @@ A cycle's kind depends on its read-write edges. In this write skew, both transac
     T1 --rw--> T2    T1 missed T2's write of y
     T2 --rw--> T1    T2 missed T1's write of x
 
-The search keeps only the edges inside strongly connected components, and allows more kinds of edges in each pass. With
-write-write edges (G0) and then write-read edges (G1c) it finds nothing here. Nor does it with read-write edges that may
-not be adjacent (G-single and G-nonadjacent), so snapshot isolation holds. The last pass allows any edges. It takes the
-read-write edge that points furthest back in time, finds the shortest path from its head to its tail, and reports
-G2-item, which violates serializability.
+The search keeps only the edges inside strongly connected components, and allows more kinds of edges
+in each pass. With write-write edges (G0) and then write-read edges (G1c) it finds nothing here. Nor
+does it with read-write edges that may not be adjacent (G-single and G-nonadjacent), so snapshot
+isolation holds. The last pass allows any edges. It takes the read-write edge that points furthest
+back in time, finds the shortest path from its head to its tail, and reports G2-item, which violates
+serializability.
 """
 
 from __future__ import annotations
@@ -30,7 +33,8 @@ from tracekit.checks.isolation.transactions import Transactions
 from tracekit.checks.isolation.versions import Versions
 
 ORDERS = ((), (Kind.SESSION,), (Kind.REALTIME,), (Kind.SESSION, Kind.REALTIME))
-"""The orders that a cycle may use besides data dependencies. The fewer it needs, the more levels it rules out."""
+"""The orders that a cycle may use besides data dependencies. The fewer it needs, the more levels it
+rules out."""
 KINDS = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item", "G2")
 """The kinds of cycles, most severe first (Adya 1999, 3.2 and 4.1; Kingsbury & Alvaro 2020)."""
 MAX_TRIED_EDGES = 500
@@ -55,7 +59,10 @@ class Cycle:
 def has_phantom(versions: Versions, cycle: Edges) -> bool:
     """Whether a scan missed a write of a key that it did not return."""
     anti = cycle[cycle.kind == Kind.RW]
-    return any(read in versions.not_returned for read in zip(anti.at, versions.txns.steps.key[anti.to], strict=True))
+    return any(
+        read in versions.not_returned
+        for read in zip(anti.at, versions.txns.steps.key[anti.to], strict=True)
+    )
 
 
 def kind_of(versions: Versions, cycle: Edges) -> str:
@@ -68,7 +75,9 @@ def kind_of(versions: Versions, cycle: Edges) -> str:
     return "G2" if has_phantom(versions, cycle) else "G2-item"
 
 
-def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bool | None = None) -> list[Cycle]:
+def shortest(
+    versions: Versions, decision: Decision, reported: Int64, within: Bool | None = None
+) -> list[Cycle]:
     """The cycle of each kind with the fewest dependencies.
 
     reported: reads already reported as a named anomaly.
@@ -82,7 +91,9 @@ def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bo
         cyclic &= within
     cyclic &= (graph.edges.kind != Kind.RW) | ~isin(graph.edges.at, reported)
     cyclic[decision.inferred :] &= ~isin(graph.edges.via[decision.inferred :], reported)
-    place = np.append(inverse_permutation(likely_order(txns)), np.zeros(graph.nodes.time_nodes, np.int64))
+    place = np.append(
+        inverse_permutation(likely_order(txns)), np.zeros(graph.nodes.time_nodes, np.int64)
+    )
     for rank, orders in enumerate(ORDERS):
         if not isin(orders, graph.edges.kind[cyclic]).all():
             continue
@@ -97,10 +108,16 @@ def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bo
                 best[kind] = cost, cycle
     kinds = sorted(best, key=lambda kind: (best[kind][0][0], KINDS.index(kind)))
     cycles = [_justify(txns, decision, best[kind][1]) for kind in kinds]
-    return [cycle for k, cycle in enumerate(cycles) if not any(_repeats(cycle, graver) for graver in cycles[:k])]
+    return [
+        cycle
+        for k, cycle in enumerate(cycles)
+        if not any(_repeats(cycle, graver) for graver in cycles[:k])
+    ]
 
 
-def in_other_components(versions: Versions, decision: Decision, reported: Int64, shown: list[Cycle]) -> Iterator[Cycle]:
+def in_other_components(
+    versions: Versions, decision: Decision, reported: Int64, shown: list[Cycle]
+) -> Iterator[Cycle]:
     """Yields a cycle of each strongly connected component that has none of the shown ones."""
     edges = decision.graph.edges
     component = decision.graph.scc_of_edge[: len(edges)]
@@ -115,20 +132,34 @@ def in_other_components(versions: Versions, decision: Decision, reported: Int64,
 
 
 def _repeats(cycle: Cycle, other: Cycle) -> bool:
-    """Whether a cycle only blames the same reads as another, at more length. One stale read causes many cycles."""
+    """Whether a cycle only blames the same reads as another, at more length.
+
+    One stale read causes many cycles.
+    """
     mine, theirs = (one.edges.at[one.edges.kind == Kind.RW] for one in (cycle, other))
     longer = len(cycle.edges) + len(cycle.grounds) > len(other.edges) + len(other.grounds)
     return (longer or not cycle.evident) and len(theirs) > 0 and bool(isin(theirs, mine).all())
 
 
 def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
-    """Yields short cycles with more and more kinds of edges, through the edges that point furthest back in time."""
-    searches = [(Kind.WW, False), (Kind.WR, False), (Kind.RW, True), *[(Kind.RW, False)] * (not graph.nodes.split)]
+    """Yields short cycles with more and more kinds of edges, through the edges that point furthest
+    back in time.
+    """
+    searches = [
+        (Kind.WW, False),
+        (Kind.WR, False),
+        (Kind.RW, True),
+        *[(Kind.RW, False)] * (not graph.nodes.split),
+    ]
     for most, split in searches:
-        number = np.flatnonzero(allowed & ((graph.edges.kind <= most) | (graph.edges.kind > Kind.RW)))
+        number = np.flatnonzero(
+            allowed & ((graph.edges.kind <= most) | (graph.edges.kind > Kind.RW))
+        )
         part = Graph(replace(graph.nodes, split=split), subset := graph.edges[number], graph.budget)
         through = np.flatnonzero((part.scc_of_edge[: len(subset)] != NONE) & (subset.kind == most))
-        through = through[order_by(place[subset.head[through]] - place[subset.tail[through]])][:MAX_TRIED_EDGES]
+        through = through[order_by(place[subset.head[through]] - place[subset.tail[through]])][
+            :MAX_TRIED_EDGES
+        ]
         for cycle in part.cycles(through, _length_mask(part), effort=1_000_000 + 2 * len(subset)):
             yield _simplify(graph.edges, number[cycle])
 
@@ -136,7 +167,8 @@ def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
 def _length_mask(graph: Graph) -> Bool:
     """Which edges count toward a cycle's length.
 
-    A stretch of real time counts once. Session edges are free, unless real time could replace the detour through them.
+    A stretch of real time counts once. Session edges are free, unless real time could replace the
+    detour through them.
     """
     free = (graph.edges.kind == Kind.SESSION) & (Kind.REALTIME not in graph.edges.kind)
     counted: Bool = ~free & (graph.edges.head < graph.nodes.txns)
@@ -144,19 +176,28 @@ def _length_mask(graph: Graph) -> Bool:
 
 
 def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
-    """Shortens a cycle that visits both the commit and, elsewhere, the snapshot of one transaction."""
+    """Shortens a cycle that visits both the commit and, elsewhere, the snapshot of one
+    transaction.
+    """
     met: dict[int, int] = {}
     for second, txn in enumerate(all_edges.tail[cycle].tolist()):
         first = met.setdefault(txn, second)
         if first != second:
             inner = all_edges.kind[cycle[first]] != Kind.RW
-            return _simplify(all_edges, cycle[first:second] if inner else np.append(cycle[second:], cycle[:first]))
+            return _simplify(
+                all_edges,
+                cycle[first:second] if inner else np.append(cycle[second:], cycle[:first]),
+            )
     return cycle
 
 
 def _begins(path: Edges) -> Bool:
-    """Which edges start a new dependency, as opposed to continuing a stretch of session order or real time."""
-    return np.append(True, (path.kind[1:] <= Kind.RW) | (path.kind[1:] != path.kind[:-1]))[: len(path)]
+    """Which edges start a new dependency, as opposed to continuing a stretch of session order or
+    real time.
+    """
+    return np.append(True, (path.kind[1:] <= Kind.RW) | (path.kind[1:] != path.kind[:-1]))[
+        : len(path)
+    ]
 
 
 def _merge_stretches(path: Edges) -> Edges:
@@ -168,7 +209,8 @@ def _merge_stretches(path: Edges) -> Edges:
 def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
     """Adds the justification of inferred edges.
 
-    A cycle of commit order alone explains little, so if a read forces one of its edges, that read joins the cycle.
+    A cycle of commit order alone explains little, so if a read forces one of its edges, that read
+    joins the cycle.
     """
     all_edges = decision.graph.edges
     inferred = cycle[cycle >= decision.inferred].tolist()
@@ -177,7 +219,9 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
     grounds = all_edges[:0]
     evident = not inferred
     if decision.by_visibility and inferred:
-        edge = max(inferred, key=lambda edge: (all_edges.head[edge] == txns.initial, all_edges.via[edge]))
+        edge = max(
+            inferred, key=lambda edge: (all_edges.head[edge] == txns.initial, all_edges.via[edge])
+        )
         one = all_edges[edge]
         rest = np.roll(cycle, -np.argmax(cycle == edge))[1:]
         missed = edges(Kind.RW, txns.steps.txn[one.via], one.tail, one.via, one.at, one.to)
@@ -188,26 +232,40 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
     for _, edge in zip(range(MAX_JUSTIFIED_EDGES), inferred, strict=False):
         path = _justification(txns, decision, edge)
         grounds += _merge_stretches(all_edges[path])
-        inferred += [other for other in path.tolist() if other >= decision.inferred and other not in inferred]
+        inferred += [
+            other for other in path.tolist() if other >= decision.inferred and other not in inferred
+        ]
     return Cycle(shown, grounds[~grounds.among(shown, "tail", "head", "kind")], evident)
 
 
 def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
-    """The path of earlier edges that would form a cycle with the opposite of an inferred edge. It may be empty."""
+    """The path of earlier edges that would form a cycle with the opposite of an inferred edge.
+
+    It may be empty.
+    """
     graph = decision.graph
     all_edges = decision.graph.edges
     one = decision.graph.edges[edge]
     if one.kind == Kind.WW and one.via != NONE:
         opposite = edges(Kind.RW, txns.steps.txn[one.via], one.tail)
     elif one.kind == Kind.WW or one.via != NONE:
-        opposite = edges(Kind.WW, one.head, one.tail if one.kind == Kind.WW else txns.steps.txn[one.via])
+        opposite = edges(
+            Kind.WW, one.head, one.tail if one.kind == Kind.WW else txns.steps.txn[one.via]
+        )
     else:
         return np.empty(0, np.int64)
-    usable = (np.arange(len(all_edges)) < edge) & ~(decision.by_visibility & (all_edges.kind == Kind.WW))
+    usable = (np.arange(len(all_edges)) < edge) & ~(
+        decision.by_visibility & (all_edges.kind == Kind.WW)
+    )
     direct = np.flatnonzero(
-        usable & (all_edges.kind == Kind.WR) & (all_edges.tail == opposite.head) & (all_edges.head == opposite.tail)
+        usable
+        & (all_edges.kind == Kind.WR)
+        & (all_edges.tail == opposite.head)
+        & (all_edges.head == opposite.tail)
     )
     if len(direct):
         return direct[[np.argmin(all_edges.to[direct])]]
     among = np.append(np.flatnonzero(usable), np.arange(len(all_edges), len(graph.tail)))
-    return graph.paths(np.stack(graph.nodes.ends(opposite)[::-1], axis=1), _length_mask(graph), len(among), among)[0]
+    return graph.paths(
+        np.stack(graph.nodes.ends(opposite)[::-1], axis=1), _length_mask(graph), len(among), among
+    )[0]

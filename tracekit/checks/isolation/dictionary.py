@@ -73,7 +73,10 @@ class Dictionary:
             return self.text(code)
 
     def code(self, text: str) -> int:
-        """The code of a string, which is added if it is new. The first few calls take O(strings)."""
+        """The code of a string, which is added if it is new.
+
+        The first few calls take O(strings).
+        """
         if text not in self._codes and self._searches <= SEARCHES:
             self._searches += 1
             if self._searches > SEARCHES:
@@ -88,7 +91,9 @@ class Dictionary:
     def _search(self, text: str) -> int:
         if self.are_integers and re.fullmatch(r"0|-?[1-9][0-9]{0,17}", text):
             return int(self._recorded.index(int(text)).as_py())
-        return int(pc.index(self.recorded.view(pa.binary()), text.encode("utf-8", "surrogatepass")).as_py())
+        return int(
+            pc.index(self.recorded.view(pa.binary()), text.encode("utf-8", "surrogatepass")).as_py()
+        )
 
     def matching(self, pattern: str, codes: Ints) -> Bool:
         """Which codes stand for a recorded string that matches a regular expression."""
@@ -97,7 +102,9 @@ class Dictionary:
         matches[len(self._recorded) :] = False
         asked = np.flatnonzero(matches)
         if len(asked):
-            texts = self._recorded if len(asked) == len(self._recorded) else self._recorded.take(asked)
+            texts = (
+                self._recorded if len(asked) == len(self._recorded) else self._recorded.take(asked)
+            )
             matches[asked] = numbers_of(pc.match_substring_regex(texts.cast(pa.string()), pattern))
         return matches[codes]
 
@@ -113,13 +120,23 @@ _DECODER = json.JSONDecoder(parse_constant=str, parse_float=_finite)
 
 
 def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints, Dictionary]:
-    """Encodes rows of several columns with one dictionary. json: whether to canonicalize the strings as JSON."""
-    taken = [column.take(rows) if column is not None and len(rows) else None for column, rows in parts]
+    """Encodes rows of several columns with one dictionary.
+
+    json: whether to canonicalize the strings as JSON.
+    """
+    taken = [
+        column.take(rows) if column is not None and len(rows) else None for column, rows in parts
+    ]
     given = [column for column in taken if column is not None]
-    if json and given and all(column.texts is None and column.values.dtype == np.int64 for column in given):
+    if (
+        json
+        and given
+        and all(column.texts is None and column.values.dtype == np.int64 for column in given)
+    ):
         numbers, codes = factorize(np.concatenate([_present_values(column) for column in given]))
         present = [
-            np.zeros(len(rows), np.bool_) if c is None else c.present for c, (_, rows) in zip(taken, parts, strict=True)
+            np.zeros(len(rows), np.bool_) if c is None else c.present
+            for c, (_, rows) in zip(taken, parts, strict=True)
         ]
         all_codes = np.full(sum(map(len, present)), NIL, np.int32)
         all_codes[np.concatenate(present)] = codes
@@ -134,8 +151,12 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
         own = numbers_of(encoded.indices.fill_null(-1))
         own_codes.append(np.where(own < 0, 0, own + sum(map(len, texts))))
         texts.append(encoded.dictionary.cast(pa.string()))
-    merged = (_quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)).dictionary_encode()
-    return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(merged.dictionary[1:])
+    merged = (
+        _quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)
+    ).dictionary_encode()
+    return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(
+        merged.dictionary[1:]
+    )
 
 
 def _present_values(column: Column) -> Ints:
@@ -144,8 +165,12 @@ def _present_values(column: Column) -> Ints:
 
 def _quote(values: pa.Array) -> pa.Array:
     """Quotes bare strings, so that the value ``a`` in a table equals the element of ``["a"]``."""
-    as_json = pc.match_substring_regex(values, r'^(["\[{]|(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$)')
+    as_json = pc.match_substring_regex(
+        values, r'^(["\[{]|(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$)'
+    )
     if pc.all(as_json).as_py():
         return values
     bare = pc.invert(as_json)
-    return pc.replace_with_mask(values, bare, pa.array([*map(json_text, values.filter(bare).to_pylist())]))
+    return pc.replace_with_mask(
+        values, bare, pa.array([*map(json_text, values.filter(bare).to_pylist())])
+    )

@@ -29,11 +29,13 @@ Ends = tuple[Int64, Int64]
 
 @immutable_value
 class Nodes:
-    """The numbering of nodes: transactions (including the initial one), then points in real time, then commits.
+    """The numbering of nodes: transactions (including the initial one), then points in real time,
+    then commits.
 
-    Under snapshot isolation (`split`), a transaction has two nodes: its snapshot and its commit. A read-write edge
-    leads from a snapshot to a commit, and every other edge from a commit to a snapshot. The cycles of this graph are
-    exactly those without two consecutive read-write edges (Cerone & Gotsman 2016, Theorem 9).
+    Under snapshot isolation (`split`), a transaction has two nodes: its snapshot and its commit. A
+    read-write edge leads from a snapshot to a commit, and every other edge from a commit to a
+    snapshot. The cycles of this graph are exactly those without two consecutive read-write edges
+    (Cerone & Gotsman 2016, Theorem 9).
     """
 
     txns: int
@@ -45,7 +47,11 @@ class Nodes:
 
     def commit(self, txn: Int64) -> Int64:
         """The node at which each transaction writes. It reads at the node with its own number."""
-        return np.where(txn < self.txns, txn + (self.txns + self.time_nodes), txn) if self.split else txn
+        return (
+            np.where(txn < self.txns, txn + (self.txns + self.time_nodes), txn)
+            if self.split
+            else txn
+        )
 
     def ends(self, dependencies: Edges) -> tuple[Int64, Int64]:
         """The nodes that edges leave and enter."""
@@ -57,13 +63,20 @@ class Nodes:
         )
 
     def with_inner_edges(self, *dependencies: Edges) -> Ends:
-        """The ends of some edges, followed by those of the edges from snapshots to their commits."""
+        """The ends of some edges, followed by those of the edges from snapshots to their
+        commits.
+        """
         inner: Any = np.arange(self.txns if self.split else 0, dtype=np.int32)
-        tail, head = map(np.concatenate, zip(*map(self.ends, dependencies), (inner, self.commit(inner)), strict=True))
+        tail, head = map(
+            np.concatenate,
+            zip(*map(self.ends, dependencies), (inner, self.commit(inner)), strict=True),
+        )
         return tail, head
 
     def in_order(self, txns: Int64) -> Int64:
-        """Extends an order of transactions to all nodes: each snapshot right before its commit, and time nodes last."""
+        """Extends an order of transactions to all nodes: each snapshot right before its commit, and
+        time nodes last.
+        """
         own = np.stack([txns, self.commit(txns)], axis=1).ravel() if self.split else txns
         return np.append(own, self.txns + np.arange(self.time_nodes))
 
@@ -73,12 +86,17 @@ class Graph:
 
     Parameters
     ----------
-    dependencies: the edges. Several parts are joined only on demand, since most graphs are only sorted.
+    dependencies: the edges. Several parts are joined only on demand, since most graphs are only
+        sorted.
     skeleton: if known, the ends of fewer edges that connect the same nodes by paths.
     """
 
     def __init__(
-        self, nodes: Nodes, dependencies: Edges | list[Edges], budget: Budget, skeleton: Ends | None = None
+        self,
+        nodes: Nodes,
+        dependencies: Edges | list[Edges],
+        budget: Budget,
+        skeleton: Ends | None = None,
     ) -> None:
         self.nodes = nodes
         self.budget = budget
@@ -99,7 +117,10 @@ class Graph:
 
     @property
     def tail(self) -> Int64:
-        """The node that each edge leaves. After the `edges` come those from snapshots to their commits."""
+        """The node that each edge leaves.
+
+        After the `edges` come those from snapshots to their commits.
+        """
         return self._ends[0]
 
     @property
@@ -108,9 +129,14 @@ class Graph:
         return self._ends[1]
 
     def extended(self, more: Edges, in_front: bool = False) -> Graph:
-        """The graph with more edges, which are numbered after the others unless they go `in_front`."""
+        """The graph with more edges, which are numbered after the others unless they go
+        `in_front`.
+        """
         parts, turn = ([more, *self._parts], -1) if in_front else ([*self._parts, more], 1)
-        tail, head = (np.concatenate(pair[::turn]) for pair in zip(self._skeleton, self.nodes.ends(more), strict=True))
+        tail, head = (
+            np.concatenate(pair[::turn])
+            for pair in zip(self._skeleton, self.nodes.ends(more), strict=True)
+        )
         return Graph(self.nodes, parts, self.budget, (tail, head))
 
     @cached_property
@@ -119,11 +145,16 @@ class Graph:
         return adjacency(len(self.nodes), *self._skeleton, self._work)
 
     def sorted(self, hint: Int64) -> Int64 | None:
-        """A topological order that follows the hint, moving nodes earlier where edges require it; None on a cycle."""
+        """A topological order that follows the hint, moving nodes earlier where edges require it;
+        None on a cycle.
+        """
         return topological_order(*self._skeleton, hint, self._work)
 
     def contradicts(self, others: Edges, order: Int64) -> Bool:
-        """Which of some other edges would close a cycle, as far as the budget lasts. order: a result of `sorted`."""
+        """Which of some other edges would close a cycle, as far as the budget lasts.
+
+        order: a result of `sorted`.
+        """
         place = inverse_permutation(order)
         target, source = (place[end] for end in self.nodes.ends(others))
         asked = np.flatnonzero(source < target)
@@ -131,21 +162,27 @@ class Graph:
         closes_cycle = np.zeros(len(others), np.bool_)
         reached = np.zeros(len(asked), np.bool_)
         limit = int(min(max(self.budget.left, 1) * STEPS_PER_SECOND * EDGES_PER_STEP, 2**62))
-        steps = self._run.reachability(*self.forward, order, source[asked], target[asked], limit, reached)
+        steps = self._run.reachability(
+            *self.forward, order, source[asked], target[asked], limit, reached
+        )
         self.budget.take(int(steps) // EDGES_PER_STEP + 2 * len(others))
         closes_cycle[asked] = reached
         return closes_cycle
 
     @cached_property
     def scc_of_edge(self) -> Int64:
-        """The strongly connected component of each edge, or `NONE` for edges that are on no cycle."""
+        """The strongly connected component of each edge, or `NONE` for edges that are on no
+        cycle.
+        """
         component: Any = np.empty(len(self.nodes), np.int32)
         self._run.components(*self.forward, component)
         of_tail = component[self.tail]
         return np.where(of_tail == component[self.head], of_tail, NONE)
 
     def cycles(self, through: Int64, counts: Bool, effort: int) -> list[Int64]:
-        """For each given edge, a cycle with the fewest edges that count. The edge must be on a cycle, and comes last.
+        """For each given edge, a cycle with the fewest edges that count.
+
+        The edge must be on a cycle, and comes last.
 
         effort: the number of edges to follow before the search stops looking for more cycles.
         """
@@ -153,8 +190,13 @@ class Graph:
         paths = self.paths(pairs, counts, effort, np.flatnonzero(self.scc_of_edge != NONE))
         return [np.append(path, edge) for path, edge in zip(paths, through, strict=False)]
 
-    def paths(self, pairs: Int64, counts: Bool, effort: int, among: Int64 | None = None) -> list[Int64]:
-        """The shortest path between each pair of nodes, as edge numbers; empty if there is none. See `cycles`."""
+    def paths(
+        self, pairs: Int64, counts: Bool, effort: int, among: Int64 | None = None
+    ) -> list[Int64]:
+        """The shortest path between each pair of nodes, as edge numbers; empty if there is none.
+
+        See `cycles`.
+        """
         among = np.arange(len(self.tail)) if among is None else among
         first, number = adjacency(len(self.nodes), self.tail[among], among, self._work)
         head = narrow(self.head[number])
@@ -165,12 +207,17 @@ class Graph:
         run = kernels("graphs", work=min(effort, len(pairs) * len(among)) + self.budget.steps // 4)
         done, steps = run.shortest_paths(first, head, counts[number], pairs, effort, buffer, ends)
         self.budget.take(int(steps) // EDGES_PER_STEP + 100 * done)
-        paths = [number[path[::-1]].astype(np.int64) for path in np.split(buffer, ends[:done])[:done]]
+        paths = [
+            number[path[::-1]].astype(np.int64) for path in np.split(buffer, ends[:done])[:done]
+        ]
         return [path[path < len(self.edges)] for path in paths]
 
 
 def likely_order(txns: Transactions) -> Int64:
-    """The initial transaction, then the others by completion. Without times, sessions are interleaved evenly."""
+    """The initial transaction, then the others by completion.
+
+    Without times, sessions are interleaved evenly.
+    """
     operations = txns.execution.operations
     if operations.real_time.column is None and (txns.start == BEGINNING).all():
         sizes = np.bincount(operations.process)
@@ -194,28 +241,42 @@ def sessions(txns: Transactions) -> Edges:
     """An edge to each transaction from the last one that its client committed before it."""
     order = txns.by_session[txns.in_session[txns.by_session]]
     client = txns.execution.operations.process[order]
-    last = np.maximum.accumulate(np.arange(1, len(order) + 1, dtype=np.int32) * txns.ok[order])[:-1] - 1
+    last = (
+        np.maximum.accumulate(np.arange(1, len(order) + 1, dtype=np.int32) * txns.ok[order])[:-1]
+        - 1
+    )
     follows = (last != NONE) & (client[last] == client[1:])
     return edges(Kind.SESSION, order[last[follows]], order[1:][follows])
 
 
 def without_implied(txns: Transactions, nodes: Nodes, dependencies: Edges) -> Ends:
-    """The ends of some edges, which include `sessions`, without those that others imply through session order. O(e)."""
+    """The ends of some edges, which include `sessions`, without those that others imply through
+    session order. O(e).
+    """
     in_chain = txns.by_session[(txns.in_session & txns.ok)[txns.by_session]]
-    members = np.stack([in_chain, nodes.commit(in_chain)], axis=1).ravel() if nodes.split else in_chain
+    members = (
+        np.stack([in_chain, nodes.commit(in_chain)], axis=1).ravel() if nodes.split else in_chain
+    )
     chain = txns.execution.operations.process[in_chain].repeat(1 + nodes.split)
     tail, head = nodes.with_inner_edges(dependencies)
     first, incoming = adjacency(len(nodes), head, np.arange(len(head), dtype=np.int32))
     needed = np.ones(len(tail), np.bool_)
     run = kernels("graphs", work=4 * len(tail))
     run.mark_implied(
-        first, incoming, narrow(tail), narrow(members), narrow(chain), int(chain.max(initial=0)) + 1, needed
+        first,
+        incoming,
+        narrow(tail),
+        narrow(members),
+        narrow(chain),
+        int(chain.max(initial=0)) + 1,
+        needed,
     )
     return tail[needed], head[needed]
 
 
 def real_time(txns: Transactions) -> tuple[Edges, int]:
-    """Edges that put each transaction before all that began after it ended, and the number of time nodes they use.
+    """Edges that put each transaction before all that began after it ended, and the number of time
+    nodes they use.
 
     The end times form a chain of nodes, so there are at most three edges per transaction.
     """
@@ -231,11 +292,13 @@ def real_time(txns: Transactions) -> tuple[Edges, int]:
 
 @immutable
 class Decision:
-    """The outcome of a method: an order, a graph with a cycle, conflicting steps, or a reason for none of these.
+    """The outcome of a method: an order, a graph with a cycle, conflicting steps, or a reason for
+    none of these.
 
     Attributes
     ----------
-    graph: the dependencies that every order must respect. Those numbered from `inferred` on follow from earlier ones.
+    graph: the dependencies that every order must respect. Those numbered from `inferred` on follow
+        from earlier ones.
     order: an order of its nodes, which explains every read unless there is a `reason`.
     conflict: steps that no order explains together, although no single cycle shows it.
     by_visibility: whether the inferred edges follow from what readers had seen, as in `weak`.

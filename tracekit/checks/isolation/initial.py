@@ -36,29 +36,39 @@ class Initial:
 def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initial:
     """Infers the initial values. O(n log n).
 
-    It follows the rules of `tracekit.checks.consistency.initial`: only one value for all keys, which the run never
-    writes, is inferred. Other values that were read first are a guess whose alternative is an empty store.
+    It follows the rules of `tracekit.checks.consistency.initial`: only one value for all keys,
+    which the run never writes, is inferred. Other values that were read first are a guess whose
+    alternative is an empty store.
 
     steps: the steps on registers. elements: the keys among them that represent elements of sets.
     """
-    values = np.full(len(txns.keys), NIL if txns.declared_initial is None else txns.declared_initial)
+    values = np.full(
+        len(txns.keys), NIL if txns.declared_initial is None else txns.declared_initial
+    )
     values[elements] = NIL
     if txns.declared_initial is not None:
         return Initial(values)
-    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
+    reads = steps[
+        (steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))
+    ]
     writes = steps[steps.f == F.WRITE]
     first = _first_reads(txns, reads, writes)
     choice = _choice(txns)
     seen = unique(first.value)
     if (seen == NIL).all():
-        return Initial(values, () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice))
-    if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # A scan may have seen that a key was absent.
+        return Initial(
+            values,
+            () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice),
+        )
+    # A scan may have seen that a key was absent.
+    if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():
         reads = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)]
         earliest = reads[order_by(txns.end[reads.txn])].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
     value = txns.values.text(seen[0]) if len(seen) == 1 else None
-    # An aborted read may be listed before its write, so failed writes count too, unless they write the usual start, 0.
+    # An aborted read may be listed before its write, so failed writes count too, unless they write
+    # the usual start, 0.
     counted = ~txns.failed[writes.txn]
     counted[~counted] = ~txns.values.matching("^0$", writes.value[~counted])
     written = bool(isin(seen[seen != NIL], writes.value[counted]).any())
@@ -78,7 +88,10 @@ def _choice(txns: Transactions) -> Choice:
 
 
 def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> MicroOps:
-    """For some keys, a read of the initial value. Prefers nil, then unwritten values, then those written later."""
+    """For some keys, a read of the initial value.
+
+    Prefers nil, then unwritten values, then those written later.
+    """
     written = _first_written(txns, reads, writes)
     early = before_changes(txns, reads, writes)
     unwritten = written == NEVER
@@ -87,7 +100,8 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
     if txns.any_initial:
         shows = unwritten | (early & premature)
     elif not (reads.value[early & premature] == NIL).any():
-        # No key began empty. A single read of a later write is more likely an anomaly, unless its value is 0.
+        # No key began empty. A single read of a later write is more likely an anomaly, unless its
+        # value is 0.
         some = reads[early & premature]
         if len(unique(some.key)) > 1 or txns.values.matching("^0$", some.value).any():
             shows = early & premature
@@ -98,12 +112,14 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
 
 
 def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
-    """For each read, the earliest start of a transaction that wrote its value to its key, or `NEVER`.
+    """For each read, the earliest start of a transaction that wrote its value to its key, or
+    `NEVER`.
 
     A failed transaction counts only if it began before the read had ended.
     """
     began = txns.start
-    if txns.any_initial:  # A guess does no harm here, so without invocations the completion times will do.
+    # A guess does no harm here, so without invocations the completion times will do.
+    if txns.any_initial:
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
         looked = reads.by("at").first("txn", "key")
         write, read = writes.join(looked, "txn", "key", "value")

@@ -1,8 +1,8 @@
 """The version order that follows if each single key is sequential or linearizable.
 
-This is the meaning of Elle's options ``sequential-keys?`` and ``linearizable-keys?``. If one transaction precedes
-another, the version of a key that the first left behind is no later than the version that the second found. Reads show
-versions as well as writes do.
+This is the meaning of Elle's options ``sequential-keys?`` and ``linearizable-keys?``. If one
+transaction precedes another, the version of a key that the first left behind is no later than the
+version that the second found. Reads show versions as well as writes do.
 """
 
 from __future__ import annotations
@@ -20,7 +20,9 @@ from tracekit.history.operations import NEVER
 
 @immutable
 class _Successions(Facts):
-    """The step `at` shows the version of `head`, after the step `before` has shown that of `tail`."""
+    """The step `at` shows the version of `head`, after the step `before` has shown that of
+    `tail`.
+    """
 
     before: Int64
     key: Int64
@@ -28,10 +30,15 @@ class _Successions(Facts):
     head: Int64
 
 
-def key_order(txns: Transactions, writes: MicroOps, reads: Reads, by_client: bool) -> tuple[Edges, Anomalies]:
-    """Returns the order of versions, and the reads that go back to an earlier version. O(n log n) plus the edges.
+def key_order(
+    txns: Transactions, writes: MicroOps, reads: Reads, by_client: bool
+) -> tuple[Edges, Anomalies]:
+    """Returns the order of versions, and the reads that go back to an earlier version.
 
-    by_client: a transaction precedes the later ones of its client, and not all that begin after it has committed.
+    O(n log n) plus the edges.
+
+    by_client: a transaction precedes the later ones of its client, and not all that begin after it
+        has committed.
     """
     written = Reads.of(writes, writes.txn, writes.at)
     shown = (reads[reads.writer != NONE].by("at").first("key", "txn") + written).by("key", "txn")
@@ -40,7 +47,8 @@ def key_order(txns: Transactions, writes: MicroOps, reads: Reads, by_client: boo
         shown = shown[txns.in_session[shown.txn]]
     firsts = shown.first("key", "txn")
     lasts = shown[final(shown)]
-    # The writes are also ordered directly, because a transaction's read and write of a key are not linked here.
+    # The writes are also ordered directly, because a transaction's read and write of a key are not
+    # linked here.
     w, later_w = _precedence(txns, written, by_client)
     a, b = _precedence(txns, firsts, by_client)
     earlier = written[w] + lasts[a]
@@ -76,7 +84,9 @@ def _precedence(txns: Transactions, steps: Reads, by_client: bool) -> tuple[Int6
 
 
 def directly_before(group: Int64, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The pairs of intervals in one group where the first ends before the second begins, with none in between."""
+    """The pairs of intervals in one group where the first ends before the second begins, with none
+    in between.
+    """
     times = unique(np.append(start, end))
     base = np.searchsorted(unique(group), group) * len(times)
     start = base + np.searchsorted(times, start)

@@ -11,7 +11,8 @@ class Level:
 
     Attributes
     ----------
-    strong: every transaction reads one state of the store: the latest or, with `snapshots`, an earlier one.
+    strong: every transaction reads one state of the store: the latest or, with `snapshots`, an
+        earlier one.
     sessions: that state includes the client's earlier transactions.
     real_time: it includes every transaction that committed before this one began.
     phantoms: keys that a scan did not return are not protected.

@@ -1,4 +1,7 @@
-"""Registers. A read saw a write of its value, but the version order is not recorded and must be searched for."""
+"""Registers.
+
+A read saw a write of its value, but the version order is not recorded and must be searched for.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,9 @@ from tracekit.checks.isolation.transactions import F, MicroOps, Transactions
 Readers = TypeVar("Readers", MicroOps, Reads)
 
 
-def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[tuple[int, int], list[int]]) -> Inferred:
+def infer(
+    txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[tuple[int, int], list[int]]
+) -> Inferred:
     """Infers which write each read saw. O(n log n).
 
     initial: the initial value of each key. one_of: see `Scans`.
@@ -68,15 +73,21 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     return Inferred(resolved[external & ~unexplained], anomalies=anomalies)
 
 
-def alternatives(reads: Readers, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, Readers]:
-    """Every pair of a read and a value that would explain it: the read's index, and the read with that value."""
+def alternatives(
+    reads: Readers, one_of: Mapping[tuple[int, int], list[int]]
+) -> tuple[Int64, Readers]:
+    """Every pair of a read and a value that would explain it: the read's index, and the read with
+    that value.
+    """
     if not one_of:
         return np.arange(len(reads)), reads
     scanning = np.flatnonzero(isin(reads.at, [at for at, _ in one_of]))
     names = zip(reads.at[scanning].tolist(), reads.key[scanning].tolist(), strict=True)
     more = [one_of.get(name, ())[1:] for name in names]
     which = np.append(np.arange(len(reads)), scanning.repeat(np.fromiter(map(len, more), np.int64)))
-    return which, replace(reads[which], value=np.append(reads.value, np.fromiter(chain.from_iterable(more), np.int32)))
+    return which, replace(
+        reads[which], value=np.append(reads.value, np.fromiter(chain.from_iterable(more), np.int32))
+    )
 
 
 def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[str, Anomalies]:
@@ -84,7 +95,9 @@ def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[
     if not len(reads):
         return {}
     write = lookup_values(txns, writes, reads)[0]
-    own = np.flatnonzero((at_or(writes.txn, write) == reads.txn) & (at_or(writes.at, write) >= reads.at))
+    own = np.flatnonzero(
+        (at_or(writes.txn, write) == reads.txn) & (at_or(writes.at, write) >= reads.at)
+    )
     # Prefer another transaction's write, if there is one.
     write[own] = len(writes) - 1 - lookup_values(txns, writes[::-1], reads[own])[0]
     anomalies = Anomalies(reads.at, at_or(writes.at, write))
@@ -95,6 +108,8 @@ def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[
         "G1a": anomalies[others & txns.failed[writer]],
         "G1b": anomalies[others & ~txns.failed[writer]],
         "future-read": anomalies[
-            (writer == reads.txn) & (anomalies.other >= anomalies.at) & ~reads.among(reads[others], "at", "key")
+            (writer == reads.txn)
+            & (anomalies.other >= anomalies.at)
+            & ~reads.among(reads[others], "at", "key")
         ],
     }

@@ -1,4 +1,7 @@
-"""The relations that are inferred from micro-operations. A step is identified by its index in `Transactions.steps`."""
+"""The relations that are inferred from micro-operations.
+
+A step is identified by its index in `Transactions.steps`.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,8 @@ NONE = -1
 class Reads(Table):
     """Reads of other transactions' writes.
 
-    writer: the transaction that wrote the value, the initial transaction, or `NONE`. source: its step.
+    writer: the transaction that wrote the value, the initial transaction, or `NONE`. source: its
+        step.
     """
 
     txn: Ints
@@ -47,7 +51,8 @@ class Kind(IntEnum):
 class Edges(Table):
     """Dependencies: `tail` precedes `head` because of their steps `at` and `to`.
 
-    via: a third step that proves it: a read for a write-write edge, and the write that was read for a read-write edge.
+    via: a third step that proves it: a read for a write-write edge, and the write that was read for
+        a read-write edge.
     """
 
     to: Ints
@@ -57,32 +62,46 @@ class Edges(Table):
     kind: Ints
 
 
-def edges(kind: Kind, tail: Any, head: Any, at: Any = NONE, to: Any = NONE, via: Any = NONE) -> Edges:
-    """Edges of one kind, from arrays or scalars. There can be millions, so scalars are not repeated in memory."""
+def edges(
+    kind: Kind, tail: Any, head: Any, at: Any = NONE, to: Any = NONE, via: Any = NONE
+) -> Edges:
+    """Edges of one kind, from arrays or scalars.
+
+    There can be millions, so scalars are not repeated in memory.
+    """
     columns: list[Ints] = [
         *(np.asarray(column, np.int32) for column in (at, to, via, tail, head)),
         np.asarray(kind, np.int8),
     ]
     size = np.broadcast(*columns).size
-    filled: Any = [column if column.shape == (size,) else np.broadcast_to(column, size) for column in columns]
+    filled: Any = [
+        column if column.shape == (size,) else np.broadcast_to(column, size) for column in columns
+    ]
     return Edges(*filled)
 
 
-def between(kind: Kind, first: MicroOps | Reads, second: MicroOps | Reads, via: Any = NONE) -> Edges:
+def between(
+    kind: Kind, first: MicroOps | Reads, second: MicroOps | Reads, via: Any = NONE
+) -> Edges:
     """An edge between the transactions of each pair of steps."""
     return edges(kind, first.txn, second.txn, first.at, second.at, via)
 
 
 @immutable
 class Anomalies(Facts):
-    """Steps that are wrong in every order of the transactions. other: a step that proves it, or `NONE`."""
+    """Steps that are wrong in every order of the transactions.
+
+    other: a step that proves it, or `NONE`.
+    """
 
     other: Ints
 
 
 @immutable
 class Inferred:
-    """What the steps on one type of object reveal: reads-from, the version `order`, and `anomalies` by name."""
+    """What the steps on one type of object reveal: reads-from, the version `order`, and `anomalies`
+    by name.
+    """
 
     reads: Reads
     order: Edges = field(default_factory=lambda: edges(Kind.WW, [], []))
@@ -97,13 +116,17 @@ def begins_run(steps: MicroOps | Reads) -> Bool:
 
 
 def run_starts(steps: MicroOps | Reads) -> Ints:
-    """For steps sorted by key and `at`, the index of the first step with the same transaction and key."""
+    """For steps sorted by key and `at`, the index of the first step with the same transaction and
+    key.
+    """
     starts: Ints = np.maximum.accumulate(np.arange(len(steps), dtype=np.int32) * begins_run(steps))
     return starts
 
 
 def own_last(steps: MicroOps, chosen: Bool) -> Ints:
-    """For each step, the last chosen step of its transaction and key up to and including it, or `NONE`."""
+    """For each step, the last chosen step of its transaction and key up to and including it, or
+    `NONE`.
+    """
     last = np.maximum.accumulate(np.arange(1, len(steps) + 1, dtype=np.int32) * chosen) - 1
     return np.where(last >= run_starts(steps), last, NONE)
 
@@ -114,7 +137,10 @@ def final(steps: MicroOps | Reads) -> Bool:
 
 
 def lookup(table: Ints, wanted: Ints) -> tuple[Ints, Ints]:
-    """The first index of each wanted number in a table, or `NONE`, and how often it occurs. O(n log n)."""
+    """The first index of each wanted number in a table, or `NONE`, and how often it occurs.
+
+    O(n log n).
+    """
     if not len(table) or not len(wanted):
         return np.full(len(wanted), NONE, np.int32), np.zeros(len(wanted), np.int32)
     distinct, codes = factorize(np.append(table, wanted))
@@ -129,7 +155,8 @@ def lookup_values(txns: Transactions, writes: MicroOps, reads: MicroOps) -> tupl
     if len(writes):
         write = np.full(len(txns.values) + 1, NONE, np.int32)
         write[writes.value] = np.arange(len(writes), dtype=np.int32)
-        if np.count_nonzero(write != NONE) == len(writes):  # No value was written twice, to any key.
+        # No value was written twice, to any key.
+        if np.count_nonzero(write != NONE) == len(writes):
             write = write[reads.value]
             fits = (write != NONE) & (writes.key[write] == reads.key)
             return np.where(fits, write, NONE), fits.astype(np.int32)
@@ -137,5 +164,8 @@ def lookup_values(txns: Transactions, writes: MicroOps, reads: MicroOps) -> tupl
 
 
 def at_or(column: Ints, rows: Ints, otherwise: int = NONE) -> Ints:
-    """The column's values at some rows, with `otherwise` for the row `NONE`. It must fit the column's type."""
+    """The column's values at some rows, with `otherwise` for the row `NONE`.
+
+    It must fit the column's type.
+    """
     return np.concatenate([column, np.full(1, otherwise, column.dtype)])[rows]

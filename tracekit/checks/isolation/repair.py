@@ -1,4 +1,7 @@
-"""Makes the choices that nothing forces by small changes to an order. `kernels.polygraph` describes the search."""
+"""Makes the choices that nothing forces by small changes to an order.
+
+`kernels.polygraph` describes the search.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,8 @@ from tracekit.kernels.engine import kernels
 STEPS_PER_BUDGET_STEP = 8
 """The steps of the search in one budget step."""
 STEPS_PER_EDGE = 1_000
-"""The search gives up after this many steps for each edge of a choice. It usually needs fewer than 100."""
+"""The search gives up after this many steps for each edge of a choice. It usually needs fewer than
+100."""
 MAX_STEPS = 2**30
 """The kernel counts its searches in 32 bits."""
 STEPS_PER_MEMBER = 50
@@ -30,7 +34,8 @@ class Repair:
     Attributes
     ----------
     order: an order of the graph that satisfies all choices, if one was found.
-    unsolved: shape (choices,): otherwise the choices that contradict each other, or all if the search gave up.
+    unsolved: shape (choices,): otherwise the choices that contradict each other, or all if the
+        search gave up.
     """
 
     order: Int64 | None
@@ -38,7 +43,10 @@ class Repair:
 
 
 def repair(choices: Choices, graph: Graph, order: Int64) -> Repair:
-    """Searches from an order of the graph for one that also satisfies the choices. Each is between two edges."""
+    """Searches from an order of the graph for one that also satisfies the choices.
+
+    Each is between two edges.
+    """
     budget = graph.budget
     edges = _tabulate(choices, graph)
     tail = edges[:, polygraph.TAIL]
@@ -54,7 +62,9 @@ def repair(choices: Choices, graph: Graph, order: Int64) -> Repair:
     repaired = order.copy()
     in_proof = np.zeros(len(choices), np.bool_)
     run = kernels("polygraph", work=len(order) + 50 * len(edges) + budget.steps // 4)
-    end, steps = run.repair(*graph.forward, *by_tail, edges, queue, repaired, space, limit, in_proof)
+    end, steps = run.repair(
+        *graph.forward, *by_tail, edges, queue, repaired, space, limit, in_proof
+    )
     budget.take(SETUP_STEPS + len(order) + 4 * len(edges) + int(steps) // STEPS_PER_BUDGET_STEP)
     if end == polygraph.STUCK:
         return Repair(None, np.ones(len(choices), np.bool_))

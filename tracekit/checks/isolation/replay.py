@@ -1,4 +1,6 @@
-"""Replays the transactions in a given order, and says for each wrong read what would have to change."""
+"""Replays the transactions in a given order, and says for each wrong read what would have to
+change.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,8 @@ from tracekit.execution import Budget
 from tracekit.kernels.engine import kernels
 
 MAX_EDGES = 2_000_000
-"""One replay makes at most this many edges for ambiguous reads. The remaining reads wait for the next replay."""
+"""One replay makes at most this many edges for ambiguous reads. The remaining reads wait for the
+next replay."""
 STEPS_PER_BUDGET_STEP = 4
 """The reads and writes that are replayed in one budget step."""
 
@@ -36,9 +39,13 @@ class Replay:
         self._ambiguous = reads[reads.writer == NONE]
         self._reads = reads[reads.writer != NONE]
         writes = versions.writes
-        first_read, self._read_row = adjacency(nodes.txns, self._reads.txn, np.arange(len(self._reads)))
+        first_read, self._read_row = adjacency(
+            nodes.txns, self._reads.txn, np.arange(len(self._reads))
+        )
         first_write, self._write_row = adjacency(nodes.txns, writes.txn, np.arange(len(writes)))
-        table = np.stack([self._reads.key[self._read_row], self._reads.writer[self._read_row]], axis=1)
+        table = np.stack(
+            [self._reads.key[self._read_row], self._reads.writer[self._read_row]], axis=1
+        )
         self._steps = first_read, narrow(table), first_write, narrow(writes.key[self._write_row])
         self._alternatives = registers.alternatives(self._ambiguous, versions.one_of)
         self._write_index = inverse_permutation(self._write_row)
@@ -50,14 +57,18 @@ class Replay:
         """
         versions = self.versions
         budget = self.budget
-        budget.take(SETUP_STEPS + (len(self._reads) + len(versions.writes)) // STEPS_PER_BUDGET_STEP)
+        budget.take(
+            SETUP_STEPS + (len(self._reads) + len(versions.writes)) // STEPS_PER_BUDGET_STEP
+        )
         parts = list(self._replay(order))
         size = 0
         if not versions.ambiguous:
             return Choices.joined(parts)
         budget.take(len(self._ambiguous) + len(versions.writes))
         place = inverse_permutation(order)
-        store, counters = (_Store(some, self.nodes, place) for some in (versions.writes, versions.counters.changes))
+        store, counters = (
+            _Store(some, self.nodes, place) for some in (versions.writes, versions.counters.changes)
+        )
         unexplained = _unexplained(versions, store, self._ambiguous, self._alternatives)
         for part in chain(unexplained, _miscounted(versions, counters)):
             parts.append(part)
@@ -79,12 +90,22 @@ class Replay:
         unseen = np.empty((len(writes), 2), np.int32)
         run = kernels("replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4)
         first_commit = len(nodes) - nodes.txns if nodes.split else 0
-        sizes = run.replay(np.ascontiguousarray(order), first_commit, *self._steps, of_key, following, wrong, unseen)
+        sizes = run.replay(
+            np.ascontiguousarray(order),
+            first_commit,
+            *self._steps,
+            of_key,
+            following,
+            wrong,
+            unseen,
+        )
         read, last = wrong[: sizes[0]][order_by(self._read_row[wrong[: sizes[0], 0]])].T
         reads = self._reads[self._read_row[read]]
         # Every order puts a read after its source, so a wrong read sees a later write.
         source = self._write_index[versions.write_of(reads.writer, reads.key)]
-        first = np.where(reads.writer == versions.txns.initial, of_key[reads.key], following[source])
+        first = np.where(
+            reads.writer == versions.txns.initial, of_key[reads.key], following[source]
+        )
         reads = reads + reads[first != last]
         between_them = writes[row[np.append(first, last[first != last])]]
         yield from _overwritten(reads, between_them, versions.txns.initial)
@@ -93,7 +114,9 @@ class Replay:
         pairs = pairs[order_by(writes.key[pairs[:, 0]])]
         earlier = writes[pairs[:, 0]]
         later = writes[pairs[:, 1]]
-        yield Choices.either(later.at, between(Kind.WW, earlier, later), between(Kind.WW, later, earlier))
+        yield Choices.either(
+            later.at, between(Kind.WW, earlier, later), between(Kind.WW, later, earlier)
+        )
 
 
 class _Store:
@@ -108,14 +131,21 @@ class _Store:
 
     def visible(self, reads: Reads | MicroOps) -> Int64:
         """The last write of its key before each read, or `NONE`."""
-        last = np.searchsorted(self._sort_keys, paired(reads.key, self.place[reads.txn], len(self.place))) - 1
+        last = (
+            np.searchsorted(
+                self._sort_keys, paired(reads.key, self.place[reads.txn], len(self.place))
+            )
+            - 1
+        )
         return np.where(at_or(self.writes.key, last) == reads.key, last, NONE)
 
 
 def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choices]:
-    """Choices for a write between a read and its source: it must come after the read, or before the source.
+    """Choices for a write between a read and its source: it must come after the read, or before the
+    source.
 
-    If there are several such writes, only the first and the last get a choice. The others usually move with them.
+    If there are several such writes, only the first and the last get a choice. The others usually
+    move with them.
     """
     after = between(Kind.RW, reads, writes, reads.source)
     before = edges(Kind.WW, writes.txn, reads.writer, writes.at, reads.source, reads.at)
@@ -127,9 +157,13 @@ def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choic
 def _unexplained(
     versions: Versions, store: _Store, reads: Reads, alternatives: tuple[Int64, Reads]
 ) -> Iterator[Choices]:
-    """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between the two."""
+    """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between
+    the two.
+    """
     last = store.visible(reads)
-    value = np.where(last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last))
+    value = np.where(
+        last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last)
+    )
     which, allowed = alternatives
     wrong_reads = np.ones(len(reads), np.bool_)
     wrong_reads[which[value[which] == allowed.value]] = False
@@ -140,32 +174,50 @@ def _unexplained(
         option = np.arange(len(sources))
         if last[row] != NONE:
             wrong = store.writes[last[[row]]]
-            options = between(Kind.RW, read, wrong) + options + between(Kind.WW, wrong, sources, read.at)
+            options = (
+                between(Kind.RW, read, wrong) + options + between(Kind.WW, wrong, sources, read.at)
+            )
             option = np.concatenate([[0], option + 1, option + 1])
         yield Choices.single(reads.at[row], options, option)
 
 
 def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
-    """Choices for a wrong sum: it must lose some increments, gain others, or start from another write."""
+    """Choices for a wrong sum: it must lose some increments, gain others, or start from another
+    write.
+    """
     changes = store.writes
     reads = versions.counters.reads
     initial = versions.counters.initial
     sets = changes.f == F.WRITE
     rows = np.arange(len(changes))
-    since = np.maximum.accumulate(np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0))
+    since = np.maximum.accumulate(
+        np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0)
+    )
     last = store.visible(reads)
     excess = at_or(sums(changes.value, since) + initial * ~sets[since], last, initial) - reads.value
     for row in np.flatnonzero(excess).tolist():
         read = reads[[row]]
-        mine = rows[slice(*np.searchsorted(changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)))]
+        mine = rows[
+            slice(
+                *np.searchsorted(
+                    changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)
+                )
+            )
+        ]
         mine = mine[changes.txn[mine] != read.txn]
         base = since[last[row]] if last[row] != NONE else NONE
         pull = np.where(sets[mine], 0, np.sign(changes.value[mine]) * np.sign(excess[row]))
         lose = mine[(mine >= base) & (mine <= last[row]) & ((pull > 0) | sets[mine])]
         gain = mine[(pull < 0) | sets[mine]]
-        options = between(Kind.RW, read, changes[lose]) + between(Kind.WR, changes[gain[gain > last[row]]], read)
+        options = between(Kind.RW, read, changes[lose]) + between(
+            Kind.WR, changes[gain[gain > last[row]]], read
+        )
         if base != NONE and sets[base]:
             options += between(Kind.WW, changes[lose[lose != base]], changes[[base]], read.at)
             options += between(Kind.WW, changes[[base]], changes[gain[gain < base]], read.at)
-        needed = 1 if sets[mine].any() else -(-abs(excess[row]) // np.abs(changes.value[mine]).max(initial=1))
+        needed = (
+            1
+            if sets[mine].any()
+            else -(-abs(excess[row]) // np.abs(changes.value[mine]).max(initial=1))
+        )
         yield Choices.single(reads.at[row], options, np.arange(len(options)), needed)

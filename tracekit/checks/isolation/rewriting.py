@@ -1,7 +1,9 @@
-"""Reduces micro-operations to the four kinds that the checks know: read, write, append and increment.
+"""Reduces micro-operations to the four kinds that the checks know: read, write, append and
+increment.
 
-A cas is a read and a write. An insert reads nil and writes, and a delete writes nil. Each element of a set becomes a
-register of its own, and a read of the set reads them all. Scans are handled in `scans`.
+A cas is a read and a write. An insert reads nil and writes, and a delete writes nil. Each element
+of a set becomes a register of its own, and a read of the set reads them all. Scans are handled in
+`scans`.
 """
 
 from __future__ import annotations
@@ -43,7 +45,10 @@ def most_reads(txns: Transactions) -> int:
 
 
 def rewrite(txns: Transactions) -> MicroOps:
-    """Reduces the steps to the four kinds, plus scans and unknown steps. O(steps + reads of sets × elements)."""
+    """Reduces the steps to the four kinds, plus scans and unknown steps.
+
+    O(steps + reads of sets × elements).
+    """
     steps = txns.steps
     looks = (steps.f == F.READ) | (steps.f == F.SCAN)
     answered = txns.answered.take(steps.txn) & ~(txns.nil_is_unknown & (steps.value == NIL))
@@ -62,14 +67,18 @@ def without_unknown(txns: Transactions, steps: MicroOps) -> MicroOps:
 def expand_steps(
     txns: Transactions, steps: MicroOps, chosen: Bool, expand: Callable[..., Iterable[MicroOp]]
 ) -> MicroOps:
-    """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step is malformed."""
+    """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step
+    is malformed.
+    """
     old = steps[chosen]
     made = array("i")
     malformed = []
     looking = (F.READ, F.SCAN)
     sizes = np.zeros(len(old), np.int64)
     most = most_reads(txns)
-    for row, (at, txn, f, key, value) in enumerate(zip(*(c.tolist() for c in old.columns.values()), strict=True)):
+    for row, (at, txn, f, key, value) in enumerate(
+        zip(*(c.tolist() for c in old.columns.values()), strict=True)
+    ):
         looks = f in looking
         try:
             if looks and len(made) > 3 * most:
@@ -88,7 +97,9 @@ def expand_steps(
         made.extend(chain.from_iterable(new))
         sizes[row] = len(new)
     txns.skip(np.array(malformed), "with a cas, scan or set read in an unknown form")
-    return steps[~chosen] + MicroOps(old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T)
+    return steps[~chosen] + MicroOps(
+        old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T
+    )
 
 
 def _conditional(txns: Transactions, steps: MicroOps) -> MicroOps:
@@ -109,9 +120,15 @@ def _members(txns: Transactions, value: int) -> list[str]:
 
 
 def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
-    """Expands the steps on sets. On a key that is read as a number, `add` is an increment instead."""
+    """Expands the steps on sets.
+
+    On a key that is read as a number, `add` is an increment instead.
+    """
     numbers = (steps.f == F.READ) & txns.values.matching(r"^-?\d", steps.value)
-    steps = replace(steps, f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f))
+    steps = replace(
+        steps,
+        f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f),
+    )
     changes = steps[(steps.f == F.ADD) | (steps.f == F.REMOVE)]
     mixed = isin(steps.key, changes.key) & ~isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))
     txns.skip(steps.txn[mixed], "that change a set other than by add or remove")
@@ -131,7 +148,10 @@ def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
         present = {register(key, element) for element in members}
         if len(present) < len(members):
             raise ValueError("a set has each element once")
-        return [(F.READ, element, there if element in present else NIL) for element in elements[key].values()]
+        return [
+            (F.READ, element, there if element in present else NIL)
+            for element in elements[key].values()
+        ]
 
     steps = expand_steps(txns, steps, (steps.f == F.ADD) | (steps.f == F.REMOVE), expand)
     return expand_steps(txns, steps, (steps.f == F.READ) & isin(steps.key, changes.key), expand)

@@ -1,4 +1,6 @@
-"""Expands a scan into reads of the keys in its range that it returned, or that ever have a matching value."""
+"""Expands a scan into reads of the keys in its range that it returned, or that ever have a matching
+value.
+"""
 
 from __future__ import annotations
 
@@ -19,10 +21,15 @@ from tracekit.history.operations import BEGINNING, NEVER
 
 
 def returned_rows(txns: Transactions, steps: MicroOps) -> MicroOps:
-    """The rows that scans returned with a value, as reads. This also gives every returned key a code."""
+    """The rows that scans returned with a value, as reads.
+
+    This also gives every returned key a code.
+    """
 
     def reads(at: int, f: int, query: int, answer: int) -> list[MicroOp]:
-        return [(F.READ, key, value) for key, value in _rows(txns, answer).items() if value is not None]
+        return [
+            (F.READ, key, value) for key, value in _rows(txns, answer).items() if value is not None
+        ]
 
     scans = steps[steps.f == F.SCAN]
     return expand_steps(txns, scans, scans.f == F.SCAN, reads)
@@ -44,7 +51,9 @@ def _rows(txns: Transactions, answer: int) -> dict[int, int | None]:
 
 
 class Scans:
-    """Replaces scans by reads. Each takes O(keys in range), or O(values in range) with `min` or `max`.
+    """Replaces scans by reads.
+
+    Each takes O(keys in range), or O(values in range) with `min` or `max`.
 
     Attributes
     ----------
@@ -53,7 +62,9 @@ class Scans:
     not_returned: the reads (at, key) of keys that a scan did not return.
     """
 
-    def __init__(self, txns: Transactions, steps: MicroOps, returned: MicroOps, initial: Int64) -> None:
+    def __init__(
+        self, txns: Transactions, steps: MicroOps, returned: MicroOps, initial: Int64
+    ) -> None:
         """returned: the result of `returned_rows`. initial: the initial value of each key."""
         self.txns = txns
         self.steps = steps
@@ -70,8 +81,15 @@ class Scans:
         self._parsed_key = cache(txns.keys.parsed)
         self._index(steps[steps.f != F.SCAN] + returned)
         self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._reads)
-        why = "with a scan that found a key which nobody had written; record the values that scans find, or use"
-        txns.skip(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
+        why = (
+            "with a scan that found a key which nobody had written; "
+            "record the values that scans find, or use"
+        )
+        txns.skip(
+            txns.steps.txn[self._preloaded],
+            f"{why} --model rw-register:initial=VALUE",
+            Why.UNDECLARED,
+        )
 
     def _index(self, steps: MicroOps) -> None:
         """Sorts the keys, and the writes by key."""
@@ -85,7 +103,9 @@ class Scans:
         self._no_registers = set(unique(key[element | ~isin(steps.f, (F.READ, F.WRITE))]).tolist())
         keys = unique(key).tolist()
         self._by_text = sorted((txns.keys.text(key), key) for key in keys)
-        self._by_number = sorted((n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float))
+        self._by_number = sorted(
+            (n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float)
+        )
 
     def _reads(self, at: int, f: int, query: int, answer: int) -> Iterator[MicroOp]:
         txns = self.txns
@@ -103,7 +123,9 @@ class Scans:
                     continue
                 values = others
                 self.not_returned.add((at, key))
-            elif not _between(self._key_text(key) if textual else self._parsed_key(key), first, last):
+            elif not _between(
+                self._key_text(key) if textual else self._parsed_key(key), first, last
+            ):
                 values = []
             elif (value := returned[key]) is not None:
                 values = [value] if self._matches(value, low, high) else []
@@ -127,7 +149,9 @@ class Scans:
         return tuple(map(bounds.get, names))
 
     def _split_values(self, key: int, low: Any, high: Any) -> tuple[list[int], list[int], int]:
-        """A key's values that a scan would return, those that it would not, and the earliest time of a matching one."""
+        """A key's values that a scan would return, those that it would not, and the earliest time
+        of a matching one.
+        """
         if key in self._no_registers:
             raise TypeError("only registers are scanned")
         if key >= len(self._initial):  # `returned_rows` stopped before it reached this key.
@@ -135,13 +159,21 @@ class Scans:
         self._spend(len(self._since(key)) + 10)
         since = self._since(key) | {int(self._initial[key]): BEGINNING}
         matching = [value for value in since if self._matches(value, low, high)]
-        return matching, sorted(since.keys() - matching), min((since[value] for value in matching), default=NEVER)
+        return (
+            matching,
+            sorted(since.keys() - matching),
+            min((since[value] for value in matching), default=NEVER),
+        )
 
     def _values_since(self, key: int) -> dict[int, int]:
-        """The values that are written to a key, each with the earliest time at which the key can have it."""
+        """The values that are written to a key, each with the earliest time at which the key can
+        have it.
+        """
         writes = self._writes[slice(*self._first_write[key : key + 2])]
         since: dict[int, int] = {}
-        for value, start in zip(writes.value.tolist(), self.txns.start[writes.txn].tolist(), strict=True):
+        for value, start in zip(
+            writes.value.tolist(), self.txns.start[writes.txn].tolist(), strict=True
+        ):
             since[value] = min(start, since.get(value, NEVER))
         return since
 
@@ -155,7 +187,10 @@ class Scans:
 
 
 def _between(value: Any, low: Any, high: Any) -> bool:
-    """Whether a value lies within inclusive bounds, where None is unbounded. No string lies between numbers."""
+    """Whether a value lies within inclusive bounds, where None is unbounded.
+
+    No string lies between numbers.
+    """
     try:
         return (low is None or low <= value) and (high is None or value <= high)
     except TypeError:

@@ -1,4 +1,6 @@
-"""Decides the choices that `repair` cannot satisfy, with a SAT solver that learns about a cycle after creating it."""
+"""Decides the choices that `repair` cannot satisfy, with a SAT solver that learns about a cycle
+after creating it.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +20,9 @@ CONFLICTS_PER_TURN = 10_000
 class Solver:
     """Encodes choices as clauses. Each variable says which of two nodes comes first.
 
-    Moving a transaction far breaks many reads. So every pair is assumed to keep the order of the hint until the solver
-    proves that impossible. Then the assumptions about the closest pairs in its proof are dropped.
+    Moving a transaction far breaks many reads. So every pair is assumed to keep the order of the
+    hint until the solver proves that impossible. Then the assumptions about the closest pairs in
+    its proof are dropped.
 
     Attributes
     ----------
@@ -34,7 +37,8 @@ class Solver:
         self._sat = Minicard()
         self._variables = IDPool()
         self._hint = hint
-        self._clauses: list[tuple[int, list[int]]] = []  # Each clause has the step that requires it.
+        # Each clause has the step that requires it.
+        self._clauses: list[tuple[int, list[int]]] = []
         # Each limit is a list of literals and how many of them may be true.
         self._limits: list[tuple[list[int], int]] = []
         self._order_by_assumption: dict[
@@ -53,7 +57,9 @@ class Solver:
         tail, head = (end.astype(np.int64) for end in self.nodes.ends(choices.edges))
         pairs = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head)
         known = self._variables.top
-        of_edge = np.array([self._variables.id(pair) for pair in pairs.tolist()], np.int64) * np.sign(head - tail)
+        of_edge = np.array(
+            [self._variables.id(pair) for pair in pairs.tolist()], np.int64
+        ) * np.sign(head - tail)
         of_option = np.zeros(len(choices.choice), np.int64)
         of_option[choices.option] = of_edge
         for edge in np.flatnonzero(np.bincount(choices.option)[choices.option] > 1).tolist():
@@ -61,15 +67,21 @@ class Solver:
             of_option[option] = both = self._variables.id(("option", len(self._of_option) + option))
             self._demand(NONE, [-both, int(of_edge[edge])])
         by_choice = of_option[order_by(choices.choice)]
-        options = np.split(by_choice, np.cumsum(np.bincount(choices.choice, minlength=len(choices))))
-        for at, needed, some in zip(choices.at.tolist(), choices.needed.tolist(), options, strict=False):
+        options = np.split(
+            by_choice, np.cumsum(np.bincount(choices.choice, minlength=len(choices)))
+        )
+        for at, needed, some in zip(
+            choices.at.tolist(), choices.needed.tolist(), options, strict=False
+        ):
             self._demand_several(at, some.tolist(), needed)
         lead = inverse_permutation(self._hint)[tail] - inverse_permutation(self._hint)[head]
         cost = np.bincount(choices.option, np.maximum(lead, 0), len(of_option)).astype(np.int64)
         new = np.abs(of_edge) > known
         hinted = -np.sign(lead) * of_edge
         self._sat.set_phases(hinted[new].tolist())
-        self._order_by_assumption |= dict(zip(hinted[new].tolist(), np.abs(lead[new]).tolist(), strict=True))
+        self._order_by_assumption |= dict(
+            zip(hinted[new].tolist(), np.abs(lead[new]).tolist(), strict=True)
+        )
         for literal in of_edge[choices.best(cost)[choices.option]].tolist():
             self._order_by_assumption.pop(-literal, None)
         self._of_edge = np.append(self._of_edge, of_edge)
@@ -84,7 +96,8 @@ class Solver:
     def _demand_several(self, at: int, options: list[int], needed: int) -> None:
         """Requires several options, using a native cardinality constraint.
 
-        The constraint has spare options that the step's own clauses forbid, so that `conflict` can switch it off.
+        The constraint has spare options that the step's own clauses forbid, so that `conflict` can
+        switch it off.
         """
         if needed == 1 or needed > len(options):
             self._demand(at, options if needed == 1 else [])
@@ -102,7 +115,12 @@ class Solver:
             self._sat.conf_budget(CONFLICTS_PER_TURN)
             # This leaves Ctrl-C to Python.
             answer = self._sat.solve_limited(list(self._order_by_assumption), expect_interrupt=True)
-            self.budget.take(self._sat.accum_stats()["propagations"] - before + len(self._order_by_assumption) + 100)
+            self.budget.take(
+                self._sat.accum_stats()["propagations"]
+                - before
+                + len(self._order_by_assumption)
+                + 100
+            )
             if answer:
                 return True
             core = list(self._order_by_assumption) if answer is None else self._sat.get_core() or []
@@ -114,10 +132,15 @@ class Solver:
         return False
 
     def order(self, known: Graph) -> Int64 | None:
-        """An order of the nodes that satisfies all choices; None if there is none or the budget is spent."""
+        """An order of the nodes that satisfies all choices; None if there is none or the budget is
+        spent.
+        """
         while self._solve():
             self.budget.take(4 * len(self._of_edge))
-            true = np.array(self._sat.get_model(), np.int64)[np.abs(self._of_option) - 1] == self._of_option
+            true = (
+                np.array(self._sat.get_model(), np.int64)[np.abs(self._of_option) - 1]
+                == self._of_option
+            )
             chosen = self.choices.best(np.where(true, self._cost, 2**62))[self.choices.option]
             literals, first = np.unique(self._of_edge[chosen], return_index=True)
             graph = known.extended(self.choices.edges[np.flatnonzero(chosen)[first]], in_front=True)
@@ -127,20 +150,30 @@ class Solver:
             guessed = np.arange(len(graph.edges)) < len(literals)
             through = np.flatnonzero(graph.scc_of_edge[: len(literals)] != NONE)
             cycles = graph.cycles(through, guessed, effort=50 * len(graph.edges))
-            for clause in sorted({tuple(sorted((-literals[cycle[guessed[cycle]]]).tolist())) for cycle in cycles}):
+            for clause in sorted(
+                {tuple(sorted((-literals[cycle[guessed[cycle]]]).tolist())) for cycle in cycles}
+            ):
                 self._demand(NONE, list(clause))
         return None
 
     def conflict(self) -> Int64:
-        """A few steps whose requirements contradict each other. Call it only if the choices are `impossible`."""
+        """A few steps whose requirements contradict each other.
+
+        Call it only if the choices are `impossible`.
+        """
         top = self._variables.top + 1
         core = sorted({top + at for at, _ in self._clauses if at != NONE})
-        with Minicard([clause if at == NONE else [*clause, -top - at] for at, clause in self._clauses]) as sat:
+        with Minicard(
+            [clause if at == NONE else [*clause, -top - at] for at, clause in self._clauses]
+        ) as sat:
             for limit in self._limits:
                 sat.add_atmost(*limit)
             for attempt in range(50):  # Try all of them first, then leave out one at a time.
                 sat.conf_budget(CONFLICTS_PER_TURN)
-                if sat.solve_limited([one for k, one in enumerate(core, 1) if k != attempt], True) is False:
+                if (
+                    sat.solve_limited([one for k, one in enumerate(core, 1) if k != attempt], True)
+                    is False
+                ):
                     core = sorted(sat.get_core())
                 if sat.accum_stats()["conflicts"] >= 3 * CONFLICTS_PER_TURN:
                     break

@@ -1,9 +1,11 @@
-"""Snapshot isolation and serializability: is there an order of the transactions in which every read is right?
+"""Snapshot isolation and serializability: is there an order of the transactions in which every read
+is right?
 
-The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is usually almost
-right. So that order is replayed, and only its errors become constraints. Cobra (Tan et al. 2020) and PolySI (Huang et
-al. 2023) prune and solve in the same way, but start with a constraint for every two writes of a key. A level holds
-only if a replay succeeds, never merely because no cycle could be inferred.
+The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is
+usually almost right. So that order is replayed, and only its errors become constraints. Cobra (Tan
+et al. 2020) and PolySI (Huang et al. 2023) prune and solve in the same way, but start with a
+constraint for every two writes of a key. A level holds only if a replay succeeds, never merely
+because no cycle could be inferred.
 """
 
 from __future__ import annotations
@@ -13,7 +15,15 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.words import count
 from tracekit.checks.isolation.choices import Choices
-from tracekit.checks.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions, without_implied
+from tracekit.checks.isolation.graph import (
+    Decision,
+    Graph,
+    Nodes,
+    reads_from,
+    real_time,
+    sessions,
+    without_implied,
+)
 from tracekit.checks.isolation.levels import Level
 from tracekit.checks.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.checks.isolation.repair import repair
@@ -25,7 +35,8 @@ from tracekit.checks.rules.facts import expand_ranges
 from tracekit.execution import Budget
 
 SUCCESSORS = 4
-"""This many known successors of a version get edges from its readers up front. The others get them on demand."""
+"""This many known successors of a version get edges from its readers up front. The others get them
+on demand."""
 MIN_SHORTENED = 20_000
 """From this many edges on, it pays to leave out those that session order implies."""
 
@@ -34,7 +45,11 @@ def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget)
     """The graph of the O(n) dependencies that need no search."""
     txns = versions.txns
     time_nodes = 0
-    known = versions.order + reads_from(txns, reads) + _anti_dependencies(versions, reads[reads.writer != NONE])
+    known = (
+        versions.order
+        + reads_from(txns, reads)
+        + _anti_dependencies(versions, reads[reads.writer != NONE])
+    )
     if level.sessions:
         known += sessions(txns)
     if level.real_time:
@@ -48,8 +63,8 @@ def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget)
 def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     """The edges from reads to the writes that replaced what they saw.
 
-    A write follows its predecessor in a known version order and the version that its transaction read. If it has
-    neither, it at least follows the initial version.
+    A write follows its predecessor in a known version order and the version that its transaction
+    read. If it has neither, it at least follows the initial version.
     """
     writes = versions.writes
     order = versions.order
@@ -62,13 +77,22 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
     write = np.append(write, first)
     at = np.append(at, writes.at[first])
-    version = paired(writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1)
+    version = paired(
+        writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1
+    )
     by_version = order_by(version)
     read = paired(reads.key, reads.writer, len(txns) + 1)
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
     read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]
-    known = edges(Kind.RW, reads.txn[read], writes.txn[write[later]], reads.at[read], at[later], reads.source[read])
+    known = edges(
+        Kind.RW,
+        reads.txn[read],
+        writes.txn[write[later]],
+        reads.at[read],
+        at[later],
+        reads.source[read],
+    )
     return known[known.tail != known.head]
 
 
@@ -87,8 +111,13 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
     while order is not None and len(wrong := replay.objections(order)):
         if budget.left <= 0:
             where = versions.txns.event(versions.txns.steps.txn[wrong.at.min()])
-            left = f"the last order that was tried fails at {count(len(unique(wrong.at)), 'step')} (first: {where})"
-            return Decision(graph, evident, order, reason=budget.spent.reworded(f"{budget.spent}: {left}"))
+            left = (
+                f"the last order that was tried fails at {count(len(unique(wrong.at)), 'step')} "
+                f"(first: {where})"
+            )
+            return Decision(
+                graph, evident, order, reason=budget.spent.reworded(f"{budget.spent}: {left}")
+            )
         forced, wrong = wrong.pruned(graph.contradicts(wrong.edges, order))
         if len(forced):
             graph = graph.extended(forced)
@@ -105,7 +134,8 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
             if repaired.order is not None:
                 order = repaired.order
                 continue
-            # The solver confirms a refutation, which has few choices, or takes over a search that gave up.
+            # The solver confirms a refutation, which has few choices, or takes over a search that
+            # gave up.
             solver = Solver(choices.only(repaired.unsolved), graph, order)
         solved = solver.order(graph)
         if solver.impossible:
@@ -114,8 +144,12 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
     return Decision(graph, evident, order)
 
 
-def _explain_conflict(solver: Solver, choices: Choices, graph: Graph, hint: Int64, evident: int) -> Decision:
-    """Prunes once more with all choices, because a cycle is easier to understand than a solver's proof."""
+def _explain_conflict(
+    solver: Solver, choices: Choices, graph: Graph, hint: Int64, evident: int
+) -> Decision:
+    """Prunes once more with all choices, because a cycle is easier to understand than a solver's
+    proof.
+    """
     while (order := graph.sorted(hint)) is not None:
         forced, choices = choices.pruned(graph.contradicts(choices.edges, order))
         if not len(forced):

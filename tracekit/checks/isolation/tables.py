@@ -1,4 +1,7 @@
-"""Relations with millions of rows. Their columns have 32 bits, so a product of two columns needs `paired`."""
+"""Relations with millions of rows.
+
+Their columns have 32 bits, so a product of two columns needs `paired`.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ MIN_COUNTED = 100_000
 
 @immutable
 class Table(Facts):
-    """Facts that are not copied if an operation leaves them as they are. So never write to a column."""
+    """Facts that are not copied if an operation leaves them as they are.
+
+    So never write to a column.
+    """
 
     def __getitem__(self, rows: Any) -> Self:
         if isinstance(rows, np.ndarray) and rows.dtype == np.bool_:
@@ -40,12 +46,15 @@ class Table(Facts):
         """Concatenates one or more tables."""
         if len(parts) == 1:
             return parts[0]
-        return cls(*map(np.concatenate, zip(*(part.columns.values() for part in parts), strict=True)))
+        return cls(
+            *map(np.concatenate, zip(*(part.columns.values() for part in parts), strict=True))
+        )
 
     def by(self, *names: str) -> Self:
         """The facts sorted by these columns. The sort is stable. O(n log n)."""
         columns = [self.columns[name] for name in names]
-        while columns and (columns[-1][1:] >= columns[-1][:-1]).all():  # A stable sort keeps that order anyway.
+        # A stable sort keeps that order anyway.
+        while columns and (columns[-1][1:] >= columns[-1][:-1]).all():
             columns.pop()
         if not columns:
             return self

@@ -1,4 +1,6 @@
-"""Decides one level: first the anomalies of single steps, then cycles, then the search for a commit order."""
+"""Decides one level: first the anomalies of single steps, then cycles, then the search for a commit
+order.
+"""
 
 from __future__ import annotations
 
@@ -40,22 +42,40 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     decision = _decide(versions, reads, level, budget, search=not anomalies)
     most = options.listed if options.list_repeats else 0
     violations, total = _violations(versions, anomalies, decision, most)
-    if decision.order is None and anomalies.keys() & UNWRITTEN and execution.derive(doubts_of).missing:
+    if (
+        decision.order is None
+        and anomalies.keys() & UNWRITTEN
+        and execution.derive(doubts_of).missing
+    ):
         # A read of what an unrecorded transaction wrote must not hide the cycles through it.
         certain = {name: group for name, group in anomalies.items() if name not in UNWRITTEN}
-        violations, total = _violations(versions, certain, decision, most) if versions.distinct else (violations, total)
+        violations, total = (
+            _violations(versions, certain, decision, most)
+            if versions.distinct
+            else (violations, total)
+        )
     if total:
         reasons = ()
     else:
-        reasons = (*txns.reasons, *(txns.why_no_session_order if level.sessions else ()), decision.reason)
+        reasons = (
+            *txns.reasons,
+            *(txns.why_no_session_order if level.sessions else ()),
+            decision.reason,
+        )
     timed = [execution.operations.real_time.text] if level.real_time else []
     if not total and not any(reasons):
         reasons = (_why_vacuous(versions, level),)
     # A violation that remains with the most lenient initial values needs no comparison with others.
-    assumes = [one.with_alternatives(()) if total and isinstance(one, Guess) else one for one in versions.assumes]
+    assumes = [
+        one.with_alternatives(()) if total and isinstance(one, Guess) else one
+        for one in versions.assumes
+    ]
     advice = ("--budget 10m", "--model rw-register:keys=linearizable, if each key is linearizable")
     result = CheckResult(
-        examined={"transactions": int(txns.ok.sum()), "micro-operations": int(txns.ok.take(txns.steps.txn).sum())},
+        examined={
+            "transactions": int(txns.ok.sum()),
+            "micro-operations": int(txns.ok.take(txns.steps.txn).sum()),
+        },
         violations=tuple(violations),
         violations_total=total,
         reasons=tuple(dict.fromkeys(filter(None, reasons))),
@@ -71,23 +91,36 @@ def _why_vacuous(versions: Versions, level: Level) -> Statement | None:
     """The reason if nothing in the history could have broken the level."""
     operations = versions.txns.execution.operations
     if not versions.observed:
-        return why_no_response(operations, "no committed transaction read anything, so every order is valid")
+        return why_no_response(
+            operations, "no committed transaction read anything, so every order is valid"
+        )
     return why_no_real_time(operations) if level.real_time and len(versions.writes) else None
 
 
 def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:
-    """Keeps the violations that missing transactions or steps cannot explain. `client_check` weighs the rest."""
+    """Keeps the violations that missing transactions or steps cannot explain.
+
+    `client_check` weighs the rest.
+    """
     txns = versions.txns
     missing = txns.execution.derive(doubts_of).missing
     unreadable = txns.unreadable_from != NEVER
     if not missing and not unreadable:
         return result
     if versions.distinct:
-        kept = [violation for violation in result.violations if not (missing and violation.anomaly in UNWRITTEN)]
-        return replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES)) if kept else result
+        kept = [
+            violation
+            for violation in result.violations
+            if not (missing and violation.anomaly in UNWRITTEN)
+        ]
+        return (
+            replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES)) if kept else result
+        )
     if not unreadable:
         return result
-    why = Statement(Why.FIELD_MISSING, "But the steps of some transactions are not known, which may explain it.")
+    why = Statement(
+        Why.FIELD_MISSING, "But the steps of some transactions are not known, which may explain it."
+    )
     reasons = (why.after_finding(result.violations[0].summary), *txns.reasons)
     return replace(only(result, []), reasons=reasons, suspected=result.violations[:1])
 
@@ -105,20 +138,30 @@ def _constrained_reads(versions: Versions, level: Level) -> Reads:
 def _anomalies(versions: Versions, reads: Reads, level: Level) -> dict[str, Anomalies]:
     """The anomalies that are wrong in every order and that the level forbids."""
     by_name = dict(versions.anomalies)
-    forbidden = [name for name in explanation.SENTENCES if f"isolation.{level.name}" in ruled_out(name)]
+    forbidden = [
+        name for name in explanation.SENTENCES if f"isolation.{level.name}" in ruled_out(name)
+    ]
     excerpt = versions.txns.execution.excerpt
     if excerpt and excerpt.anomaly not in UNWRITTEN:
-        # Most writers were left out. Reads of their values must not keep the search for a cycle from running.
+        # Most writers were left out. Reads of their values must not keep the search for a cycle
+        # from running.
         forbidden = [name for name in forbidden if name not in UNWRITTEN]
     if "non-repeatable-read" in forbidden:
         by_name |= non_repeatable_reads(versions, reads)
     if "lost-update" in forbidden:
-        by_name["lost-update"] = lost_updates(versions, _constrained_reads(versions, LEVELS["repeatable-read"]))
+        by_name["lost-update"] = lost_updates(
+            versions, _constrained_reads(versions, LEVELS["repeatable-read"])
+        )
     return {name: by_name[name] for name in forbidden if len(by_name.get(name, ()))}
 
 
-def _decide(versions: Versions, reads: Reads, level: Level, budget: Budget, search: bool) -> Decision:
-    """Looks for an order or a cycle. search: whether to go beyond the cycles that need no search."""
+def _decide(
+    versions: Versions, reads: Reads, level: Level, budget: Budget, search: bool
+) -> Decision:
+    """Looks for an order or a cycle.
+
+    search: whether to go beyond the cycles that need no search.
+    """
     if level.name == "read-uncommitted":
         graph = Graph(Nodes(len(versions.txns) + 1), versions.order, budget)
         return Decision(graph, len(graph.edges), graph.sorted(likely_order(versions.txns)))
@@ -134,7 +177,8 @@ def _decide(versions: Versions, reads: Reads, level: Level, budget: Budget, sear
     order = graph.sorted(graph.nodes.in_order(likely_order(versions.txns)))
     if order is None or not search:
         return Decision(graph, len(graph.edges), order)
-    if not level.sessions:  # Most stores keep session order, and assuming it leaves far fewer choices.
+    # Most stores keep session order, and assuming it leaves far fewer choices.
+    if not level.sessions:
         share = Budget(budget.left / 2)
         stronger = _decide(versions, reads, replace(level, sessions=True), share, search)
         budget.take(share.steps)
@@ -147,25 +191,36 @@ def _decide(versions: Versions, reads: Reads, level: Level, budget: Budget, sear
 def _violations(
     versions: Versions, anomalies: dict[str, Anomalies], decision: Decision, most: int
 ) -> tuple[list[Violation], int]:
-    """The first violation of each name, and the total. Cycles that share transactions count once per kind.
+    """The first violation of each name, and the total.
+
+    Cycles that share transactions count once per kind.
 
     most: further violations of the same names are added, up to this many in all.
     """
     txns = versions.txns
     total = sum(map(len, anomalies.values()))
     first = {name: group[np.argmin(group.at)] for name, group in anomalies.items()}
-    violations = [explanation.of_steps(txns, name, int(one.at), int(one.other)) for name, one in first.items()]
+    violations = [
+        explanation.of_steps(txns, name, int(one.at), int(one.other)) for name, one in first.items()
+    ]
     if decision.conflict is not None:
         return [explanation.of_conflict(txns, decision.conflict)], 1
     repeats = _describe_repeats(versions, anomalies)
     if decision.order is None:
-        reported = np.concatenate([[NONE], *(np.append(group.at, group.other) for group in anomalies.values())])
+        reported = np.concatenate(
+            [[NONE], *(np.append(group.at, group.other) for group in anomalies.values())]
+        )
         shown = cycles.shortest(versions, decision, reported[reported != NONE])
-        violations += [explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in shown]
+        violations += [
+            explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in shown
+        ]
         components = decision.graph.scc_of_edge
         total = max(total + len(shown), len(unique(components[components != NONE])))
         others = cycles.in_other_components(versions, decision, reported[reported != NONE], shown)
-        repeats = chain(repeats, (explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in others))
+        repeats = chain(
+            repeats,
+            (explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in others),
+        )
     violations += islice(repeats, max(min(most, total) - len(violations), 0))
     return violations, total
 
@@ -174,7 +229,9 @@ def _describe_repeats(versions: Versions, anomalies: dict[str, Anomalies]) -> It
     """Yields the anomalies of each name after its first."""
     for name, group in anomalies.items():
         for entry in np.argsort(group.at, kind="stable")[1:]:
-            yield explanation.of_steps(versions.txns, name, int(group.at[entry]), int(group.other[entry]))
+            yield explanation.of_steps(
+                versions.txns, name, int(group.at[entry]), int(group.other[entry])
+            )
 
 
 def _certificate(versions: Versions, decision: Decision) -> dict[str, Any] | None:
@@ -186,5 +243,9 @@ def _certificate(versions: Versions, decision: Decision) -> dict[str, Any] | Non
     place = inverse_permutation(decision.order)
     order = np.flatnonzero(~txns.failed if versions.ambiguous else versions.committed[:-1])
     order = order[np.argsort(place[nodes.commit(order)])]
-    snapshots = {"snapshots": np.searchsorted(place[nodes.commit(order)], place[order]).tolist()} if nodes.split else {}
+    snapshots = (
+        {"snapshots": np.searchsorted(place[nodes.commit(order)], place[order]).tolist()}
+        if nodes.split
+        else {}
+    )
     return {"commit_order": [txns.event(txn) for txn in order.tolist()], **snapshots}

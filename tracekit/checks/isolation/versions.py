@@ -1,4 +1,6 @@
-"""What each transaction wrote, which write each read saw, and what is known about the version order."""
+"""What each transaction wrote, which write each read saw, and what is known about the version
+order.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,16 @@ from tracekit.checks.isolation.dictionary import NIL
 from tracekit.checks.isolation.initial import initial_state
 from tracekit.checks.isolation.key_order import directly_before, key_order
 from tracekit.checks.isolation.lists import Lists
-from tracekit.checks.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, between, edges, final
+from tracekit.checks.isolation.relations import (
+    NONE,
+    Anomalies,
+    Edges,
+    Kind,
+    Reads,
+    between,
+    edges,
+    final,
+)
 from tracekit.checks.isolation.rewriting import rewrite, without_unknown
 from tracekit.checks.isolation.scans import Scans, returned_rows
 from tracekit.checks.isolation.tables import paired
@@ -28,14 +39,17 @@ from tracekit.history.operations import NEVER
 
 
 class Versions:
-    """The facts about a history that all levels share. Use it through `execution.derive`. O(n log n).
+    """The facts about a history that all levels share.
 
-    A transaction without a response counts as committed, but nothing has to follow it. If nobody read from it, it can
-    be ordered last, where it does no harm.
+    Use it through `execution.derive`. O(n log n).
+
+    A transaction without a response counts as committed, but nothing has to follow it. If nobody
+    read from it, it can be ordered last, where it does no harm.
 
     Attributes
     ----------
-    writes: the last change of each key by each transaction that did not fail, sorted by key and transaction.
+    writes: the last change of each key by each transaction that did not fail, sorted by key and
+        transaction.
     reads: the reads of registers and lists. Those of counters are in `counters`.
     ambiguous: whether any read may have seen several writes.
     order: what is known about the version order at every level.
@@ -44,7 +58,8 @@ class Versions:
     levels: the model's option that says who defines the weak levels.
     anomalies: what is wrong in every order, by name.
     assumes: the assumptions that verdicts rest on.
-    observed: whether a committed transaction read anything, or the store's numbers order two writes.
+    observed: whether a committed transaction read anything, or the store's numbers order two
+        writes.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -68,17 +83,30 @@ class Versions:
         self.reads = reads[self.committed[reads.txn]]
         self.ambiguous = bool((self.reads.writer == NONE).any() or len(self.counters.reads))
         if self.ambiguous:
-            guarded = steps.txn[(steps.f == F.READ) & ~self.committed[steps.txn] & ~txns.failed[steps.txn]]
-            why = "with a cas or an insert and no response, where reads may have seen several writes"
+            guarded = steps.txn[
+                (steps.f == F.READ) & ~self.committed[steps.txn] & ~txns.failed[steps.txn]
+            ]
+            why = (
+                "with a cas or an insert and no response, where reads may have seen several writes"
+            )
             txns.skip(guarded, why, Why.AMBIGUOUS)
         self.order = of_lists.order + self._order_by_numbers()
-        assumed, going_back = self._order_by_assumption(choice.settings.get("keys") if choice else None)
+        assumed, going_back = self._order_by_assumption(
+            choice.settings.get("keys") if choice else None
+        )
         self.order += assumed
         self.assumes += self.initial.assumes
-        self.observed = bool(((steps.f == F.READ) & txns.ok.take(steps.txn)).any()) or len(self.order) > 0
+        self.observed = (
+            bool(((steps.f == F.READ) & txns.ok.take(steps.txn)).any()) or len(self.order) > 0
+        )
         self.observed |= bool(txns.answered[txns.steps.txn[txns.steps.f == F.SCAN]].any())
         self.anomalies: dict[str, Anomalies] = {}
-        for part in (of_registers.anomalies, of_lists.anomalies, self.counters.anomalies, going_back):
+        for part in (
+            of_registers.anomalies,
+            of_lists.anomalies,
+            self.counters.anomalies,
+            going_back,
+        ):
             for name, anomalies in part.items():
                 self.anomalies[name] = (
                     self.anomalies.get(name, anomalies[:0]) + self._keep_certain(name, anomalies)
@@ -96,7 +124,9 @@ class Versions:
         others = np.logical_or(*_by_type(txns, known))
         if others.any():
             known = known[~others]
-        self.initial = initial_state(txns, known, elements=unique(steps.key[txns.steps.key[steps.at] != steps.key]))
+        self.initial = initial_state(
+            txns, known, elements=unique(steps.key[txns.steps.key[steps.at] != steps.key])
+        )
         scans = Scans(txns, steps, returned, self.initial.values)
         self.one_of = scans.one_of
         self.not_returned = scans.not_returned
@@ -115,12 +145,17 @@ class Versions:
         if name not in UNWRITTEN or txns.unreadable_from == NEVER:
             return anomalies
         excused = (txns.committed_by[reader] >= txns.unreadable_from) | (self.skew is None)
-        txns.skip(reader[excused], "that read what only unknown steps can have written", Why.FIELD_MISSING)
+        txns.skip(
+            reader[excused], "that read what only unknown steps can have written", Why.FIELD_MISSING
+        )
         return anomalies[~excused]
 
     @cached_property
     def distinct(self) -> bool:
-        """Whether every write has a new value. If so, more such writes could explain only `UNWRITTEN` reads."""
+        """Whether every write has a new value.
+
+        If so, more such writes could explain only `UNWRITTEN` reads.
+        """
         writes = self.writes
         steps = self.txns.steps
         # In an open transaction, nil means that the value is unknown.
@@ -128,11 +163,16 @@ class Versions:
         again = len(writes.first("key", "value")) < len(writes)
         again |= bool((writes.value == self.initial.values[writes.key]).any())
         return not (
-            again or self.ambiguous or self.initial.in_doubt or isin(steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any()
+            again
+            or self.ambiguous
+            or self.initial.in_doubt
+            or isin(steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any()
         )
 
     def _committed(self, reads: Reads) -> Bool:
-        """Shape (n + 1,): the transactions that say they committed, or that a committed transaction read from."""
+        """Shape (n + 1,): the transactions that say they committed, or that a committed transaction
+        read from.
+        """
         committed = np.append(self.txns.ok, True)
         committed[self.lists.order.txn] = True
         reads = reads[~committed[reads.writer]]
@@ -159,28 +199,41 @@ class Versions:
         return between(Kind.WW, writes[earlier], writes[later])
 
     def _order_by_assumption(self, keys: str | None) -> tuple[Edges, dict[str, Anomalies]]:
-        """The version order that follows from the user's assumption about single keys, and the reads that break it."""
+        """The version order that follows from the user's assumption about single keys, and the
+        reads that break it.
+        """
         if keys == "sequential":
-            self._assume_order("a client's reads and writes of one key take effect in program order (keys=sequential)")
+            self._assume_order(
+                "a client's reads and writes of one key take effect in program order "
+                "(keys=sequential)"
+            )
         elif keys == "linearizable" and self.skew is not None:
-            self._assume_order("reads and writes of one key take effect in real-time order (keys=linearizable)")
+            self._assume_order(
+                "reads and writes of one key take effect in real-time order (keys=linearizable)"
+            )
         else:
             return edges(Kind.WW, [], []), {}
-        order, going_back = key_order(self.txns, self.writes, self.reads, by_client=keys == "sequential")
+        order, going_back = key_order(
+            self.txns, self.writes, self.reads, by_client=keys == "sequential"
+        )
         return order, {"cyclic-versions": going_back}
 
     def _assume_order(self, source: str) -> None:
         self.assumes.append(Statement(Assumed.ORDER, f"order of versions: {source}"))
 
     def write_of(self, txn: Int64, key: Int64) -> Int64:
-        """The row in `writes` for each transaction and key, or `NONE` if it does not write that key."""
+        """The row in `writes` for each transaction and key, or `NONE` if it does not write that
+        key.
+        """
         wanted = paired(key, txn, len(self.txns) + 1)
         row = np.searchsorted(self._write_codes[:-1], wanted)
         return np.where(self._write_codes[row] == wanted, row, NONE)
 
     @cached_property
     def _write_codes(self) -> Int64:
-        """The key and transaction of each write as one ascending number, and a last one that matches nothing."""
+        """The key and transaction of each write as one ascending number, and a last one that
+        matches nothing.
+        """
         return np.append(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
     def sources(self, read: Reads) -> MicroOps:
@@ -189,8 +242,14 @@ class Versions:
         key = int(read.key[0])
         values = self.one_of.get((at, key), read.value)
         codes, order = self._by_value
-        wanted = unique(paired(np.full(len(values), key), np.asarray(values), len(self.txns.values) + 1))
-        rows = order[expand_ranges(np.searchsorted(codes, wanted), np.searchsorted(codes, wanted, "right"))[1]]
+        wanted = unique(
+            paired(np.full(len(values), key), np.asarray(values), len(self.txns.values) + 1)
+        )
+        rows = order[
+            expand_ranges(np.searchsorted(codes, wanted), np.searchsorted(codes, wanted, "right"))[
+                1
+            ]
+        ]
         return self.writes[np.sort(rows[self.writes.txn[rows] != read.txn])]
 
     @cached_property
@@ -202,7 +261,9 @@ class Versions:
 
 
 def lost_updates(versions: Versions, reads: Reads) -> Anomalies:
-    """The reads of transactions that overwrite a version which another transaction also read and overwrote."""
+    """The reads of transactions that overwrite a version which another transaction also read and
+    overwrote.
+    """
     reads = reads[(reads.writer != NONE) & (versions.write_of(reads.txn, reads.key) != NONE)]
     reads = reads.first("key", "writer", "txn")
     return Anomalies(reads.at[1:], reads.at[:-1])[np.diff(reads.codes("key", "writer")) == 0]
@@ -218,7 +279,10 @@ def non_repeatable_reads(versions: Versions, reads: Reads) -> dict[str, Anomalie
 
 
 def _by_type(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
-    """Which steps are on lists, and which on counters. The type of an unchanged key is guessed from its values."""
+    """Which steps are on lists, and which on counters.
+
+    The type of an unchanged key is guessed from its values.
+    """
 
     def keys_of(some: Int64) -> Bool:
         chosen = np.zeros(len(txns.keys) + 1, np.bool_)
@@ -230,8 +294,12 @@ def _by_type(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
         return np.zeros(len(steps), np.bool_), np.zeros(len(steps), np.bool_)
     unchanged = ~keys_of(np.compress(steps.f != F.READ, steps.key))
     reads = steps[unchanged[steps.key]]
-    collections = listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
-    listed |= keys_of(reads.key[txns.values.matching(r"^\[" if collections else r"^\[\]$", reads.value)])
+    collections = (
+        listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
+    )
+    listed |= keys_of(
+        reads.key[txns.values.matching(r"^\[" if collections else r"^\[\]$", reads.value)]
+    )
     if counted.any():
         counted |= unchanged & ~keys_of(reads.key[txns.values.matching(r"^[^0]|..", reads.value)])
     return listed[steps.key], (counted & ~listed)[steps.key]

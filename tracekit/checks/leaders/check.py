@@ -24,7 +24,13 @@ from tracekit.checks.leaders.reigns import (
     times_of,
     vacancies_of,
 )
-from tracekit.checks.leaders.roles import Roles, has_leaders, has_raft_roles, other_roles, raft_roles
+from tracekit.checks.leaders.roles import (
+    Roles,
+    has_leaders,
+    has_raft_roles,
+    other_roles,
+    raft_roles,
+)
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
@@ -107,7 +113,9 @@ class Leadership:
 
     def without_leader(self) -> Iterator[Entry]:
         """Each vacancy as JSON."""
-        for at, until, certain, ns in zip(*self.vacancies.columns.values(), self.lengths, strict=True):
+        for at, until, certain, ns in zip(
+            *self.vacancies.columns.values(), self.lengths, strict=True
+        ):
             yield {"duration, ns": int(ns), "certain": bool(certain)} | self._period(at, until)
 
     def failed_elections(self) -> Iterator[Entry]:
@@ -120,7 +128,8 @@ class Leadership:
                 "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
                 "candidates": [self.name(code) for code in unique(attempts.candidate).tolist()],
                 "attempts": len(attempts),
-                "pre-vote": names is not None and names.at(self.rows[attempts.at[0]]) == "raft.become_pre_candidate",
+                "pre-vote": names is not None
+                and names.at(self.rows[attempts.at[0]]) == "raft.become_pre_candidate",
                 "reason": REASONS[attempts.reason[0]],
                 "reason code": REASON_CODES[attempts.reason[0]],
             } | self._period(first, last)
@@ -161,9 +170,15 @@ def _raft_groups(execution: Execution) -> list[Leadership]:
         numbers = batch.numbers.tolist()
         names = [batches.groups[number].name for number in numbers]
         rows = batch.rows_in_run(np.arange(len(batch.trace)))
-        return dict(zip(numbers, _measure(raft_roles(batch.raft), names, execution.trace, rows), strict=True))
+        return dict(
+            zip(
+                numbers, _measure(raft_roles(batch.raft), names, execution.trace, rows), strict=True
+            )
+        )
 
-    by_number = {number: group for _, some in batches.map(measure_batch) for number, group in some.items()}
+    by_number = {
+        number: group for _, some in batches.map(measure_batch) for number, group in some.items()
+    }
     return [by_number[number] for number in sorted(by_number)]
 
 
@@ -184,7 +199,16 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
     for name, led, vacant, lost in zip(names, *slices, strict=True):
         own_elections = elections.between(lost) if len(elections) else elections
         groups.append(
-            Leadership(name, roles, trace, rows, reigns[led], vacancies[vacant], lengths[vacant], own_elections)
+            Leadership(
+                name,
+                roles,
+                trace,
+                rows,
+                reigns[led],
+                vacancies[vacant],
+                lengths[vacant],
+                own_elections,
+            )
         )
     return groups
 
@@ -212,7 +236,11 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
         },
     }
     certain = all(group.vacancies.certain.all() for group in groups)
-    phrases = (_describe_leaders(groups), _describe_vacancies(lengths, certain), _describe_failures(reasons, groups[0]))
+    phrases = (
+        _describe_leaders(groups),
+        _describe_vacancies(lengths, certain),
+        _describe_failures(reasons, groups[0]),
+    )
     changed = any(len(group.reigns) > 1 for group in groups)
     return CheckResult(
         applicable=False,
@@ -239,7 +267,9 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
         last = next(group for group in reversed(groups) if len(group.reigns))
         leader = last.name(last.reigns.leader[-1])
         term = int(last.reigns.term[-1])
-        return f"{count(total, 'leader')} elected, most recently {leader}" + (f" ({word} {term})" if term >= 0 else "")
+        return f"{count(total, 'leader')} elected, most recently {leader}" + (
+            f" ({word} {term})" if term >= 0 else ""
+        )
     reigns = [
         reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")
         for group in groups
@@ -254,7 +284,11 @@ def _describe_vacancies(lengths: Int64, certain: bool) -> str:
     if not len(lengths):
         return ""
     total = f"no {'leader' if certain else 'known leader'} for {duration(sum(lengths.tolist()))}"
-    return total if len(lengths) == 1 else f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
+    return (
+        total
+        if len(lengths) == 1
+        else f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
+    )
 
 
 def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:
@@ -262,5 +296,9 @@ def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:
     known = [(reason, number) for reason, number in reasons.most_common() if reason]
     if not known:
         return f"{count(reasons.total(), unit)} failed" if reasons else ""
-    why = known[0][0] if len(reasons) == 1 else ", ".join(f"{reason}: {number:,}" for reason, number in known)
+    why = (
+        known[0][0]
+        if len(reasons) == 1
+        else ", ".join(f"{reason}: {number:,}" for reason, number in known)
+    )
     return f"{count(reasons.total(), unit)} failed ({why})"

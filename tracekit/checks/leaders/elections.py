@@ -15,12 +15,18 @@ from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 REASONS = ("stale log", "split vote", "unreachable peers", "candidate crashed", "outbid", None)
-"""If the candidates of one election lost for different reasons, the first of these stands for it."""
+"""If the candidates of one election lost for different reasons, the first of these stands for
+it."""
 REASON_CODES = ("stale-log", "split-vote", "unreachable-peers", "candidate-crashed", "outbid", None)
 """The same reasons for programs. They appear in the JSON result and never change."""
 STALE_LOG, SPLIT_VOTE, UNREACHABLE, CRASHED, OUTBID, NOT_RECORDED = range(6)
 REQUESTS = ("raft.request_vote", "raft.pre_vote", "paxos.prepare")
-RESPONSES = ("raft.request_vote_response", "raft.pre_vote_response", "paxos.promise", "paxos.refusal")
+RESPONSES = (
+    "raft.request_vote_response",
+    "raft.pre_vote_response",
+    "paxos.promise",
+    "paxos.refusal",
+)
 
 
 @immutable
@@ -72,7 +78,9 @@ def _terms(view: Timeline, at: Int64, term: Int64) -> _Terms:
 
 
 def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
-    """The candidacies for terms that no known process led, and the pre-votes that had to be repeated. O(n)."""
+    """The candidacies for terms that no known process led, and the pre-votes that had to be
+    repeated. O(n).
+    """
     view = roles.view
     at = np.flatnonzero(roles.stands)
     stop = next_stop(roles.campaigns & ~roles.stands & ~view.first, at)
@@ -81,7 +89,9 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
     term = roles.term[at]
     tentative = roles.tentative[at]
-    was_led = _terms(view, at, term).among(_terms(view, reigns.at, reigns.term), "section", "term") & (term >= 0)
+    was_led = _terms(view, at, term).among(
+        _terms(view, reigns.at, reigns.term), "section", "term"
+    ) & (term >= 0)
     lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~was_led)
     at = at[lost]
     until = until[lost]
@@ -90,7 +100,9 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     alone = np.where(tentative | (term < 0), view.process[at], -1)
     # Candidacies without a term cannot be matched with each other.
     election = combine_codes(view.sections.of(at), term, alone, np.where(term < 0, at, -1))
-    failed = Candidacies(at, view.process[at], term, until, election, np.full(len(at), NOT_RECORDED))
+    failed = Candidacies(
+        at, view.process[at], term, until, election, np.full(len(at), NOT_RECORDED)
+    )
     if len(failed):
         failed.reason[:] = _reasons(roles, failed)
     return failed
@@ -101,14 +113,21 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     section = view.sections.of(failed.at)
     asked = _contacts(view, failed, REQUESTS, Kind.SEND)
     answered = _contacts(view, failed, RESPONSES, Kind.RECEIVE)
-    refusal = _refusals(view, failed, asked) if isinstance(view, ServerStates) else np.full(len(asked), NOT_RECORDED)
+    refusal = (
+        _refusals(view, failed, asked)
+        if isinstance(view, ServerStates)
+        else np.full(len(asked), NOT_RECORDED)
+    )
 
     def peers(chosen: Bool) -> Int64:
         return np.bincount(asked.candidacy[chosen], minlength=len(failed))
 
     silent = ~asked.among(answered, "candidacy", "peer") & (refusal == NOT_RECORDED)
-    records_responses = view.sections.having(view.named(*RESPONSES) & view.kind(Kind.RECEIVE))[section]
-    # The candidate has its own vote. A peer counts as unreachable only if the candidate waited for it in vain.
+    records_responses = view.sections.having(view.named(*RESPONSES) & view.kind(Kind.RECEIVE))[
+        section
+    ]
+    # The candidate has its own vote. A peer counts as unreachable only if the candidate waited for
+    # it in vain.
     voters = 1 + peers(asked.peer >= 0)
     unreachable = records_responses & roles.stands[failed.until] & (2 * peers(silent) >= voters)
     split = peers(refusal == SPLIT_VOTE) > 0
@@ -121,9 +140,16 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
         split = np.where(records_requests, split, was_contested & ~roles.tentative[failed.at])
     crashed = view.kind(Kind.CRASH)[failed.until]
     higher = np.maximum.reduce(
-        [view.numbers(name)[failed.until] for name in ("raft.term", "paxos.promised", "paxos.message_promised")]
+        [
+            view.numbers(name)[failed.until]
+            for name in ("raft.term", "paxos.promised", "paxos.message_promised")
+        ]
     )
-    outbid = ~(roles.stands | view.kind(Kind.RESTART))[failed.until] & (failed.term >= 0) & (higher > failed.term)
+    outbid = (
+        ~(roles.stands | view.kind(Kind.RESTART))[failed.until]
+        & (failed.term >= 0)
+        & (higher > failed.term)
+    )
     return np.select(
         [unreachable, peers(refusal == STALE_LOG) > 0, split, crashed, outbid],
         [UNREACHABLE, STALE_LOG, SPLIT_VOTE, CRASHED, OUTBID],
@@ -132,31 +158,49 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
 
 
 def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind: Kind) -> _Contacts:
-    """The first of these messages that each candidate exchanged with each peer during its candidacy."""
+    """The first of these messages that each candidate exchanged with each peer during its
+    candidacy.
+    """
     at = np.flatnonzero(view.named(*names) & view.kind(kind))
     candidacy = np.searchsorted(failed.at, at, side="right") - 1
     during = (candidacy >= 0) & (at <= failed.until[candidacy])
     at = at[during]
     candidacy = candidacy[during]
-    contacts = _Contacts(at, candidacy, view.texts("peer", lambda name: view.codes.get(name, -1), at))
-    return contacts[(contacts.peer >= 0) & (contacts.peer != view.process[at])].first("candidacy", "peer")
+    contacts = _Contacts(
+        at, candidacy, view.texts("peer", lambda name: view.codes.get(name, -1), at)
+    )
+    return contacts[(contacts.peer >= 0) & (contacts.peer != view.process[at])].first(
+        "candidacy", "peer"
+    )
 
 
 def _refusals(raft: ServerStates, failed: Candidacies, asked: _Contacts) -> Int64:
-    """For each request, why the voter's recorded state did not let it vote: `STALE_LOG`, `SPLIT_VOTE` or neither."""
+    """For each request, why the voter's recorded state did not let it vote: `STALE_LOG`,
+    `SPLIT_VOTE` or neither.
+    """
     term = raft.numbers("raft.message_term")
     is_pre_vote = raft.named("raft.pre_vote")
     at = np.flatnonzero(raft.named(*REQUESTS) & raft.kind(Kind.RECEIVE) & (term >= 0))
     candidate = raft.texts("peer", lambda name: raft.codes.get(name, -1), at)
     received = _Asked(at, candidate, raft.process[at], term[at], is_pre_vote[at])
     received = received.first("candidate", "voter", "term", "is_pre_vote")
-    sent = _Asked(asked.at, failed.candidate[asked.candidacy], asked.peer, term[asked.at], is_pre_vote[asked.at])
+    sent = _Asked(
+        asked.at,
+        failed.candidate[asked.candidacy],
+        asked.peer,
+        term[asked.at],
+        is_pre_vote[asked.at],
+    )
     request, receipt = sent.join(received, "candidate", "voter", "term", "is_pre_vote")
     at = received.at[receipt]
     candidate = received.candidate[receipt]
     own_term, own_index = (raft.numbers(f"raft.last_{what}") for what in ("term", "index"))
-    own_term, own_index = (raft.carry_forward(values, values >= 0)[at] for values in (own_term, own_index))
-    their_term, their_index = (raft.numbers(f"raft.message_{what}")[at] for what in ("log_term", "index"))
+    own_term, own_index = (
+        raft.carry_forward(values, values >= 0)[at] for values in (own_term, own_index)
+    )
+    their_term, their_index = (
+        raft.numbers(f"raft.message_{what}")[at] for what in ("log_term", "index")
+    )
     behind = (their_term < own_term) | ((their_term == own_term) & (their_index < own_index))
     refused = (raft.vote[at] != candidate) | (raft.term[at] != term[at])
     stale = refused & behind & (np.minimum(their_term, their_index) >= 0)

@@ -21,14 +21,18 @@ from tracekit.trace.trace import Trace
 
 MAX_LISTED = 3
 OUTAGE_FACTOR = 10
-"""An outage is a period without a success that lasts this many times as long as the median operation."""
+"""An outage is a period without a success that lasts this many times as long as the median
+operation."""
 MIN_OUTAGE_NS = 250_000_000
 """Shorter stalls can also come from a busy disk or scheduler."""
 
 
 @immutable
 class Changes(Facts):
-    """Changes of leader. `at` is the election of the new leader, and `last_seen` the old one's last event before it."""
+    """Changes of leader.
+
+    `at` is the election of the new leader, and `last_seen` the old one's last event before it.
+    """
 
     last_seen: Int64
     term: Int64
@@ -36,20 +40,38 @@ class Changes(Facts):
 
 
 def real_elections(execution: Execution) -> bool:
-    """Whether the run has elections timed by real clocks. A simulated failover only reflects the settings."""
+    """Whether the run has elections timed by real clocks.
+
+    A simulated failover only reflects the settings.
+    """
     trace = execution.trace
     is_real = "time_ns" in trace and "true_time_ns" not in trace
-    return "raft.become_leader" in trace.names and is_real and not trace.run.may_not_decide("timing.failover")
+    return (
+        "raft.become_leader" in trace.names
+        and is_real
+        and not trace.run.may_not_decide("timing.failover")
+    )
 
 
-@rule(Raft, "timing.failover", "failover", applies=real_elections, measured=True, declared=lambda execution: False)
+@rule(
+    Raft,
+    "timing.failover",
+    "failover",
+    applies=real_elections,
+    measured=True,
+    declared=lambda execution: False,
+)
 def failover(raft: Raft) -> Finding:
     """This check only measures and never fails."""
     changes = _changes_in_all_groups(raft)
     stalls = outages(raft.execution).tolist()
     longest = sorted(changes, key=lambda change: -change["duration, ns"])[:MAX_LISTED]
     phrases = [
-        (f"re-election of {c['to']}" if c["from"] == c["to"] else f"failover from {c['from']} to {c['to']}")
+        (
+            f"re-election of {c['to']}"
+            if c["from"] == c["to"]
+            else f"failover from {c['from']} to {c['to']}"
+        )
         + f" (term {c['term']}) took {duration(c['duration, ns'])} from {c['from']}'s last event"
         for c in sorted(longest, key=lambda change: change["term"])
     ]
@@ -61,7 +83,9 @@ def failover(raft: Raft) -> Finding:
             lengths.append(count(len(stalls) - MAX_LISTED, "shorter period"))
         periods = f" ({listed(lengths)})" if len(lengths) > 1 else ""
         phrases.append(f"no operation succeeded for {duration(sum(stalls))}{periods}")
-    return Finding(0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases))
+    return Finding(
+        0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases)
+    )
 
 
 def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
@@ -98,7 +122,9 @@ def leader_changes(raft: Raft) -> Changes:
     return Changes(new.at, last_seen, new.term, time[new.at] - time[last_seen])[last_seen >= 0]
 
 
-def _describe(trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64]) -> Iterator[dict[str, Any]]:
+def _describe(
+    trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64]
+) -> Iterator[dict[str, Any]]:
     """Each change as JSON. `rows_at` turns positions into rows of the trace."""
     columns = (rows_at(changes.last_seen), rows_at(changes.at), changes.term, changes.duration_ns)
     for old, new, term, duration_ns in zip(*(column.tolist() for column in columns), strict=True):
@@ -113,14 +139,19 @@ def _describe(trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64])
 
 
 def outages(execution: Execution) -> Int64:
-    """The lengths, in ns and in time order, of periods in which clients kept trying without success.
+    """The lengths, in ns and in time order, of periods in which clients kept trying without
+    success.
 
     Idle periods do not count.
     """
     operations = execution.operations
     clock = execution.trace.get("time_ns")
     assert clock is not None, "the check applies only then"
-    timed = (operations.completion >= 0) & clock.present[operations.row] & clock.present[operations.completion]
+    timed = (
+        (operations.completion >= 0)
+        & clock.present[operations.row]
+        & clock.present[operations.completion]
+    )
     begin = clock.values[operations.row[timed]]
     end = clock.values[operations.completion[timed]]
     ok = operations.outcome[timed] == Outcome.OK
@@ -136,6 +167,8 @@ def outages(execution: Execution) -> Int64:
     closes = np.searchsorted(successes, end)
     np.minimum.at(first, opens, begin)
     np.maximum.at(last, closes, end)
-    waiting = np.searchsorted(np.sort(begin), starts) > np.searchsorted(np.sort(end), starts, side="right")
+    waiting = np.searchsorted(np.sort(begin), starts) > np.searchsorted(
+        np.sort(end), starts, side="right"
+    )
     lengths: Int64 = last - np.where(waiting, starts, first)
     return lengths[lengths > max(OUTAGE_FACTOR * int(np.median((end - begin)[ok])), MIN_OUTAGE_NS)]

@@ -67,7 +67,10 @@ class Reign:
         return self.from_ns is not None and since_ns <= self.from_ns <= until_ns
 
     def ended_before(self, time_ns: int) -> bool:
-        """Whether its last event is before a time. A reign that lasts to the end of the recording has not ended."""
+        """Whether its last event is before a time.
+
+        A reign that lasts to the end of the recording has not ended.
+        """
         return self.ending != STILL_LEADING and self.to_ns is not None and self.to_ns < time_ns
 
 
@@ -101,14 +104,19 @@ def _ends_section(section: Int64) -> Bool:
 
 
 def next_stop(goes_on: Bool, at: Int64) -> Int64:
-    """For each position, the next one that does not continue its state. That may be past its process's last event."""
+    """For each position, the next one that does not continue its state.
+
+    That may be past its process's last event.
+    """
     stops = np.append(np.flatnonzero(~goes_on), len(goes_on))
     following: Int64 = stops[np.searchsorted(stops, at, side="right")]
     return following
 
 
 def reigns_of(roles: Roles, time: Int64) -> Reigns:
-    """The reigns of each section in the order of their terms, or of their times if some have no term. O(n)."""
+    """The reigns of each section in the order of their terms, or of their times if some have no
+    term. O(n).
+    """
     view = roles.view
     leads = roles.leads
     # The term of a reign may be recorded only after its start.
@@ -120,13 +128,21 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     following = np.minimum(stop, len(leads) - 1)
     log_ends = (stop == len(leads)) | view.first[following]
     # These events show that the process has lost the lead, but not when.
-    noticed_late = view.kind(Kind.RESTART) | view.named("raft.restart", "raft.init", "zab.start", "lock.lack")
+    noticed_late = view.kind(Kind.RESTART) | view.named(
+        "raft.restart", "raft.init", "zab.start", "lock.lack"
+    )
     crashed = (view.kind(Kind.CRASH) | view.named("raft.crash"))[following]
-    ending = np.select([log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN)
-    reigns = Reigns(at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending)
+    ending = np.select(
+        [log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN
+    )
+    reigns = Reigns(
+        at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending
+    )
     named = roles.named
     if named is not None:
-        reigns += Reigns(named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN))
+        reigns += Reigns(
+            named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN)
+        )
     section = view.sections.of(reigns.at)
     by_term = ~view.sections.having(reigns.at[reigns.term < 0])[section]
     order = order_by(section, reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
@@ -147,7 +163,9 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     kills = kills[order_by(time[kills], -kills)]
     victims = view.texts("fault.process", lambda name: view.codes.get(name, -1), kills)
     began = time[reigns.at]
-    successor = np.where(_ends_section(view.sections.of(reigns.at)), np.iinfo(np.int64).max, np.roll(began, -1))
+    successor = np.where(
+        _ends_section(view.sections.of(reigns.at)), np.iinfo(np.int64).max, np.roll(began, -1)
+    )
     first_kill = _first_from(victims, time[kills], reigns.leader, began, "left")
     is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
     hit = is_open & (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= successor)
@@ -156,7 +174,9 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     return reigns
 
 
-def _first_from(owners: Int64, times: Int64, owner: Int64, since: Int64, side: Literal["left", "right"]) -> Int64:
+def _first_from(
+    owners: Int64, times: Int64, owner: Int64, since: Int64, side: Literal["left", "right"]
+) -> Int64:
     """For each `owner`, the index of its first event from the time `since` on; -1 if there is none.
 
     owners, times: those of the events. side: ``right`` leaves out the events at that very time.
@@ -170,8 +190,9 @@ def _first_from(owners: Int64, times: Int64, owner: Int64, since: Int64, side: L
 def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Vacancies:
     """The periods without a known leader, in order within each section. O(n).
 
-    A leader may log nothing for hours. So if its end is not recorded, the period begins with the next election. The
-    periods before the first leader and after the last one count only if elections failed in them.
+    A leader may log nothing for hours. So if its end is not recorded, the period begins with the
+    next election. The periods before the first leader and after the last one count only if
+    elections failed in them.
 
     failed: the events at which the failed elections began.
     """
@@ -184,19 +205,26 @@ def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Va
     recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
     begins = reigns.until
     ends = np.where(is_last, last_event[section], np.roll(reigns.at, -1))
-    election = np.append(stands, -1)[_first_from(sections.of(stands), time[stands], section, time[begins], "right")]
+    election = np.append(stands, -1)[
+        _first_from(sections.of(stands), time[stands], section, time[begins], "right")
+    ]
     is_between = (election >= 0) & (time[election] <= time[ends])
     begins = np.where(~recorded & is_between, election, begins)
     consecutive = ~is_last & (np.roll(reigns.term, -1) == reigns.term + 1) & (reigns.term >= 0)
     between = Vacancies(begins, ends, recorded & (consecutive | roles.all_recorded))
     went_on = sections.maximum(failed, time[failed])[section] >= time[reigns.until]
-    between = between[(time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))]
+    between = between[
+        (time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))
+    ]
 
     first_failure = sections.lowest(failed, time[failed])
     first_reign = sections.lowest(reigns.at, np.arange(len(reigns)))
     until = np.where(first_reign >= 0, first_reign, last_event)
     vacancies = (
-        Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))[first_failure >= 0] + between
+        Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))[
+            first_failure >= 0
+        ]
+        + between
     )
     vacancies = vacancies[order_by(sections.of(vacancies.at))]
     return vacancies[time[vacancies.at] < time[vacancies.until]]

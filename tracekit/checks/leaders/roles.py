@@ -1,4 +1,6 @@
-"""Reads from the events of each protocol who leads and who campaigns, so that the rest need not know the protocol."""
+"""Reads from the events of each protocol who leads and who campaigns, so that the rest need not
+know the protocol.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,14 @@ from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-LEAD = ("raft.become_leader", "raft.become_candidate", "zab.lead", "paxos.lead", "pbft.pre_prepare", "lock.lead")
+LEAD = (
+    "raft.become_leader",
+    "raft.become_candidate",
+    "zab.lead",
+    "paxos.lead",
+    "pbft.pre_prepare",
+    "lock.lead",
+)
 """The events that show that a run has leaders."""
 HOLDS_LEASE = ("lock.grant", "lock.keep", "lock.extend", "lock.acquire", "lock.renew")
 LOSES_LEASE = ("lock.release", "lock.expire", "lock.leave", "lock.lapse", "lock.lack")
@@ -64,7 +73,12 @@ def has_raft_roles(trace: Trace) -> bool:
 def other_roles(execution: Execution) -> Iterator[Roles]:
     """The roles in each cluster or lease of the run, except for those of Raft."""
     trace = execution.trace
-    for event, read in (("zab.lead", _zab), ("paxos.lead", _paxos), ("pbft.pre_prepare", _pbft), ("lock.lead", _locks)):
+    for event, read in (
+        ("zab.lead", _zab),
+        ("paxos.lead", _paxos),
+        ("pbft.pre_prepare", _pbft),
+        ("lock.lead", _locks),
+    ):
         if event in trace.names:
             yield read(execution.derive(Timeline))
     leases = _leases(trace)
@@ -101,7 +115,9 @@ def _zab(view: Timeline) -> Roles:
     leads = _between(view, lead, ends | look)
     campaigns = _between(view, look, ends | lead)
     epoch = np.where(leads, view.carry_forward(view.numbers("zab.epoch"), lead), -1)
-    return Roles(view, "epoch", epoch, leads, look, campaigns, campaigns, all_recorded=_is_complete(view))
+    return Roles(
+        view, "epoch", epoch, leads, look, campaigns, campaigns, all_recorded=_is_complete(view)
+    )
 
 
 def _paxos(view: Timeline) -> Roles:
@@ -112,11 +128,23 @@ def _paxos(view: Timeline) -> Roles:
     ends = (outbid > ballot) & (ballot >= 0)
     leads = _between(view, lead, ends | start)
     campaigns = _between(view, start, ends | lead)
-    return Roles(view, "ballot", ballot, leads, start, campaigns, _never(view), all_recorded=_is_complete(view))
+    return Roles(
+        view,
+        "ballot",
+        ballot,
+        leads,
+        start,
+        campaigns,
+        _never(view),
+        all_recorded=_is_complete(view),
+    )
 
 
 def _pbft(view: Timeline) -> Roles:
-    """A primary shows itself by its proposals. Every replica that asks for a new view takes part in its election."""
+    """A primary shows itself by its proposals.
+
+    Every replica that asks for a new view takes part in its election.
+    """
     number = view.numbers("pbft.view")
     own = ~view.kind(Kind.RECEIVE)
     proposes = view.named("pbft.pre_prepare", "pbft.new_view") & own
@@ -126,14 +154,25 @@ def _pbft(view: Timeline) -> Roles:
     rises = current != view.before(current)
     # Backups pass on the primary's proposals, but only after they have received them.
     proposed = np.flatnonzero(proposes & (number >= 0))
-    first = proposed[np.lexsort((view.execution.happens_before.lamport(view.rows[proposed]), number[proposed]))]
+    first = proposed[
+        np.lexsort((view.execution.happens_before.lamport(view.rows[proposed]), number[proposed]))
+    ]
     numbers, earliest = np.unique(number[first], return_index=True)
     primary = np.append(view.process[first[earliest]], -1)[np.searchsorted(numbers, number)]
     proposes &= (view.process == primary) & (number == current)
     stands = asks & rises & view.honest[view.process]
     leads = _between(view, proposes, rises)
     campaigns = _between(view, stands, rises | enters | proposes)
-    return Roles(view, "view", current, leads, stands, campaigns, _never(view), all_recorded=_is_complete(view))
+    return Roles(
+        view,
+        "view",
+        current,
+        leads,
+        stands,
+        campaigns,
+        _never(view),
+        all_recorded=_is_complete(view),
+    )
 
 
 def _locks(view: Timeline) -> Roles:
@@ -146,10 +185,22 @@ def _locks(view: Timeline) -> Roles:
 
 
 def _lease(view: Timeline, name: str, group: str) -> Roles:
-    own = (view.texts("lock.name", lambda text: int(text == name)) == 1) & ~view.present("lock.holder")
+    own = (view.texts("lock.name", lambda text: int(text == name)) == 1) & ~view.present(
+        "lock.holder"
+    )
     leads = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE))
     never = _never(view)
-    return Roles(view, "", np.full(len(leads), -1), leads, never, never, never, group, all_recorded=_is_complete(view))
+    return Roles(
+        view,
+        "",
+        np.full(len(leads), -1),
+        leads,
+        never,
+        never,
+        never,
+        group,
+        all_recorded=_is_complete(view),
+    )
 
 
 def _leases(trace: Trace) -> list[str]:
@@ -163,7 +214,12 @@ def _leases(trace: Trace) -> list[str]:
 
 def _between(view: Timeline, begins: Bool, ends: Bool) -> Bool:
     """Whether a state holds after each event. A crash or a restart ends it too."""
-    inside: Bool = view.carry_forward(begins.astype(np.int8), begins | ends | view.kind(Kind.CRASH, Kind.RESTART)) == 1
+    inside: Bool = (
+        view.carry_forward(
+            begins.astype(np.int8), begins | ends | view.kind(Kind.CRASH, Kind.RESTART)
+        )
+        == 1
+    )
     return inside
 
 

@@ -1,4 +1,6 @@
-"""When holdings end: at an event, or when a lease runs out by the clock of the process that recorded it."""
+"""When holdings end: at an event, or when a lease runs out by the clock of the process that
+recorded it.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +26,8 @@ class Ends(Facts):
     Attributes
     ----------
     holding, process: the holding that ends, and the process that records it.
-    since, until: that process's events before and after the end. Both are `at` if the end is an event, and `until` is
-        -1
+    since, until: that process's events before and after the end. Both are `at` if the end is an
+        event, and `until` is -1
         if no event follows.
     early, late: bounds on the end by the common clock (`RealTime.clock`).
     renewed: the event at which another lease replaces this one; -1 if none does.
@@ -43,7 +45,16 @@ class Ends(Facts):
     def between(cls, at: Int64, holding: Int64, process: Int64, since: Int64, until: Int64) -> Ends:
         """Builds ends that have no clock reading."""
         nothing = np.full(len(at), -1)
-        return cls(at, holding, process, since, until, nothing - 2 * MAX_READING, nothing + 2 * MAX_READING, nothing)
+        return cls(
+            at,
+            holding,
+            process,
+            since,
+            until,
+            nothing - 2 * MAX_READING,
+            nothing + 2 * MAX_READING,
+            nothing,
+        )
 
     @property
     def recorded(self) -> Bool:
@@ -55,7 +66,9 @@ class Ends(Facts):
         """Whether each end came before its event."""
         passed = time.passed(self.since, self.until, at)
         late, early = (time.shows(reading, self.process, at) for reading in (self.late, self.early))
-        passed = np.where(passed != MAYBE, passed, np.where(late == YES, YES, np.where(early == NO, NO, MAYBE)))
+        passed = np.where(
+            passed != MAYBE, passed, np.where(late == YES, YES, np.where(early == NO, NO, MAYBE))
+        )
         renewed = np.where(self.renewed >= 0, time.passed(self.renewed, self.renewed, at), NO)
         return np.minimum(passed, YES - renewed)
 
@@ -64,16 +77,25 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     """The ends of the leases that events record. `events` is sorted by holding, then by time."""
     length = np.minimum(locks.numbers("lock.lease_ns")[events.at], MAX_READING)
     own, expires = (
-        np.clip(locks.numbers(name)[events.at], -MAX_READING, MAX_READING) for name in ("time_ns", "lock.expires_ns")
+        np.clip(locks.numbers(name)[events.at], -MAX_READING, MAX_READING)
+        for name in ("time_ns", "lock.expires_ns")
     )
-    absolute = (length < 0) & locks.present("lock.expires_ns")[events.at] & locks.present("time_ns")[events.at]
+    absolute = (
+        (length < 0)
+        & locks.present("lock.expires_ns")[events.at]
+        & locks.present("time_ns")[events.at]
+    )
     length = np.where(absolute, np.maximum(expires - own, 0), length)
     has_length = (length >= 0) & (events.what != END)
-    chosen = np.flatnonzero(has_length | ((events.what == EXTEND) & isin(events.holding, events.holding[has_length])))
+    chosen = np.flatnonzero(
+        has_length | ((events.what == EXTEND) & isin(events.holding, events.holding[has_length]))
+    )
     events = events[chosen]
     length = length[chosen]
     has_length = has_length[chosen]
-    ends = Ends.between(events.at, events.holding, events.process, events.at, np.full(len(events), -1))
+    ends = Ends.between(
+        events.at, events.holding, events.process, events.at, np.full(len(events), -1)
+    )
     ends.renewed[:-1] = np.where(np.diff(ends.holding) == 0, ends.at[1:], -1)
     if not time.clock or not has_length.any():
         return ends
@@ -94,10 +116,13 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
 def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> Ends:
     """Locates each lease's end between two events of its process, and on the common clock.
 
-    A clock with a drift of up to d needs between t / (1 + d) and t / (1 - d) of true time to advance by t. That is
-    counted forward from the event before the end, and back from the event after it.
+    A clock with a drift of up to d needs between t / (1 + d) and t / (1 - d) of true time to
+    advance by t. That is counted forward from the event before the end, and back from the event
+    after it.
     """
-    drift = max(0, locks.trace.run.bounds.get("drift_ppm", 0)) if time.clock == "true_time_ns" else 0
+    drift = (
+        max(0, locks.trace.run.bounds.get("drift_ppm", 0)) if time.clock == "true_time_ns" else 0
+    )
     own = np.clip(locks.numbers("time_ns"), -MAX_READING, MAX_READING)
     timed = locks.present("time_ns") & time.known
     if not timed[ends.at].all():  # Use true time in place of the processes' own clocks.
@@ -119,7 +144,9 @@ def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> End
 
 
 def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """For each end, the process's last event before its clock reached the end, and its first one after, or -1."""
+    """For each end, the process's last event before its clock reached the end, and its first one
+    after, or -1.
+    """
     since = at.copy()
     until = np.full(len(at), -1)
     starts = locks.execution.program_order.starts
@@ -137,7 +164,9 @@ def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tu
 
 
 def _shortest(span: Int64, drift: int) -> Int64:
-    """The least true time in which a clock advances by `span`, with `drift` in parts per million."""
+    """The least true time in which a clock advances by `span`, with `drift` in parts per
+    million.
+    """
     return np.floor(span * (MILLION / (MILLION + drift))).astype(np.int64) if drift else span
 
 
@@ -145,4 +174,8 @@ def _longest(span: Int64, drift: int) -> Int64:
     """The most true time in which a clock advances by `span`, with `drift` in parts per million."""
     if drift >= MILLION:
         return np.full(len(span), MAX_READING)
-    return np.minimum(np.ceil(span * (MILLION / (MILLION - drift))), MAX_READING).astype(np.int64) if drift else span
+    return (
+        np.minimum(np.ceil(span * (MILLION / (MILLION - drift))), MAX_READING).astype(np.int64)
+        if drift
+        else span
+    )

@@ -1,4 +1,6 @@
-"""Who holds which lock, as recorded by the lock service, by the holders, or as client operations."""
+"""Who holds which lock, as recorded by the lock service, by the holders, or as client
+operations.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,8 @@ DECIDED = {
     "lock.expire": END,
     "lock.lack": END,
 }
-"""The events that a lock service records. In Lamport's algorithm, each process is its own service."""
+"""The events that a lock service records. In Lamport's algorithm, each process is its own
+service."""
 HELD = {"lock.acquire": GRANT, "lock.renew": EXTEND, "lock.leave": END, "lock.lapse": END}
 """The events that the holder of a lease records."""
 EXCLUSIVE, SHARED, UNCLEAR = range(3)
@@ -43,7 +46,8 @@ class Events(Facts):
     Attributes
     ----------
     what: `GRANT`, `KEEP` (held since an unknown time), `EXTEND` or `END`.
-    since: the event after which it happened. That is the event itself, except for a release without its request.
+    since: the event after which it happened. That is the event itself, except for a release without
+        its request.
     holding: the number of its holding (see `Holdings`); -1 until that is assigned.
     """
 
@@ -58,7 +62,9 @@ class Events(Facts):
 
 @immutable
 class Calls(Facts):
-    """Client operations that acquire or release a lock. `at` is the response, or the request if there is none.
+    """Client operations that acquire or release a lock.
+
+    `at` is the response, or the request if there is none.
 
     Attributes
     ----------
@@ -99,7 +105,9 @@ class Locks(Timeline):
 
     @cached_property
     def mode(self) -> Int64:
-        """The mode that each event or its request states; `UNCLEAR` if it is not in `MODES`, -1 if absent."""
+        """The mode that each event or its request states; `UNCLEAR` if it is not in `MODES`, -1 if
+        absent.
+        """
         mode = self.texts("lock.mode", lambda text: MODES.get(text.lower(), UNCLEAR))
         if "lock.mode" in self.trace and "f" in self.trace:
             calls = self.calls[(self.calls.asked >= 0) & (mode[self.calls.at] < 0)]
@@ -113,18 +121,22 @@ class Locks(Timeline):
         return unnamed
 
     def doubt(self, vague: Int64) -> Statement | None:
-        """Why these events, which name no lock or no holder, leave the verdict open; None if there are none."""
+        """Why these events, which name no lock or no holder, leave the verdict open; None if there
+        are none.
+        """
         if not len(vague):
             return None
         at = vague.min()
         if self.unnamed[at]:
             return Statement(
                 Why.FIELD_MISSING,
-                f"some events name their lock (lock.name) and others do not, such as {self.event(at)}",
+                "some events name their lock (lock.name) and others do not, "
+                f"such as {self.event(at)}",
             )
         return Statement(
             Why.FIELD_MISSING,
-            f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to another process",
+            f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to another "
+            "process",
         )
 
     def events(self, names: Mapping[str, int]) -> Events:
@@ -134,7 +146,14 @@ class Locks(Timeline):
             what[self.named(name)] = code
         at = np.flatnonzero((what >= 0) & ~self.kind(Kind.FAULT))
         return Events(
-            at, self.process[at], self.lock[at], self.holder[at], self.token[at], what[at], at, np.full(len(at), -1)
+            at,
+            self.process[at],
+            self.lock[at],
+            self.holder[at],
+            self.token[at],
+            what[at],
+            at,
+            np.full(len(at), -1),
         )
 
     @cached_property
@@ -156,7 +175,15 @@ class Locks(Timeline):
         lock = np.where(key[at] >= 0, key[at], key[other])
         refused = self.kind(Kind.FAIL) | self._returns_false
         outcome = np.where(refused, NO, np.where(self.kind(Kind.OK), YES, MAYBE))[at]
-        calls = Calls(at, asked, self.process[at], self.values("op")[at], lock, gets[at] | gets[other], outcome)
+        calls = Calls(
+            at,
+            asked,
+            self.process[at],
+            self.values("op")[at],
+            lock,
+            gets[at] | gets[other],
+            outcome,
+        )
         calls = calls[calls.gets | gives[at] | gives[other]]
         which, same = calls.join(calls[calls.asked >= 0], "process", "op")
         known = (calls.asked[which] < 0) & (calls.op[which] >= 0)
@@ -170,14 +197,20 @@ class Locks(Timeline):
     @cached_property
     def _returns_false(self) -> Bool:
         value = self.trace.get("value")
-        return np.zeros(len(self.rows), np.bool_) if value is None else among(value, "false")[self.rows]
+        return (
+            np.zeros(len(self.rows), np.bool_)
+            if value is None
+            else among(value, "false")[self.rows]
+        )
 
     @cached_property
     def client_events(self) -> Events:
-        """Operations as events. A client holds a lock from the response to its acquire until its request to release.
+        """Operations as events.
 
-        Both ends lie within the time in which it really held the lock. Any attempt to release counts, because a service
-        that refuses one is saying that the client does not hold the lock.
+        A client holds a lock from the response to its acquire until its request to release.
+
+        Both ends lie within the time in which it really held the lock. Any attempt to release
+        counts, because a service that refuses one is saying that the client does not hold the lock.
         """
         calls = self.calls[~self.calls.gets | (self.calls.done == YES)]
         ends = ~calls.gets
@@ -186,7 +219,9 @@ class Locks(Timeline):
         since = np.where(ends & ~asked & ~self.first[at], at - 1, at)
         none = np.full(len(at), -1)
         what = np.where(ends, END, GRANT)
-        return Events(at, calls.process, calls.lock, calls.process, none, what, since, none).first("at")
+        return Events(at, calls.process, calls.lock, calls.process, none, what, since, none).first(
+            "at"
+        )
 
     def begins(self, at: int) -> str:
         """Describes the first event of a holding."""
@@ -194,7 +229,9 @@ class Locks(Timeline):
         return f"is told that it holds {self.lock_name(at)}" if got else self.text(at)
 
     def lock_name(self, at: int, unnamed: str = "the lock") -> str:
-        """The lock of an event, for use in a sentence: ``l1``, or `unnamed` if locks have no names."""
+        """The lock of an event, for use in a sentence: ``l1``, or `unnamed` if locks have no
+        names.
+        """
         fields = self.trace.fields(int(self.rows[at]))
         name = fields.get("lock.name", fields.get("key"))
         return unnamed if name is None or name == "" else str(name)

@@ -1,6 +1,8 @@
-"""The sign that processes which use one name for their lock are in several groups, each with a lock of its own.
+"""The sign that processes which use one name for their lock are in several groups, each with a lock
+of its own.
 
-Patroni with Citus is such a system. Processes that lack one lock agree on its holder, at least most of the time.
+Patroni with Citus is such a system. Processes that lack one lock agree on its holder, at least most
+of the time.
 """
 
 from __future__ import annotations
@@ -43,10 +45,18 @@ def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
         return ()
     groups = [min(linked.get(process, [process])) for process in trace.processes]
     other = Alternative(
-        "each group has its own lock", evidence, ADVICE, partial(_with_own_locks, trace, groups), reverses=(VIOLATION,)
+        "each group has its own lock",
+        evidence,
+        ADVICE,
+        partial(_with_own_locks, trace, groups),
+        reverses=(VIOLATION,),
     )
     declare = "pass longer logs, in which the processes name a common holder"
-    return (Guess(Assumed.MEMBERS, "all processes compete for the same lock", "assumed", declare, [other]),)
+    return (
+        Guess(
+            Assumed.MEMBERS, "all processes compete for the same lock", "assumed", declare, [other]
+        ),
+    )
 
 
 def _find_disagreement(periods: list[_Following], linked: Mapping[str, frozenset[str]]) -> str:
@@ -55,7 +65,10 @@ def _find_disagreement(periods: list[_Following], linked: Mapping[str, frozenset
         return ""
     for first, second in combinations(periods, 2):
         if second.since <= first.until and second.holder not in linked[first.holder]:
-            return f"{first.process} follows {first.holder} while {second.process} follows {second.holder}"
+            return (
+                f"{first.process} follows {first.holder} while {second.process} follows "
+                f"{second.holder}"
+            )
     return ""
 
 
@@ -76,7 +89,11 @@ def _find_periods(trace: Trace) -> list[_Following]:
         return []
     at = np.flatnonzero(follows.present)
     holders = follows.texts.to_pylist()
-    time = clock.values[at] if clock is not None and clock.has(at).all() else np.zeros(len(at), np.int64)
+    time = (
+        clock.values[at]
+        if clock is not None and clock.has(at).all()
+        else np.zeros(len(at), np.int64)
+    )
     pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
     since = np.full(len(pairs), time.max(initial=0))
     until = np.zeros(len(pairs), np.int64)
@@ -93,10 +110,19 @@ def _with_own_locks(trace: Trace, groups: list[str]) -> Trace:
     """The trace in which each group has its own locks. `groups` names the group of each process."""
     names = trace.get("lock.name")
     locks = ["the lock", *([] if names is None or names.texts is None else names.texts.to_pylist())]
-    lock = np.zeros(len(trace), np.int64) if names is None else np.where(names.present, names.values + 1, 0)
+    lock = (
+        np.zeros(len(trace), np.int64)
+        if names is None
+        else np.where(names.present, names.values + 1, 0)
+    )
     distinct, group = np.unique(groups, return_inverse=True)
     pairs, codes = factorize(group[trace.process] * len(locks) + lock)
-    texts = [f"{locks[pair % len(locks)]} of {distinct[pair // len(locks)]}'s group" for pair in pairs.tolist()]
+    texts = [
+        f"{locks[pair % len(locks)]} of {distinct[pair // len(locks)]}'s group"
+        for pair in pairs.tolist()
+    ]
     is_named = trace.named(*(name for name in trace.names if name.startswith("lock.")))
-    column = Column(np.where(is_named, codes, -1).astype(np.int32), is_named, pa.array(texts, pa.string()))
+    column = Column(
+        np.where(is_named, codes, -1).astype(np.int32), is_named, pa.array(texts, pa.string())
+    )
     return replace(trace, columns={**trace.columns, "lock.name": column})

@@ -11,7 +11,17 @@ from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.lock.ends import Ends, leases
-from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, KEEP, UNCLEAR, Events, Locks
+from tracekit.checks.lock.events import (
+    DECIDED,
+    END,
+    EXCLUSIVE,
+    GRANT,
+    HELD,
+    KEEP,
+    UNCLEAR,
+    Events,
+    Locks,
+)
 from tracekit.checks.rules.answers import NO, Answers
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.real_time import RealTime
@@ -44,12 +54,14 @@ class Holdings:
     Parameters
     ----------
     events: see `Events`.
-    given_back: the name of the event that ends a holding early; empty if the events are client operations.
+    given_back: the name of the event that ends a holding early; empty if the events are client
+        operations.
     stops: whether a holder loses the lock when its process stops.
 
     Attributes
     ----------
-    events: the same events with the numbers of their holdings; -1 for the end of an otherwise unrecorded holding.
+    events: the same events with the numbers of their holdings; -1 for the end of an otherwise
+        unrecorded holding.
     all: the holdings, sorted by lock and then by start.
     ends: when they end.
     """
@@ -66,12 +78,16 @@ class Holdings:
         events = replace(events, holding=number[events.holding]).by("holding")
         begun = isin(np.arange(len(heads)), events.holding[events.what == GRANT])
         self.events = events
-        self.all = Holding(heads.at, heads.process, heads.lock, heads.holder, heads.token, begun, self._sure(heads))
+        self.all = Holding(
+            heads.at, heads.process, heads.lock, heads.holder, heads.token, begun, self._sure(heads)
+        )
         known = events[events.holding >= 0]
         ended = known[known.what == END]
         unnoticed = locks.named("lock.lack")[ended.at] & ~locks.first[ended.at]
         until = ended.at - unnoticed
-        self.ends = Ends.between(until, ended.holding, ended.process, ended.since - unnoticed, until)
+        self.ends = Ends.between(
+            until, ended.holding, ended.process, ended.since - unnoticed, until
+        )
         self.ends = (self.ends + leases(locks, self.time, known) + self._stops(stops)).by("holding")
 
     def __len__(self) -> int:
@@ -80,8 +96,8 @@ class Holdings:
     def _sure(self, heads: Events) -> Bool:
         """Which holdings have events that certainly belong together, in their order.
 
-        Without tokens, only the order of events can group them. No end may precede the start, no process may grant a
-        token again after recording its end, and all stated modes must agree.
+        Without tokens, only the order of events can group them. No end may precede the start, no
+        process may grant a token again after recording its end, and all stated modes must agree.
         """
         # The last entry stands for "no holding".
         events = self.events
@@ -94,17 +110,27 @@ class Holdings:
         ends = events[(events.what == END) & (events.holding >= 0)]
         sure[ends.holding[~self.time.before(heads.at[ends.holding], ends.at)]] = False
         stated = events[self.locks.mode[events.at] >= 0]
-        sure[stated.holding[1:][(np.diff(stated.holding) == 0) & (np.diff(self.locks.mode[stated.at]) != 0)]] = False
+        sure[
+            stated.holding[1:][
+                (np.diff(stated.holding) == 0) & (np.diff(self.locks.mode[stated.at]) != 0)
+            ]
+        ] = False
         unnamed = events[~identified(events)]
         unnamed = unnamed[self.time.in_order(unnamed.at)].by("lock", "holder")
         before = unnamed[:-1]
         after = unnamed[1:]
-        loose = (before.lock == after.lock) & (before.holder == after.holder) & ~self.time.before(before.at, after.at)
+        loose = (
+            (before.lock == after.lock)
+            & (before.holder == after.holder)
+            & ~self.time.before(before.at, after.at)
+        )
         sure[:-1] &= ~heads.among(after[loose], "lock", "holder")
         return sure[:-1]
 
     def _stops(self, holders: bool) -> Ends:
-        """The next crash or restart of each holder's process, if `holders` says that these end a holding."""
+        """The next crash or restart of each holder's process, if `holders` says that these end a
+        holding.
+        """
         stops = np.flatnonzero(self.locks.kind(Kind.CRASH, Kind.RESTART) & holders)
         following = np.searchsorted(stops, self.all.at)
         mine = np.flatnonzero((following < len(stops)) & (self.all.holder == self.all.process))
@@ -117,19 +143,27 @@ class Holdings:
     def over(self, which: Int64, at: Int64) -> Answers:
         """Whether each holding was over at its event, judging by its recorded ends."""
         over = np.full(len(which), NO)
-        pair, end = expand_ranges(*(np.searchsorted(self.ends.holding, which, side) for side in ("left", "right")))
+        pair, end = expand_ranges(
+            *(np.searchsorted(self.ends.holding, which, side) for side in ("left", "right"))
+        )
         np.maximum.at(over, pair, self.ends[end].came_before(self.time, at[pair]))
         return over
 
     @cached_property
     def claims(self) -> Events:
-        """The events at which a holder itself says that it has the lock, by holding and in program order."""
+        """The events at which a holder itself says that it has the lock, by holding and in program
+        order.
+        """
         events = self.events[self.events.holding >= 0]
-        return events[isin(events.what, (GRANT, KEEP)) & (events.holder == events.process)].by("holding", "at")
+        return events[isin(events.what, (GRANT, KEEP)) & (events.holder == events.process)].by(
+            "holding", "at"
+        )
 
     @cached_property
     def repeated(self) -> Bool:
-        """Holdings whose holder reports its state, as in "I am the leader", and not only its changes."""
+        """Holdings whose holder reports its state, as in "I am the leader", and not only its
+        changes.
+        """
         mask: Bool = isin(np.arange(len(self)), self.claims.holding[self.claims.what == KEEP])
         return mask
 
@@ -137,20 +171,23 @@ class Holdings:
     def start_known(self) -> Bool:
         """Holdings that began at their first event.
 
-        Without a grant, the holder's first report is the start, unless its log may begin in the middle of the holding.
+        Without a grant, the holder's first report is the start, unless its log may begin in the
+        middle of the holding.
         """
         locks = self.locks
         all = self.all
         begins_late = locks.among(locks.gaps.late_starts)[all.process] | bool(all.begun.any())
-        mask: Bool = all.begun | (self.repeated & (all.process == all.holder) & ~(locks.first[all.at] & begins_late))
+        mask: Bool = all.begun | (
+            self.repeated & (all.process == all.holder) & ~(locks.first[all.at] & begins_late)
+        )
         return mask
 
     @cached_property
     def mode(self) -> Int64:
         """The mode of each holding.
 
-        One that states none is exclusive, unless its holder's modes are recorded only elsewhere, such as in its
-        requests.
+        One that states none is exclusive, unless its holder's modes are recorded only elsewhere,
+        such as in its requests.
         """
         locks = self.locks
         events = self.events
@@ -163,26 +200,34 @@ class Holdings:
 
     @cached_property
     def ended_by_mode(self) -> Bool:
-        """Holdings whose end states their mode, which shows that no grant of the other mode had replaced them."""
+        """Holdings whose end states their mode, which shows that no grant of the other mode had
+        replaced them.
+        """
         ends = self.events[(self.events.what == END) & (self.locks.mode[self.events.at] >= 0)]
         return isin(np.arange(len(self)), ends.holding)
 
     @cached_property
     def void(self) -> Bool:
         """Leases that ended as soon as they began."""
-        ends = self.ends[(self.ends.late <= self.time.reading[self.ends.at]) & (self.ends.renewed < 0)]
+        ends = self.ends[
+            (self.ends.late <= self.time.reading[self.ends.at]) & (self.ends.renewed < 0)
+        ]
         mask: Bool = isin(np.arange(len(self)), ends.holding)
         return mask
 
     @cached_property
     def duplicated(self) -> Bool:
-        """Holdings that several processes record without tokens, so that one grant may appear more than once."""
+        """Holdings that several processes record without tokens, so that one grant may appear more
+        than once.
+        """
         alike = self.events[~identified(self.events)].per("lock", "holder")
         return self.all.among(alike.where(alike.differ("process")).facts, "lock", "holder")
 
     @cached_property
     def by_holder(self) -> tuple[Int64, Int64]:
-        """A code for each holding's lock and holder, which is a multiple of h + 1, and the order that sorts by it."""
+        """A code for each holding's lock and holder, which is a multiple of h + 1, and the order
+        that sorts by it.
+        """
         whose = factorize(self.all.codes("lock", "holder"))[1] * (len(self) + 1)
         return whose, order_by(whose)
 
@@ -196,10 +241,14 @@ class Holdings:
         return ends
 
     def lasts(self, which: int, at: int) -> int:
-        """How long a holding certainly lasted after an event, in ns by the common clock; 0 if unknown."""
+        """How long a holding certainly lasted after an event, in ns by the common clock; 0 if
+        unknown.
+        """
         ends = self.ends[self.ends.holding == which]
         ends = ends[(ends.renewed < 0) | self.time.before(np.full(len(ends), at), ends.renewed)]
-        readings = np.where(ends.recorded, self.time.reading[ends.at], ends.early)[self.time.known[ends.at]]
+        readings = np.where(ends.recorded, self.time.reading[ends.at], ends.early)[
+            self.time.known[ends.at]
+        ]
         known = len(readings) > 0 and bool(self.time.known[at])
         return max(0, int(readings.min() - self.time.reading[at])) if known else 0
 
@@ -207,25 +256,33 @@ class Holdings:
         """The clock skew that would separate two holdings; see `RealTime.excuse`."""
         begins = self.all.at[[first, second]]
         by_ends = self.time.excuse(
-            *((begins[1], end) for end in self.ended(first)), *((begins[0], end) for end in self.ended(second))
+            *((begins[1], end) for end in self.ended(first)),
+            *((begins[0], end) for end in self.ended(second)),
         )
         lasts = self.lasts(first, begins[1]) * (self.all.process[first] != self.all.process[second])
         return by_ends or ({"excused_by_skew_ns": lasts} if lasts and self.time.assumed else {})
 
     @cached_property
     def vague(self) -> Bool:
-        """Events that name no lock although others do, and grants by a lock service that name no holder."""
+        """Events that name no lock although others do, and grants by a lock service that name no
+        holder.
+        """
         events = self.events
         locks = self.locks
         takers = np.flatnonzero(locks.in_run(lambda run: run.shows(run.named("lock.acquire"))))
-        serves = locks.kind(Kind.SEND)[events.at] | (~isin(events.process, takers) & (len(takers) > 0))
+        serves = locks.kind(Kind.SEND)[events.at] | (
+            ~isin(events.process, takers) & (len(takers) > 0)
+        )
         to_nobody = (events.what == GRANT) & ~locks.present("lock.holder")[events.at] & serves
         mask: Bool = (locks.unnamed[events.at] | to_nobody) & bool(self.given_back)
         return mask
 
     @cached_property
     def vague_ones(self) -> Bool:
-        """Shape (h + 1,): the holdings that have a `vague` event. The last entry stands for "no holding"."""
+        """Shape (h + 1,): the holdings that have a `vague` event.
+
+        The last entry stands for "no holding".
+        """
         mask: Bool = isin(np.arange(len(self) + 1), self.events.holding[self.vague])
         return mask
 
@@ -235,7 +292,8 @@ class Holdings:
         for at in self.all.at[self.mode == UNCLEAR][:1]:
             return Statement(
                 Why.FIELD_MISSING,
-                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}; record one of these two values",
+                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}; "
+                "record one of these two values",
             )
         return self.locks.doubt(self.events.at[self.vague])
 
@@ -244,10 +302,13 @@ class Holdings:
         """The assumptions behind a verdict about these holdings."""
         if not self.given_back:
             return self.order, Statement(
-                Assumed.CONVENTION, "locks: held from the acquire response until the release request"
+                Assumed.CONVENTION,
+                "locks: held from the acquire response until the release request",
             )
         if (self.all.lock < 0).all():
-            return self.order, Statement(Assumed.MODEL, "one lock (assumed: lock.name is not recorded)")
+            return self.order, Statement(
+                Assumed.MODEL, "one lock (assumed: lock.name is not recorded)"
+            )
         return (self.order,)
 
     @property
@@ -257,18 +318,22 @@ class Holdings:
 
 
 def identified(events: Events) -> Bool:
-    """Which events are about a lock whose events all have tokens, so that equal tokens group them."""
+    """Which events are about a lock whose events all have tokens, so that equal tokens group
+    them.
+    """
     named: Bool = ~isin(events.lock, events.lock[events.token < 0])
     return named
 
 
 def _assign_holdings(events: Events, mode: Int64) -> Events:
-    """Assigns each event to a holding: by token, or else by matching grants with ends like brackets.
+    """Assigns each event to a holding: by token, or else by matching grants with ends like
+    brackets.
 
     events: in the order in which they happened.
     mode: see `Locks.mode`.
     """
-    # A writer may take the read lock and then give up the write lock, so each mode has its own brackets.
+    # A writer may take the read lock and then give up the write lock, so each mode has its own
+    # brackets.
     stated = mode[events.at]
     if (stated >= 0).any():
         stated[events.among(events[stated < 0], "lock", "holder")] = -1
@@ -298,7 +363,9 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
 
 
 def decided(execution: Execution) -> Holdings:
-    """Holdings as those who decide record them; where nobody does, as clients' operations show them."""
+    """Holdings as those who decide record them; where nobody does, as clients' operations show
+    them.
+    """
     locks = execution.derive(Locks)
     events = locks.events(DECIDED)
     if not (events.what == GRANT).any() and "f" in locks.trace:

@@ -16,18 +16,22 @@ from tracekit.trace.schema import Kind
 
 MAX_PAIRS = 5_000_000
 """The most pairs of holdings that are compared. Cases that would need more stay undecided."""
-# A holder that skips two of its regular reports may not have had the lock then. This many pauses are looked at.
+# A holder that skips two of its regular reports may not have had the lock then. This many pauses
+# are looked at.
 LONG_PAUSE = 2.5
 MAX_PAUSES = 1000
 SHORT_LEASE = 3
-"""A run declares its system's default lease. People are assumed to configure no less than a third of it."""
+"""A run declares its system's default lease. People are assumed to configure no less than a third
+of it."""
 GIVEN_BACK = ("lock.leave", "lock.release_request", "lock.release_message", "lock.release")
 """Events that show that locks are released before their leases end."""
 
 
 @immutable
 class Overlaps(Facts):
-    """Each holding, compared with the later ones of other holders. Two shared holdings are not compared.
+    """Each holding, compared with the later ones of other holders.
+
+    Two shared holdings are not compared.
 
     Attributes
     ----------
@@ -50,8 +54,8 @@ WHY = (
     Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to {event}"),
     Statement(
         Why.AMBIGUOUS,
-        "{first} or {second} was granted the lock twice, and the second grant may either replace the first or add to "
-        "it",
+        "{first} or {second} was granted the lock twice, and the second grant may either replace "
+        "the first or add to it",
     ),
     Statement(
         Why.EVENTS_MISSING,
@@ -59,29 +63,32 @@ WHY = (
     ),
     Statement(
         Why.AMBIGUOUS,
-        "several processes record grants to {first} or {second}, and lock.token does not say which are the same",
+        "several processes record grants to {first} or {second}, "
+        "and lock.token does not say which are the same",
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{first} records nothing after its grant, so it may have crashed before {event} (--complete declares that no "
-        "event is missing)",
+        "{first} records nothing after its grant, so it may have crashed before {event} "
+        "(--complete declares that no event is missing)",
     ),
     Statement(
         Why.FIELD_MISSING,
-        "lock.mode is neither shared nor exclusive for {first} or {second}; record one of these two values at each "
-        "grant",
+        "lock.mode is neither shared nor exclusive for {first} or {second}; "
+        "record one of these two values at each grant",
     ),
     Statement(
         Why.AMBIGUOUS,
-        "{first} or {second} may have downgraded an exclusive lock to a shared one; record a release with lock.mode "
-        "at that point",
+        "{first} or {second} may have downgraded an exclusive lock to a shared one; "
+        "record a release with lock.mode at that point",
     ),
     Statement(
-        Why.AMBIGUOUS, "the order of its events is not certain, their modes differ, or its token was used before"
+        Why.AMBIGUOUS,
+        "the order of its events is not certain, their modes differ, or its token was used before",
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{second} already holds the lock at {event}, and its log does not show since when; add its earlier lines",
+        "{second} already holds the lock at {event}, and its log does not show since when; "
+        "add its earlier lines",
     ),
 )
 
@@ -93,21 +100,25 @@ def why_undecided(holdings: Holdings, result: Overlaps, cases: Bool) -> Statemen
         first, second = holdings.holders(*pair)
         event = holdings.locks.event(holdings.all.at[pair[1]])
         why = WHY[result.why[case]]
-        return why.reworded(why.format(first=first, second=second, event=event, name=holdings.given_back))
+        return why.reworded(
+            why.format(first=first, second=second, event=event, name=holdings.given_back)
+        )
     return None
 
 
 def overlaps(holdings: Holdings) -> Overlaps:
     """Compares holdings, allowing for what is not recorded.
 
-    This is O(h) if no two overlap: a holding that ended before the next one began also ended before all later ones.
-    Later holdings whose order is uncertain are compared one by one.
+    This is O(h) if no two overlap: a holding that ended before the next one began also ended before
+    all later ones. Later holdings whose order is uncertain are compared one by one.
     """
     h = len(holdings)
     all = holdings.all
     time = holdings.time
     result = Overlaps(all.at, np.arange(h), np.full(h, YES), np.full(h, -1), np.zeros(h, np.int64))
-    loose = 1 + np.flatnonzero(~(time.before(all.at[:-1], all.at[1:]) & holdings.start_known[1:] & all.sure[1:]))
+    loose = 1 + np.flatnonzero(
+        ~(time.before(all.at[:-1], all.at[1:]) & holdings.start_known[1:] & all.sure[1:])
+    )
     following = np.append(loose, h)[np.searchsorted(loose, np.arange(h), side="right")]
     last = np.searchsorted(all.lock, all.lock, side="right")
     first = np.arange(h)
@@ -123,7 +134,9 @@ def overlaps(holdings: Holdings) -> Overlaps:
         compared += len(first)
         over = _over_before(holdings, first, second)
         others = all.holder[first] != all.holder[second]
-        apart, why, going = _apart(holdings, first, second, over) if others.any() else (over, over, others)
+        apart, why, going = (
+            _apart(holdings, first, second, over) if others.any() else (over, over, others)
+        )
         worse = others & (apart < result.apart[first])
         for column, values in ((result.apart, apart), (result.other, second), (result.why, why)):
             column[first[worse]] = values[worse]
@@ -134,8 +147,12 @@ def overlaps(holdings: Holdings) -> Overlaps:
     return result
 
 
-def _apart(holdings: Holdings, first: Int64, second: Int64, over: Answers) -> tuple[Answers, Int64, Bool]:
-    """Whether each pair of holdings is disjoint, why that is undecided, and whether `first` needs more comparisons."""
+def _apart(
+    holdings: Holdings, first: Int64, second: Int64, over: Answers
+) -> tuple[Answers, Int64, Bool]:
+    """Whether each pair of holdings is disjoint, why that is undecided, and whether `first` needs
+    more comparisons.
+    """
     all = holdings.all
     at = holdings.all.at
     apart = over.copy()
@@ -148,7 +165,8 @@ def _apart(holdings: Holdings, first: Int64, second: Int64, over: Answers) -> tu
     why[unsure] = UNSURE
     apart[holdings.void[first] | holdings.void[second]] = YES
     settled = ~all.sure[first]
-    lasting = (granted_again, _ended_unrecorded, _recorded_twice, _log_ends_first)  # These explain later overlaps too.
+    # These explain later overlaps too.
+    lasting = (granted_again, _ended_unrecorded, _recorded_twice, _log_ends_first)
     for reason, may_explain in enumerate((*lasting, _mode_unclear, _downgraded), 1):
         cases = np.flatnonzero(apart == NO)
         if not len(cases):
@@ -175,8 +193,8 @@ def _over_before(holdings: Holdings, first: Int64, second: Int64) -> Answers:
 def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """Whether each holder stopped logging before its event, as a leader does that is killed.
 
-    That ends the holding of one that reports its state. If the run declares `bounds.lease_ns`, it ends that of any
-    holder whose first lease has run out.
+    That ends the holding of one that reports its state. If the run declares `bounds.lease_ns`, it
+    ends that of any holder whose first lease has run out.
     """
     locks = holdings.locks
     time = holdings.time
@@ -196,13 +214,17 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 
 def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
-    """Whether each event comes so soon after its grant that even a much shorter lease would outlast a killed holder."""
+    """Whether each event comes so soon after its grant that even a much shorter lease would outlast
+    a killed holder.
+    """
     mine = holdings.all[which]
     time = holdings.time
     lease = holdings.locks.trace.run.bounds.get("lease_ns")
     if lease is None:
         return np.zeros(len(which), np.bool_)
-    fresh: Bool = mine.begun & (time.shows(time.reading[mine.at] + lease // SHORT_LEASE, mine.process, at) == NO)
+    fresh: Bool = mine.begun & (
+        time.shows(time.reading[mine.at] + lease // SHORT_LEASE, mine.process, at) == NO
+    )
     return fresh
 
 
@@ -216,7 +238,9 @@ def _last_events(holdings: Holdings, which: Int64) -> Int64:
 
 
 def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
-    """Whether each holder says on both sides of its event that it has the lock, without an unusual pause."""
+    """Whether each holder says on both sides of its event that it has the lock, without an unusual
+    pause.
+    """
     claims = holdings.claims
     time = holdings.time
     throughout = np.zeros(len(which), np.bool_)
@@ -231,12 +255,14 @@ def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 
 def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | int) -> Bool:
-    """Whether each holder was granted the lock again, and may have lost that grant before its event.
+    """Whether each holder was granted the lock again, and may have lost that grant before its
+    event.
 
-    Nothing records whether a second grant replaces the first or adds to it. Cases that would need more than `MAX_PAIRS`
-    comparisons count as true.
+    Nothing records whether a second grant replaces the first or adds to it. Cases that would need
+    more than `MAX_PAIRS` comparisons count as true.
 
-    until: the number of the first holding that begins after the event, if the order of holdings is total.
+    until: the number of the first holding that begins after the event, if the order of holdings is
+        total.
     """
     all = holdings.all
     h = len(holdings)
@@ -252,10 +278,16 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
     again = by[again]
     mine = all.at[which[case]]
     at = at[case]
-    may = (all.at[again] != mine) & ~time.before(all.at[again], mine) & ~time.before(at, all.at[again])
+    may = (
+        (all.at[again] != mine)
+        & ~time.before(all.at[again], mine)
+        & ~time.before(at, all.at[again])
+    )
     may &= ~time.before(at, mine) & (holdings.over(again, at) != NO)
     possible = ~affordable
-    may &= (holdings.mode[again] == holdings.mode[which[case]]) | ~holdings.ended_by_mode[which[case]]
+    may &= (holdings.mode[again] == holdings.mode[which[case]]) | ~holdings.ended_by_mode[
+        which[case]
+    ]
     possible[case[may]] = True
     return possible
 
@@ -263,18 +295,23 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
 def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
     """Whether each holding may have ended before the other began, without a record of it.
 
-    A lease is assumed to last its full length unless something shows that locks are released early. An event may say
-    so, or the first of two overlapping holders may be granted the lock again, which means that it no longer had it.
+    A lease is assumed to last its full length unless something shows that locks are released early.
+    An event may say so, or the first of two overlapping holders may be granted the lock again,
+    which means that it no longer had it.
     """
     mine = holdings.all[which]
     events = holdings.events
     ends = holdings.ends
     missed = may_have_missed(holdings, holdings.given_back, mine.process, mine.holder, at)
-    missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(holdings, which, at)
-    if "lease_ns" in holdings.locks.trace.run.bounds:  # Its holder has the lock for as long as it runs.
+    missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(
+        holdings, which, at
+    )
+    # Its holder has the lock for as long as it runs.
+    if "lease_ns" in holdings.locks.trace.run.bounds:
         missed &= mine.process != mine.holder
     leased = missed & isin(which, ends.holding[~ends.recorded])
-    if holdings.locks.trace.names & set(GIVEN_BACK) or holdings.locks.by_column:  # Any lock may show that.
+    # Any lock may show that.
+    if holdings.locks.trace.names & set(GIVEN_BACK) or holdings.locks.by_column:
         return missed
     case, again = mine[leased].join(holdings.all, "lock", "holder")
     case, again = (pair[again > other[leased][case]] for pair in (case, again))
@@ -283,12 +320,17 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     return missed & ~leased
 
 
-def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64, at: Int64) -> Bool:
-    """Whether an unrecorded event with this name, about each holder, may have happened before each event.
+def may_have_missed(
+    holdings: Holdings, name: str, process: Int64, holder: Int64, at: Int64
+) -> Bool:
+    """Whether an unrecorded event with this name, about each holder, may have happened before each
+    event.
 
-    It may have if the deciding process records no such events at all, or if its last events are missing.
+    It may have if the deciding process records no such events at all, or if its last events are
+    missing.
 
-    process: who records the holding. Unless that is the holder, any process that grants locks to others counts too.
+    process: who records the holding. Unless that is the holder, any process that grants locks to
+        others counts too.
     """
     locks = holdings.locks
     events = holdings.events
@@ -299,7 +341,8 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
 
     def silent(process: Int64) -> Bool:
         missing = (last[process] != at) & ~holdings.time.before(at, last[process])
-        missing |= np.diff(locks.execution.program_order.starts)[process] == 0  # It has events only in other parts.
+        # It has events only in other parts.
+        missing |= np.diff(locks.execution.program_order.starts)[process] == 0
         unseen: Bool = quiet[process] | (locks.assumed_whole.may_end_early[process] & missing)
         return unseen
 
@@ -307,7 +350,9 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
     servers = events.process[(events.what == GRANT) & (events.holder != events.process)]
     if locks.by_column:
         grant = "lock.acquire" if holdings.given_back == "lock.leave" else "lock.grant"
-        servers = np.flatnonzero(locks.in_run(lambda run: run.shows(run.named(grant) & (run.holder != run.process))))
+        servers = np.flatnonzero(
+            locks.in_run(lambda run: run.shows(run.named(grant) & (run.holder != run.process)))
+        )
     for server in unique(servers):
         missed |= (holder != process) & silent(np.full(len(at), server))
     return missed
@@ -320,7 +365,8 @@ def _recorded_twice(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
 
 
 def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
-    """Whether a holder that is the only one to record its holding logs nothing after the other got the lock.
+    """Whether a holder that is the only one to record its holding logs nothing after the other got
+    the lock.
 
     Neither a crash nor a lease that expires at the service leaves a line in the holder's log.
     """
@@ -328,7 +374,8 @@ def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
     locks = holdings.locks
     last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
     ends = locks.among(locks.gaps.declared_ends)
-    leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])  # A lease lasts even after a crash.
+    # A lease lasts even after a crash.
+    leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])
     alone = (mine.process == mine.holder) & ~leased & bool(holdings.given_back)
     silent: Bool = alone & ~ends[mine.process] & ~holdings.time.before(at, last)
     return silent & ~_lease_is_fresh(holdings, which, at)
@@ -343,7 +390,9 @@ def _mode_unclear(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> 
 
 
 def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
-    """Whether a writer's shared grant may have replaced its exclusive one before a reader came, as with flock."""
+    """Whether a writer's shared grant may have replaced its exclusive one before a reader came, as
+    with flock.
+    """
     all = holdings.all
     shared = holdings.mode == SHARED
     whose = holdings.by_holder[0]
@@ -358,9 +407,9 @@ def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bo
 def certain(holdings: Holdings, result: Overlaps) -> Bool:
     """Which overlaps no missing event could explain.
 
-    The first holding's end must be recorded after the second began, by the holder or by the process that recorded the
-    second. Each records an end only once. With a token, that end therefore belongs to this grant. Without one, both an
-    end and a new grant would have to be missing.
+    The first holding's end must be recorded after the second began, by the holder or by the process
+    that recorded the second. Each records an end only once. With a token, that end therefore
+    belongs to this grant. Without one, both an end and a new grant would have to be missing.
     """
     events = holdings.events
     missing = holdings.locks.gaps.missing_row_count
@@ -370,7 +419,9 @@ def certain(holdings: Holdings, result: Overlaps) -> Bool:
     if SAMPLED in holdings.locks.trace.run.other:  # One loss may stand for any number of events.
         missing = max(missing, 2)
     clear = result[(result.apart == NO) & ~vague[result.holding] & ~vague[result.other]]
-    ends = events[(events.what == END) & ((events.token >= 0) | (missing + int(holdings.vague.sum()) < 2))]
+    ends = events[
+        (events.what == END) & ((events.token >= 0) | (missing + int(holdings.vague.sum()) < 2))
+    ]
     case, end = clear.join(ends, "holding")
     second = holdings.all.at[clear.other[case]]
     after = ends[end]

@@ -29,12 +29,20 @@ def lock_violation(
 ) -> Violation:
     """`Timeline.violation` with the picture of the holdings."""
     return locks.violation(
-        anomaly, summary, events, facts, rivals=rivals, draw=lambda at, _: holdings_around(locks, at), missing=missing
+        anomaly,
+        summary,
+        events,
+        facts,
+        rivals=rivals,
+        draw=lambda at, _: holdings_around(locks, at),
+        missing=missing,
     )
 
 
 def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | None:
-    """The holdings around a violation, and its other events as instants; None if nothing orders them all."""
+    """The holdings around a violation, and its other events as instants; None if nothing orders
+    them all.
+    """
     readings = [locks.execution.derive(decided), locks.execution.derive(held)]
     holdings = max(readings, key=lambda one: int(isin(positions, one.all.at).sum()))
     last = positions[-1]
@@ -47,12 +55,17 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
     if not len(holdings) or not known[list(positions)].all():
         return None
     same = np.flatnonzero((holdings.all.lock == locks.lock[last]) & known[holdings.all.at])
-    if not holdings.time.clock and not known[holdings.ends.at[isin(holdings.ends.holding, same)]].all():
+    if (
+        not holdings.time.clock
+        and not known[holdings.ends.at[isin(holdings.ends.holding, same)]].all()
+    ):
         return None
     nearest = same[order_by(np.abs(reading[holdings.all.at[same]] - reading[last]))[:MAX_HOLDINGS]]
     shown = [_holding(locks, holdings, reading, int(which), last) for which in nearest]
     shown += [
-        _instant(locks, at, int(reading[at]), at == last) for at in positions if at not in holdings.all.at[nearest]
+        _instant(locks, at, int(reading[at]), at == last)
+        for at in positions
+        if at not in holdings.all.at[nearest]
     ]
     shown.sort(key=lambda one: int(one["start"]))
     total = len(same) + len(shown) - len(nearest)
@@ -66,11 +79,15 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
     }
 
 
-def _holding(locks: Locks, holdings: Holdings, reading: NDArray[np.int64], which: int, last: int) -> dict[str, Any]:
+def _holding(
+    locks: Locks, holdings: Holdings, reading: NDArray[np.int64], which: int, last: int
+) -> dict[str, Any]:
     at = int(holdings.all.at[which])
     token = int(holdings.all.token[which])
     ends = holdings.ends[(holdings.ends.holding == which) & (holdings.ends.renewed < 0)]
-    times = np.where(ends.recorded, reading[ends.at], ends.early if holdings.time.clock else MAX_READING)
+    times = np.where(
+        ends.recorded, reading[ends.at], ends.early if holdings.time.clock else MAX_READING
+    )
     times = times[np.abs(times) < MAX_READING]
     verb = "shares" if holdings.mode[which] == SHARED else "holds"
     return {

@@ -12,7 +12,8 @@ from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts
 
 MAX_PAIRS = 5_000_000
-"""The most pairs of a release and a holding that are compared. Cases that would need more stay undecided."""
+"""The most pairs of a release and a holding that are compared. Cases that would need more stay
+undecided."""
 
 
 @immutable
@@ -36,7 +37,9 @@ class Releases(Facts):
 
 
 def returns(holdings: Holdings) -> Releases:
-    """The lock.release events or, if the holdings come from operations, the releases that succeeded."""
+    """The lock.release events or, if the holdings come from operations, the releases that
+    succeeded.
+    """
     locks = holdings.locks
     events = holdings.events
     if holdings.given_back:
@@ -47,13 +50,19 @@ def returns(holdings: Holdings) -> Releases:
         return Releases(events.at, events.at, events.lock, by, holder, events.token, events.holding)
     calls = locks.calls[~locks.calls.gets & (locks.calls.done == YES)]
     by = np.argsort(events.at)
-    which = by[np.searchsorted(events.at, np.where(calls.asked >= 0, calls.asked, calls.at), sorter=by)]
+    which = by[
+        np.searchsorted(events.at, np.where(calls.asked >= 0, calls.asked, calls.at), sorter=by)
+    ]
     nothing = np.full(len(calls), -1)
-    return Releases(calls.at, calls.asked, calls.lock, calls.process, nothing, nothing, events.holding[which])
+    return Releases(
+        calls.at, calls.asked, calls.lock, calls.process, nothing, nothing, events.holding[which]
+    )
 
 
 def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]:
-    """Whether each release was by the holder or took the lock from nobody, and otherwise whose holding it ended."""
+    """Whether each release was by the holder or took the lock from nobody, and otherwise whose
+    holding it ended.
+    """
     answers = np.full(len(given), YES)
     victim = given.holding.copy()
     answers[(given.holder >= 0) & (given.holder != given.who)] = NO
@@ -82,17 +91,23 @@ def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]
         answers[unsure] = np.maximum(MAYBE, YES - taken[unsure])
     wrong = stray[(answers[stray] == NO) & (given.token[stray] < 0)]
     release = given[wrong]
-    missed = may_have_missed(holdings, "lock.grant", holdings.locks.process[release.at], release.who, release.at)
+    missed = may_have_missed(
+        holdings, "lock.grant", holdings.locks.process[release.at], release.who, release.at
+    )
     answers[wrong[missed]] = MAYBE
     return answers, victim
 
 
 def _may_have(holdings: Holdings, given: Releases) -> Bool:
-    """Which releases follow an acquire by the same client that may have succeeded, even without a response."""
+    """Which releases follow an acquire by the same client that may have succeeded, even without a
+    response.
+    """
     if holdings.given_back:
         return np.zeros(len(given), np.bool_)
     calls = holdings.locks.calls
-    calls = calls[np.where(calls.gets, calls.done != NO, calls.done == YES)].by("process", "lock", "at")
+    calls = calls[np.where(calls.gets, calls.done != NO, calls.done == YES)].by(
+        "process", "lock", "at"
+    )
     before = calls[:-1]
     after = calls[1:]
     got = before.gets & (before.process == after.process) & (before.lock == after.lock)

@@ -1,4 +1,7 @@
-"""The rules of locks, leases and fencing tokens. ``docs/reference/checks/lock.md`` explains them."""
+"""The rules of locks, leases and fencing tokens.
+
+``docs/reference/checks/lock.md`` explains them.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +29,12 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 lock_rule = partial(rule, Locks)
-UNORDERED_GRANT = Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to the previous grant")
-UNORDERED_EXPIRY = Statement(Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired")
+UNORDERED_GRANT = Statement(
+    Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to the previous grant"
+)
+UNORDERED_EXPIRY = Statement(
+    Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired"
+)
 
 
 def occurs(*names: str) -> Callable[[Execution], bool]:
@@ -38,7 +45,11 @@ def occurs(*names: str) -> Callable[[Execution], bool]:
 def skew_note(facts: Mapping[str, int]) -> str:
     """The sentence to add to a violation that assumes a shared clock; empty if it does not."""
     skew = facts.get("excused_by_skew_ns")
-    return f" If the clocks differ by {duration(skew)} or more, this may not be a violation." if skew else ""
+    return (
+        f" If the clocks differ by {duration(skew)} or more, this may not be a violation."
+        if skew
+        else ""
+    )
 
 
 # Who holds a lock (Dijkstra 1965; Lamport 1978)
@@ -51,7 +62,9 @@ def skew_note(facts: Mapping[str, int]) -> str:
     reads=(),
 )
 def mutual_exclusion(locks: Locks) -> Finding:
-    """Lamport 1978, condition I: a process that was granted the resource releases it before another is granted it."""
+    """Lamport 1978, condition I: a process that was granted the resource releases it before another
+    is granted it.
+    """
     holdings = locks.execution.derive(decided)
     cases = locks.in_file_order(overlaps(holdings))
 
@@ -63,17 +76,27 @@ def mutual_exclusion(locks: Locks) -> Finding:
         lock = locks.lock_name(first)
         ends = holdings.ended(pair[0])
         lasts = holdings.lasts(pair[0], second)
-        how = f": {one}'s lease had {duration(lasts)} left" if lasts else ", with no release or expiry in between"
+        how = (
+            f": {one}'s lease had {duration(lasts)} left"
+            if lasts
+            else ", with no release or expiry in between"
+        )
         if len(ends):
             released = locks.named("lock.release")[ends[0]]
-            how = f" ({one} {'released it only at' if released else 'held it until'} {locks.event(ends[0])})"
+            how = (
+                f" ({one} {'released it only at' if released else 'held it until'} "
+                f"{locks.event(ends[0])})"
+            )
         skew = holdings.excuse(*pair)
         subject = locks.lock_name(first, unnamed="The lock")
         return lock_violation(
             locks,
             "held-by-two",
             f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
-            [(first, locks.begins(first)), (second, f"{locks.begins(second)}, while {one} holds it")],
+            [
+                (first, locks.begins(first)),
+                (second, f"{locks.begins(second)}, while {one} holds it"),
+            ],
             facts={"lock": lock, "holders": [one, two], "tokens": tokens[tokens >= 0], **skew},
             rivals=(first, second),
             missing="" if proven[case] else f"{one} releases {lock} after {locks.event(first)}",
@@ -115,11 +138,15 @@ def owner_release(locks: Locks) -> Finding:
         begins = [(p, locks.begins(p)) for p in holdings.all.at[[whose]]] if whose >= 0 else []
         releases = [(at, locks.text(at))]
         if asked != at:
-            releases = [(asked, f"asks to release {lock}"), (at, f"is told that it released {lock}")]
+            releases = [
+                (asked, f"asks to release {lock}"),
+                (at, f"is told that it released {lock}"),
+            ]
         return lock_violation(
             locks,
             "released-by-other",
-            f"{by} released {lock} while {locks.names[holder]} held it. Only its holder may release a lock.",
+            f"{by} released {lock} while {locks.names[holder]} held it. "
+            "Only its holder may release a lock.",
             [*begins, *releases],
             facts={"lock": lock, "by": by, "holder": locks.names[holder]},
         )
@@ -144,7 +171,9 @@ def owner_release(locks: Locks) -> Finding:
 
 @immutable
 class _Extensions(Facts):
-    """Lease extensions by a service. `expired` is where it had already recorded the lease's expiry, or -1.
+    """Lease extensions by a service.
+
+    `expired` is where it had already recorded the lease's expiry, or -1.
 
     unordered: whether only messages in other parts of the run could show that an expiry came first.
     """
@@ -162,7 +191,9 @@ def _extensions(holdings: Holdings) -> _Extensions:
     extends = events[events.what == EXTEND]
     expired = np.full(len(extends), -1)
     unordered = np.zeros(len(extends), np.bool_)
-    extensions = _Extensions(extends.at, extends.lock, extends.holder, extends.token, expired, unordered)
+    extensions = _Extensions(
+        extends.at, extends.lock, extends.holder, extends.token, expired, unordered
+    )
     expiries = events[locks.named("lock.expire")[events.at] & (events.token >= 0)]
     case, expiry = extensions.join(expiries, "lock", "holder", "token")
     first = expiries.at[expiry]
@@ -176,7 +207,9 @@ def _extensions(holdings: Holdings) -> _Extensions:
 
 @lock_rule("lock.lease", "lease", applies=occurs("lock.acquire", "lock.extend"))
 def lease(locks: Locks) -> Finding:
-    """No two holders have a lease on a lock at the same time, and an expired lease is never extended."""
+    """No two holders have a lease on a lock at the same time, and an expired lease is never
+    extended.
+    """
     holdings = locks.execution.derive(held)
     extensions = _extensions(locks.execution.derive(decided))
     cases = locks.in_file_order(overlaps(holdings))
@@ -194,8 +227,8 @@ def lease(locks: Locks) -> Finding:
         return lock_violation(
             locks,
             "extended-after-expiry",
-            f"{locks.name(at)} extended {holder}'s lease on {lock} (token {token}) after it had expired. "
-            "An expired lease cannot be extended.",
+            f"{locks.name(at)} extended {holder}'s lease on {lock} (token {token}) after it had "
+            "expired. An expired lease cannot be extended.",
             [(position, locks.text(position)) for position in (extensions.expired[case], at)],
             facts={"lock": lock, "holder": holder, "token": token},
         )
@@ -213,8 +246,16 @@ def lease(locks: Locks) -> Finding:
             locks,
             "leases-overlap",
             f"{two} believed that it held {lock} while {one} still did{left}.{skew_note(skew)}",
-            [*((at, locks.text(at)) for at in (first, *ends)), (second, f"{locks.text(second)}, while {one} holds it")],
-            facts={"lock": lock, "holders": [one, two], **skew, **({"overlap_ns": lasts} if lasts else {})},
+            [
+                *((at, locks.text(at)) for at in (first, *ends)),
+                (second, f"{locks.text(second)}, while {one} holds it"),
+            ],
+            facts={
+                "lock": lock,
+                "holders": [one, two],
+                **skew,
+                **({"overlap_ns": lasts} if lasts else {}),
+            },
             rivals=(first, second),
         )
 
@@ -239,7 +280,9 @@ def lease(locks: Locks) -> Finding:
         doubt=holdings.doubt,
         rests_on=(*holdings.rests_on, *_rates(holdings)),
         facts={"possible overlaps": number},
-        remark=f"{count(number, 'lease')} may overlap, given the clock uncertainty" if number else "",
+        remark=f"{count(number, 'lease')} may overlap, given the clock uncertainty"
+        if number
+        else "",
         method=f"holders' own times, {holdings.time.text}",
     )
 
@@ -250,7 +293,11 @@ def _rates(holdings: Holdings) -> tuple[Statement, ...]:
     if holdings.time.clock != "true_time_ns":
         return ()
     wrong = f"clocks drift by at most {drift / 10_000:g}% (declared)"
-    return (Statement(Assumed.REAL_TIME, f"leases: {wrong if drift else 'clocks do not drift (assumed)'}"),)
+    return (
+        Statement(
+            Assumed.REAL_TIME, f"leases: {wrong if drift else 'clocks do not drift (assumed)'}"
+        ),
+    )
 
 
 # Numbers that only grow
@@ -274,22 +321,31 @@ def _largest(numbered: _Numbered) -> Int64:
     """For each fact, the first row of its sequence with the largest number so far. O(n log n)."""
     rank = factorize(numbered.number)[1]
     top = np.maximum.accumulate(factorize(numbered.sequence)[1] * (len(numbered) + 1) + rank)
-    return np.maximum.accumulate(np.where(np.diff(top, prepend=-1) > 0, np.arange(len(numbered)), 0))
+    return np.maximum.accumulate(
+        np.where(np.diff(top, prepend=-1) > 0, np.arange(len(numbered)), 0)
+    )
 
 
 def _number_grants(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Answers]:
-    """The exclusive grants with numbers, the largest one up to each, and whether each is at least that large.
+    """The exclusive grants with numbers, the largest one up to each, and whether each is at least
+    that large.
 
     Readers are left out, because they may share a number and enter in any order.
     """
-    exclusive = holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]]
-    numbered = _Numbered(exclusive.at, exclusive.lock, exclusive.holder, holdings.locks.numbers(name)[exclusive.at])
+    exclusive = holdings.all[
+        holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]
+    ]
+    numbered = _Numbered(
+        exclusive.at, exclusive.lock, exclusive.holder, holdings.locks.numbers(name)[exclusive.at]
+    )
     numbered = numbered[numbered.number >= 0]
     top = _largest(numbered)
     time = holdings.time
     answers = np.where(numbered.number[top] <= numbered.number, YES, NO)
     answers[(answers == NO) & ~time.before(numbered.at[top], numbered.at)] = MAYBE
-    loose = 1 + np.flatnonzero((np.diff(numbered.sequence) == 0) & ~time.before(numbered.at[:-1], numbered.at[1:]))
+    loose = 1 + np.flatnonzero(
+        (np.diff(numbered.sequence) == 0) & ~time.before(numbered.at[:-1], numbered.at[1:])
+    )
     answers[loose] = np.minimum(answers[loose], MAYBE)
     return numbered, top, answers
 
@@ -315,9 +371,13 @@ def timestamp_order(locks: Locks) -> Finding:
         return lock_violation(
             locks,
             "granted-out-of-order",
-            f"{one} was granted {lock} with timestamp {pair.number[0]} before {two} with timestamp {pair.number[1]}. "
-            f"Requests must be granted in timestamp order.{skew_note(skew)}",
-            [(pair.at[1], f"{locks.text(pair.at[1])} (later)"), (pair.at[0], locks.text(pair.at[0]))],
+            f"{one} was granted {lock} with timestamp {pair.number[0]} before {two} with "
+            f"timestamp {pair.number[1]}. Requests must be granted in timestamp "
+            f"order.{skew_note(skew)}",
+            [
+                (pair.at[1], f"{locks.text(pair.at[1])} (later)"),
+                (pair.at[0], locks.text(pair.at[0])),
+            ],
             facts={"lock": lock, "holders": [one, two], "timestamps": pair.number, **skew},
         )
 
@@ -341,11 +401,15 @@ def timestamp_order(locks: Locks) -> Finding:
     "token",
     "lock.token",
     method="largest token so far, at each resource and over all grants",
-    applies=lambda e: occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace),
+    applies=lambda e: (
+        occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace)
+    ),
     reads=(),
 )
 def fencing(locks: Locks) -> Finding:
-    """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older ones."""
+    """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older
+    ones.
+    """
     holdings = locks.execution.derive(decided)
     accepted = _writes(locks)
     grants, top, larger = _number_grants(holdings, "lock.token")
@@ -362,7 +426,9 @@ def fencing(locks: Locks) -> Finding:
         skew = holdings.time.excuse((pair.at[0], pair.at[1]))
         who = locks.name(pair.at[1])
         subject = locks.lock_name(pair.at[1], unnamed="The lock")
-        text = summary.format(who=who, lock=lock, subject=subject, one=one, two=two, low=low, high=high)
+        text = summary.format(
+            who=who, lock=lock, subject=subject, one=one, two=two, low=low, high=high
+        )
         return lock_violation(
             locks,
             anomaly,
@@ -372,10 +438,17 @@ def fencing(locks: Locks) -> Finding:
             rivals=pair.at if low == high else (),
         )
 
-    twice = "{one} and {two} were both granted {lock} with token {low}. Every grant needs a unique token."
-    smaller = "{subject} was granted with token {low} after token {high}. Every grant needs a larger token."
+    twice = (
+        "{one} and {two} were both granted {lock} with token {low}. "
+        "Every grant needs a unique token."
+    )
+    smaller = (
+        "{subject} was granted with token {low} after token {high}. "
+        "Every grant needs a larger token."
+    )
     older = (
-        "{who} accepted a write with token {low} for {lock} after one with token {high}. It must reject older tokens."
+        "{who} accepted a write with token {low} for {lock} after one with token {high}. "
+        "It must reject older tokens."
     )
     return together(
         locks,
@@ -386,7 +459,9 @@ def fencing(locks: Locks) -> Finding:
             of=grants,
             certain=np.full(len(grants), True),
             examined=0,
-            describe=lambda alike: describe("token-given-twice", twice, first_difference(alike, "holder")[1]),
+            describe=lambda alike: describe(
+                "token-given-twice", twice, first_difference(alike, "holder")[1]
+            ),
         ),
         every(
             grants,
@@ -405,7 +480,8 @@ def fencing(locks: Locks) -> Finding:
         reasons=tuple(
             Statement(
                 Why.FIELD_MISSING,
-                f"{count(len(without), 'accepted write')} without lock.token (first: {locks.event(at)})",
+                f"{count(len(without), 'accepted write')} without lock.token (first: "
+                f"{locks.event(at)})",
             )
             for at in without.at[:1]
             if len(writes)
@@ -416,9 +492,13 @@ def fencing(locks: Locks) -> Finding:
     )
 
 
-def _grants_without_token(locks: Locks, holdings: Holdings, numbered: _Numbered) -> tuple[Statement, ...]:
+def _grants_without_token(
+    locks: Locks, holdings: Holdings, numbered: _Numbered
+) -> tuple[Statement, ...]:
     """A reason if an exclusive grant lacks the token that other grants of its lock have."""
-    exclusive = holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]]
+    exclusive = holdings.all[
+        holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]
+    ]
     at = exclusive.at[isin(exclusive.lock, numbered.sequence) & ~isin(exclusive.at, numbered.at)]
     if not len(at):
         return ()

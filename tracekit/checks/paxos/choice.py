@@ -1,9 +1,10 @@
 """Which values the acceptors allow a proposal to have: P2c of Lamport 2001, 2.2.
 
-A recording may lack acceptances and their proposals. A missing one can justify a proposal only if it had the same
-value, under a ballot in between. So a proposal certainly breaks the rule if every quorum includes an acceptor that
-accepted another value, and no ballot that may carry the proposal's value lies among those acceptances. If the value had
-appeared under a later ballot, that earlier proposal would have broken the same rule.
+A recording may lack acceptances and their proposals. A missing one can justify a proposal only if
+it had the same value, under a ballot in between. So a proposal certainly breaks the rule if every
+quorum includes an acceptor that accepted another value, and no ballot that may carry the proposal's
+value lies among those acceptances. If the value had appeared under a later ballot, that earlier
+proposal would have broken the same rule.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ class Choices:
     ----------
     answers: whether some quorum allows each proposal's value.
     votes: the acceptances, sorted by instance and ballot.
-    binding: shape (proposals, acceptors): the row in `votes` that binds a proposal to another value; -1 if none.
+    binding: shape (proposals, acceptors): the row in `votes` that binds a proposal to another
+        value; -1 if none.
     """
 
     answers: Answers
@@ -32,8 +34,12 @@ class Choices:
     binding: Int64
 
 
-def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, absent: int) -> Choices:
-    """Judges proposals that are distinct in instance, ballot and value. O(proposals x acceptors), plus sorting.
+def judge_proposals(
+    proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, absent: int
+) -> Choices:
+    """Judges proposals that are distinct in instance, ballot and value.
+
+    O(proposals x acceptors), plus sorting.
 
     votes: the acceptances of the group's members, distinct in instance, ballot, process and value.
     absent: how many acceptors have no recorded events.
@@ -41,7 +47,8 @@ def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, 
     ballots = votes.per("instance", "ballot")
     votes = ballots.facts
     lower = ballots.facts[ballots.bounds[:-1]]
-    last = np.full((len(ballots) + 1, len(group.members)), -1)  # Each acceptor's last vote up to each ballot.
+    # Each acceptor's last vote up to each ballot.
+    last = np.full((len(ballots) + 1, len(group.members)), -1)
     last[ballots.of, np.searchsorted(group.members, votes.process)] = np.arange(len(votes))
     last[:-1] = np.maximum.accumulate(last[:-1], axis=0)
     alike = votes.per("instance", "ballot", "process")
@@ -49,16 +56,22 @@ def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, 
     values = np.append(votes.value, -1)
 
     def last_votes(rows: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
-        """Each acceptor's last vote in each case's instance up to the ballot in `rows`, with its ballot and value.
+        """Each acceptor's last vote in each case's instance up to the ballot in `rows`, with its
+        ballot and value.
 
-        An acceptor that accepted several values under one ballot is bound by one that differs from the case's.
+        An acceptor that accepted several values under one ballot is bound by one that differs from
+        the case's.
         """
-        vote = np.where(last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1)
+        vote = np.where(
+            last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1
+        )
         vote = np.where(values[vote] == cases.value[:, None], first[vote], vote)
         return vote, np.append(votes.ballot, -1)[vote], values[vote]
 
     since = _known_since(proposals, lower)
-    closed = (last_votes(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(axis=1) >= group.blocking
+    closed = (last_votes(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(
+        axis=1
+    ) >= group.blocking
     keys = (lower + proposals).codes("instance", "ballot")
     below = np.searchsorted(keys[: len(lower)], keys[len(lower) :]) - 1
     value = proposals.value[:, None]
@@ -73,13 +86,19 @@ def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, 
     again = np.maximum(since[whole], _before_with_same_value(proposals))[:, None]
     bound = (other >= 0) & (other != value) & (ballot >= again)
     broken = bound.sum(axis=1) >= group.blocking
-    return Choices(np.where(broken, NO, np.where(allowed, YES, MAYBE)), votes, np.where(bound, vote, -1))
+    return Choices(
+        np.where(broken, NO, np.where(allowed, YES, MAYBE)), votes, np.where(bound, vote, -1)
+    )
 
 
 def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
-    """For each ballot, the start of the unbroken run of ballots up to it whose values are all known."""
+    """For each ballot, the start of the unbroken run of ballots up to it whose values are all
+    known.
+    """
     known = proposals.first("instance", "ballot")
-    new = np.append(True, (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1))[: len(known)]
+    new = np.append(True, (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1))[
+        : len(known)
+    ]
     start = known.ballot[np.maximum.accumulate(np.where(new, np.arange(len(known)), 0))]
     since = np.full(len(ballots) + 1, np.iinfo(np.int64).max)
     which, of = ballots.join(known, "instance", "ballot")

@@ -44,9 +44,13 @@ def validity(paxos: Paxos) -> Finding:
     reasons = paxos.incomplete("paxos.submit", "paxos.accept", "paxos.accepted", "paxos.learn")
     if len(used) and not len(submitted) and not len(paxos.of_run.submitted):
         return Finding(
-            0, reasons=reasons or (Statement(Why.EVENTS_MISSING, "no submitted value is recorded (paxos.submit)"),)
+            0,
+            reasons=reasons
+            or (Statement(Why.EVENTS_MISSING, "no submitted value is recorded (paxos.submit)"),),
         )
-    known = used.among(submitted, "instance", "value") | used.among(submitted[submitted.instance == ALL], "value")
+    known = used.among(submitted, "instance", "value") | used.among(
+        submitted[submitted.instance == ALL], "value"
+    )
     answers = answer(known)
     unsubmitted = np.flatnonzero(answers == NO)
     answers[unsubmitted[~_never_submitted(paxos, used[unsubmitted])]] = MAYBE
@@ -57,10 +61,19 @@ def validity(paxos: Paxos) -> Finding:
         name = paxos.value_name(value.value[0])
         learners = paxos.learned[paxos.learned.among(value, "instance", "value")].by("at").at[:1]
         if at in learners:
-            what = f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, a value that nobody had submitted."
+            what = (
+                f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, "
+                "a value that nobody had submitted."
+            )
         else:
-            what = f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had submitted."
-            what += "".join(f" {paxos.name(one)} learned that it is chosen ({paxos.event(one)})." for one in learners)
+            what = (
+                f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had "
+                "submitted."
+            )
+            what += "".join(
+                f" {paxos.name(one)} learned that it is chosen ({paxos.event(one)})."
+                for one in learners
+            )
         return paxos.violation(
             "value-never-put-forward",
             f"{paxos.name(at)} {what}",
@@ -69,7 +82,8 @@ def validity(paxos: Paxos) -> Finding:
         )
 
     why = Statement(
-        Why.EVENTS_MISSING, "not every process that may propose records the submitted values (paxos.submit)"
+        Why.EVENTS_MISSING,
+        "not every process that may propose records the submitted values (paxos.submit)",
     )
     return every(used, answers, describe, why, reasons=reasons)
 
@@ -77,16 +91,20 @@ def validity(paxos: Paxos) -> Finding:
 def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
     """Which of these values, for which no paxos.submit is recorded, were certainly never submitted.
 
-    A proposer either had the value submitted to it, or passes on one that was submitted to an earlier proposer.
+    A proposer either had the value submitted to it, or passes on one that was submitted to an
+    earlier proposer.
     """
     proposed = paxos.requests[paxos.requests.process >= 0]
     records = paxos.in_run(lambda run: run.shows(run.named("paxos.submit")))
     records &= ~paxos.shows(paxos.named("paxos.submit") & (paxos.proposed < 0))
-    # The submission comes before every use of the value, so logs that continue past any one of them would show it.
+    # The submission comes before every use of the value, so logs that continue past any one of them
+    # would show it.
     uses = used + proposed[proposed.among(used, "instance", "value")]
     recorded = paxos.records_until(uses.at, records)[:, paxos.in_run(_proposers)]
     covered = uses[np.all(recorded, axis=1)]
-    sure: Bool = used.among(covered, "instance", "value") & used.among(proposed, "instance", "value")
+    sure: Bool = used.among(covered, "instance", "value") & used.among(
+        proposed, "instance", "value"
+    )
     # A value that was learned but cannot have been chosen was never proposed.
     learned = ~used.among(paxos.requests + paxos.acceptances, "instance", "value")
     sure[learned] = _majority_accepted(paxos, used[learned]) == NO
@@ -94,11 +112,15 @@ def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
 
 
 def _proposers(paxos: Paxos) -> Bool:
-    answered = paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND) & (paxos.peer >= 0)
+    answered = (
+        paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND) & (paxos.peer >= 0)
+    )
     return paxos.any_of(paxos.begun.process, paxos.requests.process, paxos.peer[answered])
 
 
-@paxos_rule("paxos.agreement", "instance", selects=("paxos.accept", "paxos.accepted", "paxos.learn"))
+@paxos_rule(
+    "paxos.agreement", "instance", selects=("paxos.accept", "paxos.accepted", "paxos.learn")
+)
 def agreement(paxos: Paxos) -> Finding:
     """In one instance, no two different values are chosen or learned."""
     group = paxos.acceptors
@@ -108,7 +130,9 @@ def agreement(paxos: Paxos) -> Finding:
     votes = votes[paxos.disputed[votes.instance]]
     learned = paxos.in_file_order(learned[paxos.disputed[learned.instance]])
     votes = votes[(votes.value >= 0) & isin(votes.process, group.members)]
-    ballots = votes.first("instance", "ballot", "value", "process").per("instance", "ballot", "value")
+    ballots = votes.first("instance", "ballot", "value", "process").per(
+        "instance", "ballot", "value"
+    )
     counted = group.declared and not group.reason
     chosen = ballots.where((np.diff(ballots.bounds) >= group.majority) & counted)
 
@@ -125,8 +149,13 @@ def agreement(paxos: Paxos) -> Finding:
                 deciding.append(at)
                 continue
             mine = chosen.facts
-            mine = mine[(mine.instance == pair.instance[0]) & (mine.ballot == ballot) & (mine.value == value)]
-            # The acceptors only follow the proposal, so it is the proposal that conflicts with the other value.
+            mine = mine[
+                (mine.instance == pair.instance[0])
+                & (mine.ballot == ballot)
+                & (mine.value == value)
+            ]
+            # The acceptors only follow the proposal, so it is the proposal that conflicts with the
+            # other value.
             requests = paxos.own(paxos.requests)
             proposal = requests[requests.among(mine, "instance", "ballot", "value")].at[:1]
             events += [(a, f"proposes {name}, ballot {ballot}") for a in proposal]
@@ -136,7 +165,8 @@ def agreement(paxos: Paxos) -> Finding:
             how.append(f"{abbreviate(name)} was accepted by {listed(voters)}, a majority")
         return paxos.violation(
             "two-values-chosen",
-            f"Two values were chosen{paxos.where(pair)}: {how[0]}, and {how[1]}. Only one may ever be chosen.",
+            f"Two values were chosen{paxos.where(pair)}: {how[0]}, and {how[1]}. "
+            "Only one may ever be chosen.",
             paxos.order_witness(events),
             facts={**paxos.about(pair), "values": names},
             rivals=deciding,
@@ -177,7 +207,9 @@ class _Act(PaxosSteps):
     reads=("paxos.ballot", "paxos.accepted_ballot", "paxos.instance"),
 )
 def promise_monotonic(paxos: Paxos) -> Finding:
-    """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
+    """An acceptor's promise never decreases, even across a restart, and it accepts nothing below
+    it.
+    """
     promises = paxos.own(paxos.promises).by("at")
     acts = _acts(paxos)
     reasons = paxos.incomplete("paxos.promise", "paxos.accepted")
@@ -186,7 +218,11 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         return Finding(
             0,
             reasons=reasons
-            or (Statement(Why.EVENTS_MISSING, "no promise is recorded (paxos.promised, paxos.promise)"),),
+            or (
+                Statement(
+                    Why.EVENTS_MISSING, "no promise is recorded (paxos.promised, paxos.promise)"
+                ),
+            ),
         )
     unbound = paxos.listed_names(difference(acts.process, promising))
     if unbound:
@@ -205,14 +241,24 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         at = act.at[0]
         ballot = act.ballot[0]
         kept = highest[(acts.at == at) & (acts.accepts == act.accepts)].max()
-        binding = promises[(promises.process == act.process) & (promises.ballot == kept) & (promises.at <= act.after)]
-        binding = binding[(binding.instance == act.instance) | (binding.instance == ALL) | (act.instance == ALL)]
+        binding = promises[
+            (promises.process == act.process)
+            & (promises.ballot == kept)
+            & (promises.at <= act.after)
+        ]
+        binding = binding[
+            (binding.instance == act.instance) | (binding.instance == ALL) | (act.instance == ALL)
+        ]
         source = binding.at[0]
         name = paxos.name(at)
         restarts = source + 1 + np.flatnonzero(paxos.kind(Kind.RESTART)[source + 1 : at + 1])[:1]
         forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
         accepts = bool(act.accepts[0])
-        what = f"accepted the proposal of ballot {ballot}" if accepts else f"promised the lower ballot {ballot}"
+        what = (
+            f"accepted the proposal of ballot {ballot}"
+            if accepts
+            else f"promised the lower ballot {ballot}"
+        )
         events = [(source, f"promises ballot {kept}{paxos.where(act)}")]
         events += [(r, paxos.text(r)) for r in restarts if r != at]
         return paxos.violation(
@@ -230,7 +276,9 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         )
 
     cases = list(range(len(first)))
-    why = Statement(Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise")
+    why = Statement(
+        Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise"
+    )
     return Finding(
         len(acts) - len(vague),
         cases,
@@ -247,8 +295,10 @@ def _acts(paxos: Paxos) -> _Act:
     """The acceptances, then the promises, that the acceptor's own log places in time."""
     states = paxos.own(paxos.accepted_states)
     announced = paxos.own(paxos.accepted_messages)
-    # Some events are acceptances themselves. Otherwise one lies between a state and an earlier, different one.
-    late = paxos.kind(Kind.RECEIVE)  # A response, even to oneself, arrives some time after the step.
+    # Some events are acceptances themselves. Otherwise one lies between a state and an earlier,
+    # different one.
+    # A response, even to oneself, arrives some time after the step.
+    late = paxos.kind(Kind.RECEIVE)
     accepts = paxos.named("paxos.accepted") & ~late
     accepts |= paxos.named("paxos.accept") & (paxos.ballot == paxos.accepted_ballot)
     accepted = (states + announced).by("at").first("process", "instance", "ballot")
@@ -260,22 +310,33 @@ def _acts(paxos: Paxos) -> _Act:
     promises = paxos.own(paxos.promises).by("at")
     state = paxos.promised
     first = promises.first("process", "instance", "ballot")
-    promises = promises[state[promises.at] == promises.ballot] + first[(state[first.at] < 0) & ~late[first.at]]
+    promises = (
+        promises[state[promises.at] == promises.ballot]
+        + first[(state[first.at] < 0) & ~late[first.at]]
+    )
     steps = accepted + states[changed] + promises
     after = np.concatenate([accepted.at - 1, before[changed], promises.at - 1])
-    return _Act(**steps.columns, after=after, accepts=np.arange(len(steps)) < len(steps) - len(promises))
+    return _Act(
+        **steps.columns, after=after, accepts=np.arange(len(steps)) < len(steps) - len(promises)
+    )
 
 
 def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
-    """The highest ballot that each act's acceptor had promised by `until`, for its instance or all; -1 if none."""
-    both = promises + PaxosSteps(acts.at, acts.process, acts.instance, np.full(len(acts), NOT_KNOWN), acts.value)
+    """The highest ballot that each act's acceptor had promised by `until`, for its instance or all;
+    -1 if none.
+    """
+    both = promises + PaxosSteps(
+        acts.at, acts.process, acts.instance, np.full(len(acts), NOT_KNOWN), acts.value
+    )
     when = np.append(2 * promises.at, 2 * until + 1)
 
     def highest(steps: PaxosSteps) -> Int64:
         order = order_by(steps.codes("process", "instance"), when)
         key = steps.codes("process", "instance", "ballot")[order]
         ballot = np.empty(len(steps), np.int64)
-        top = np.maximum.accumulate(np.where(key == np.maximum.accumulate(key), np.arange(len(key)), 0))
+        top = np.maximum.accumulate(
+            np.where(key == np.maximum.accumulate(key), np.arange(len(key)), 0)
+        )
         ballot[order] = steps.ballot[order[top]]
         return ballot[len(promises) :]
 
@@ -287,9 +348,15 @@ def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
     return np.where(acts.instance == ALL, highest(anywhere), np.maximum(highest(both), for_all))
 
 
-@paxos_rule("paxos.value-choice", "proposal", method="each proposal against the values accepted in lower ballots")
+@paxos_rule(
+    "paxos.value-choice",
+    "proposal",
+    method="each proposal against the values accepted in lower ballots",
+)
 def value_choice(paxos: Paxos) -> Finding:
-    """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance has its value."""
+    """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance
+    has its value.
+    """
     group = paxos.acceptors
     votes = paxos.acceptances
     proposals = paxos.proposals
@@ -299,18 +366,32 @@ def value_choice(paxos: Paxos) -> Finding:
         + paxos.missing_values
         + ((group.reason,) if group.reason else ())
     )
-    if len(proposals) and not len(votes) and not (paxos.by_column and len(paxos.of_run.acceptances)):
+    if (
+        len(proposals)
+        and not len(votes)
+        and not (paxos.by_column and len(paxos.of_run.acceptances))
+    ):
         return Finding(
             0,
             reasons=reasons
-            or (Statement(Why.EVENTS_MISSING, "no acceptance is recorded, so no proposal is known to be constrained"),),
+            or (
+                Statement(
+                    Why.EVENTS_MISSING,
+                    "no acceptance is recorded, so no proposal is known to be constrained",
+                ),
+            ),
         )
-    disputed = np.flatnonzero(paxos.disputed[proposals.instance])  # Nothing can be wrong where all agree.
+    # Nothing can be wrong where all agree.
+    disputed = np.flatnonzero(paxos.disputed[proposals.instance])
     votes = votes[paxos.disputed[votes.instance]].first("instance", "ballot", "process", "value")
     absent = group.unnamed + int((group.members >= len(paxos.trace.processes)).sum())
     choices = judge_proposals(proposals[disputed], votes, group, absent)
     answers = np.full(len(proposals), YES)
-    answers[disputed] = choices.answers if group.declared and not group.reason else np.maximum(choices.answers, MAYBE)
+    answers[disputed] = (
+        choices.answers
+        if group.declared and not group.reason
+        else np.maximum(choices.answers, MAYBE)
+    )
 
     def describe(case: int) -> Violation:
         proposal = proposals[[case]]
@@ -321,34 +402,52 @@ def value_choice(paxos: Paxos) -> Finding:
         who = paxos.name(at) if proposal.process[0] < 0 else paxos.names[proposal.process[0]]
         mine = choices.votes[np.sort(bound)[::-1][: group.blocking]].by("process")
         accepted = [
-            {"acceptor": paxos.names[process], "ballot": int(number), "value": paxos.value_name(value)}
+            {
+                "acceptor": paxos.names[process],
+                "ballot": int(number),
+                "value": paxos.value_name(value),
+            }
             for process, number, value in zip(mine.process, mine.ballot, mine.value, strict=True)
         ]
-        later = paxos.happened(np.full(len(mine), at), mine.at)  # The rule is about lower ballots, not earlier ones.
+        # The rule is about lower ballots, not earlier ones.
+        later = paxos.happened(np.full(len(mine), at), mine.at)
         held = [
-            f"{listed([paxos.names[process] for process in alike.process])} {'' if later.any() else 'had '}accepted "
+            f"{listed([paxos.names[process] for process in alike.process])} "
+            f"{'' if later.any() else 'had '}accepted "
             f"{abbreviate(paxos.value_name(alike.value[0]))} (ballot {alike.ballot[0]})"
             for alike in mine.per("ballot", "value")
         ]
-        events = [(a, f"accepts {e['value']}, ballot {e['ballot']}") for a, e in zip(mine.at, accepted, strict=True)]
+        events = [
+            (a, f"accepts {e['value']}, ballot {e['ballot']}")
+            for a, e in zip(mine.at, accepted, strict=True)
+        ]
         return paxos.violation(
             "value-not-left-by-a-quorum",
-            f"{who} used {abbreviate(name)} for ballot {ballot}{paxos.where(proposal)}, though {listed(held)}. "
-            f"Every majority of the {group.count} acceptors includes {'it' if len(mine) == 1 else 'one of these'}.",
+            f"{who} used {abbreviate(name)} for ballot {ballot}{paxos.where(proposal)}, "
+            f"though {listed(held)}. Every majority of the {group.count} acceptors includes "
+            f"{'it' if len(mine) == 1 else 'one of these'}.",
             paxos.order_witness([*events, (at, f"proposal of ballot {ballot} with {name}")]),
             facts={**paxos.about(proposal), "ballot": ballot, "value": name, "accepted": accepted},
         )
 
-    why = Statement(Why.EVENTS_MISSING, "the accepted values of too many acceptors are not recorded")
+    why = Statement(
+        Why.EVENTS_MISSING, "the accepted values of too many acceptors are not recorded"
+    )
     if not group.declared:
-        why = Statement(Why.UNDECLARED, "the number of acceptors is not recorded (paxos.acceptors, or n)")
+        why = Statement(
+            Why.UNDECLARED, "the number of acceptors is not recorded (paxos.acceptors, or n)"
+        )
     certain = np.full(len(proposals), True)
-    return every(proposals, answers, describe, why, certain=certain, reasons=reasons, rests_on=group.rests_on)
+    return every(
+        proposals, answers, describe, why, certain=certain, reasons=reasons, rests_on=group.rests_on
+    )
 
 
 @paxos_rule("paxos.quorum", "quorum", method="promises and acceptances before each event")
 def quorums(paxos: Paxos) -> Finding:
-    """Accept requests follow a majority of promises, and learning follows a majority of acceptances."""
+    """Accept requests follow a majority of promises, and learning follows a majority of
+    acceptances.
+    """
     group = paxos.acceptors
     requests = paxos.own(paxos.requests).first("process", "instance", "ballot").by("at")
     learned = paxos.own(paxos.learned).first("process", "instance", "value").by("at")
@@ -362,7 +461,9 @@ def quorums(paxos: Paxos) -> Finding:
             return _describe_request(paxos, requests[[case]])
         return _describe_learned(paxos, cases[[case]])
 
-    why = Statement(Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded")
+    why = Statement(
+        Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded"
+    )
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
     return every(cases, answers, describe, why, reasons=reasons, rests_on=group.rests_on)
 
@@ -374,21 +475,33 @@ def _majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
     begun = paxos.own(paxos.begun)
     since = requests.among(begun, "process", "instance", "ballot") | paxos.starts[requests.process]
     since |= requests.among(begun[begun.instance == ALL], "process", "ballot")
-    listens = paxos.in_run(lambda run: run.shows(run.named("paxos.promise") & run.kind(Kind.RECEIVE)))
+    listens = paxos.in_run(
+        lambda run: run.shows(run.named("paxos.promise") & run.kind(Kind.RECEIVE))
+    )
     records_responses = (listens & ~paxos.shows(heard & lost))[requests.process] & since
-    records = partial(paxos.records_requested_steps, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun)
-    return _by_quorum(paxos, requests, paxos.promises, ("instance", "ballot"), records, records_responses)
+    records = partial(
+        paxos.records_requested_steps, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun
+    )
+    return _by_quorum(
+        paxos, requests, paxos.promises, ("instance", "ballot"), records, records_responses
+    )
 
 
 def _majority_accepted(paxos: Paxos, learned: PaxosSteps) -> Answers:
-    """Whether a majority had accepted each learned value under one ballot, which may be unrecorded."""
+    """Whether a majority had accepted each learned value under one ballot, which may be
+    unrecorded.
+    """
     votes = paxos.acceptances
     on = ("instance", "ballot", "value")
-    records = partial(paxos.records_requested_steps, votes, "paxos.accept", "paxos.accepted", paxos.requests)
+    records = partial(
+        paxos.records_requested_steps, votes, "paxos.accept", "paxos.accepted", paxos.requests
+    )
     which, of = learned.join(paxos.proposals, "instance", "value")
     answers = np.full(len(learned), NO)
     cases = replace(learned[which], ballot=paxos.proposals.ballot[of])
-    np.maximum.at(answers, which, _by_quorum(paxos, cases, votes, on, records, np.full(len(cases), False)))
+    np.maximum.at(
+        answers, which, _by_quorum(paxos, cases, votes, on, records, np.full(len(cases), False))
+    )
     rest = np.flatnonzero(answers == NO)
     unseen = replace(learned[rest], ballot=np.full(len(rest), NOT_KNOWN))
     answers[rest] = _by_quorum(paxos, unseen, votes, on, records, np.full(len(rest), False))
@@ -406,7 +519,8 @@ def _by_quorum(
     """Whether a majority of acceptors had taken a step for the ballot before each case.
 
     records: returns, with shape (names,), the acceptors that record the steps that others request.
-    records_responses: the cases whose process records every response, so that it knew of no other steps.
+    records_responses: the cases whose process records every response, so that it knew of no other
+        steps.
     """
     group = paxos.acceptors
     answers = np.full(len(cases), YES)
@@ -424,7 +538,12 @@ def _by_quorum(
 
 
 def _votes(
-    paxos: Paxos, cases: PaxosSteps, steps: PaxosSteps, on: tuple[str, ...], records: Bool, records_responses: Bool
+    paxos: Paxos,
+    cases: PaxosSteps,
+    steps: PaxosSteps,
+    on: tuple[str, ...],
+    records: Bool,
+    records_responses: Bool,
 ) -> Answers:
     """Shape (cases, acceptors + 1): who had taken the step; see `_by_quorum`."""
     group = paxos.acceptors
@@ -433,7 +552,10 @@ def _votes(
     who = steps.process[step]
     at = steps.at[step]
     votes = np.where(paxos.records_until(cases.at, records), NO, MAYBE)
-    for value, holds in ((MAYBE, ~paxos.happened(cases.at[case], at)), (YES, paxos.happened(at, cases.at[case]))):
+    for value, holds in (
+        (MAYBE, ~paxos.happened(cases.at[case], at)),
+        (YES, paxos.happened(at, cases.at[case])),
+    ):
         votes[case[holds], who[holds]] = value
     heard = np.zeros(votes.shape, np.bool_)
     known = paxos.known.precedes(at, cases.at[case])
@@ -442,10 +564,12 @@ def _votes(
     if paxos.by_column:  # A message about another instance may have followed the step.
         unheard = records_responses[case] & ~paxos.happened(cases.at[case], at) & ~heard[case, who]
         votes[case[unheard], who[unheard]] = MAYBE
-    # A proposer's step for its own ballot need not be recorded, and the proposer may be an unnamed acceptor.
+    # A proposer's step for its own ballot need not be recorded, and the proposer may be an unnamed
+    # acceptor.
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")
-    unheard = ~records_responses[case] | (proposers.process[of] == cases.process[case])  # It would know of another's.
+    # It would know of another's.
+    unheard = ~records_responses[case] | (proposers.process[of] == cases.process[case])
     case = case[unheard]
     of = of[unheard]
     votes[case, proposers.process[of]] = np.maximum(votes[case, proposers.process[of]], MAYBE)
@@ -467,15 +591,28 @@ def _describe_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     group = paxos.acceptors
     ballot = request.ballot[0]
     name = paxos.name(request.at[0])
-    mine = paxos.promises[(paxos.promises.ballot == ballot) & isin(paxos.promises.instance, [request.instance[0], ALL])]
-    mine = mine[isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])].first("process")
+    mine = paxos.promises[
+        (paxos.promises.ballot == ballot)
+        & isin(paxos.promises.instance, [request.instance[0], ALL])
+    ]
+    mine = mine[
+        isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])
+    ].first("process")
     promised = [paxos.names[process] for process in mine.process]
     return paxos.violation(
         "proposed-without-quorum",
-        f"{name} sent an accept request for ballot {ballot}{paxos.where(request)} when {_only(promised)} had "
-        f"promised it; it needs {group.majority} of {group.count}.",
-        [*((at, f"promises ballot {ballot}") for at in mine.at), (request.at[0], paxos.text(request.at[0]))],
-        facts={**paxos.about(request), "ballot": ballot, "promised": promised, "needed": group.majority},
+        f"{name} sent an accept request for ballot {ballot}{paxos.where(request)} when "
+        f"{_only(promised)} had promised it; it needs {group.majority} of {group.count}.",
+        [
+            *((at, f"promises ballot {ballot}") for at in mine.at),
+            (request.at[0], paxos.text(request.at[0])),
+        ],
+        facts={
+            **paxos.about(request),
+            "ballot": ballot,
+            "promised": promised,
+            "needed": group.majority,
+        },
     )
 
 
@@ -495,7 +632,12 @@ def _describe_learned(paxos: Paxos, learned: PaxosSteps) -> Violation:
         f"{paxos.name(at)} learned that {abbreviate(name)} is chosen{paxos.where(learned)} when "
         f"{_only(accepted)} had accepted it{under}; it needs {group.majority} of {group.count}.",
         [*((a, f"accepts {name}") for a in best.at), (at, f"learns that {name} is chosen")],
-        facts={**paxos.about(learned), "value": name, "accepted": accepted, "needed": group.majority},
+        facts={
+            **paxos.about(learned),
+            "value": name,
+            "accepted": accepted,
+            "needed": group.majority,
+        },
     )
 
 
@@ -515,11 +657,13 @@ def abbreviate(name: str, limit: int = 60) -> str:
 def unique_ballot(paxos: Paxos) -> Finding:
     """In one instance, a ballot belongs to one proposer, is started once, and has one value."""
     steps = paxos.begun + paxos.requests
-    proposers = (paxos.own(steps) + steps).first("instance", "ballot", "process")  # Its own event, not a receiver's.
+    # Its own event, not a receiver's.
+    proposers = (paxos.own(steps) + steps).first("instance", "ballot", "process")
     proposers = proposers[proposers.process >= 0]
     for_all = proposers[proposers.instance == ALL]
     for_one = proposers[proposers.instance != ALL]
-    which, of = for_one.join(for_all, "ballot")  # A proposer in one instance may have started that ballot for all.
+    # A proposer in one instance may have started that ballot for all.
+    which, of = for_one.join(for_all, "ballot")
     proposers += replace(for_all[of], instance=for_one.instance[which])
     values = paxos.proposals
     nobody = np.full(len(values), NOT_KNOWN)
@@ -542,26 +686,41 @@ def unique_ballot(paxos: Paxos) -> Finding:
             anomaly = "ballot-with-two-values"
             pair = first_difference(ballot, "value")[1]
             names = [paxos.value_name(value) for value in pair.value]
-            summary = f"Ballot {number}{where} carries two values, {abbreviate(names[0])} and {abbreviate(names[1])}."
+            summary = (
+                f"Ballot {number}{where} carries two values, {abbreviate(names[0])} and "
+                f"{abbreviate(names[1])}."
+            )
             facts |= {"values": names}
         elif one_ballot.differ("process")[0]:
             anomaly = "ballot-of-two-proposers"
             pair = first_difference(ballot, "process")[1]
             names = [paxos.names[process] for process in pair.process]
             summary = (
-                f"{listed(names)} both use ballot {number}{where}. Proposers must use disjoint sets of ballot numbers."
+                f"{listed(names)} both use ballot {number}{where}. "
+                "Proposers must use disjoint sets of ballot numbers."
             )
             facts |= {"proposers": names}
         else:
             anomaly = "ballot-begun-twice"
             pair = twice[twice.among(ballot, "instance", "ballot")][:2]
-            restarts = pair.at[0] + np.flatnonzero(paxos.kind(Kind.RESTART)[pair.at[0] : pair.at[1]])[:1]
-            forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
+            restarts = (
+                pair.at[0] + np.flatnonzero(paxos.kind(Kind.RESTART)[pair.at[0] : pair.at[1]])[:1]
+            )
+            forgot = (
+                f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
+            )
             name = paxos.name(pair.at[0])
-            summary = f"{name} began ballot {number}{where} twice. A proposer must never reuse a ballot number.{forgot}"
+            summary = (
+                f"{name} began ballot {number}{where} twice. A proposer must never reuse a ballot "
+                f"number.{forgot}"
+            )
             facts |= {"proposers": [name]}
         events = [(at, paxos.text(at)) for at in (pair.at[0], *restarts, pair.at[1])]
-        return paxos.violation(anomaly, summary, paxos.order_witness(events), facts=facts, rivals=pair.at)
+        return paxos.violation(
+            anomaly, summary, paxos.order_witness(events), facts=facts, rivals=pair.at
+        )
 
-    reasons = paxos.incomplete("paxos.start_ballot", "paxos.prepare", "paxos.accept", "paxos.accepted")
+    reasons = paxos.incomplete(
+        "paxos.start_ballot", "paxos.prepare", "paxos.accept", "paxos.accepted"
+    )
     return Finding(len(ballots), broken, describe, lambda: broken, reasons=reasons)

@@ -1,4 +1,6 @@
-"""The steps of Paxos proposers, acceptors and learners in a recording, and which processes record which steps."""
+"""The steps of Paxos proposers, acceptors and learners in a recording, and which processes record
+which steps.
+"""
 
 from __future__ import annotations
 
@@ -92,7 +94,8 @@ class Acceptors:
         return (
             Statement(
                 Assumed.MEMBERS,
-                f"acceptors: the {len(self.members)} processes that promise, accept or receive such requests (assumed)",
+                f"acceptors: the {len(self.members)} processes that promise, "
+                "accept or receive such requests (assumed)",
             ),
         )
 
@@ -109,7 +112,9 @@ class Paxos(Timeline):
 
     def _values(self, name: str) -> Int64:
         """A column of values, in codes that all such columns share."""
-        return self.values(f"paxos.{name}", lambda text: self._codes.setdefault(text, len(self._codes)))
+        return self.values(
+            f"paxos.{name}", lambda text: self._codes.setdefault(text, len(self._codes))
+        )
 
     def value_name(self, code: int | np.integer[Any]) -> str:
         """The value that a code stands for."""
@@ -125,7 +130,9 @@ class Paxos(Timeline):
         """By position, the ballot that the acceptor accepted last."""
         return self.numbers("paxos.accepted_ballot")
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """Ballot by ballot, what was proposed, and what each acceptor promised and accepted."""
         table = Table(self, positions)
         instance = int(self.instance[positions[-1]])
@@ -140,13 +147,22 @@ class Paxos(Timeline):
             here = steps[isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
             here = here.first("process", "ballot", "value").by("ballot", "process")[:MAX_PICTURED]
             ballots += here.ballot.tolist()
-            for at, process, ballot, value in zip(here.at, here.process, here.ballot, here.value, strict=True):
+            for at, process, ballot, value in zip(
+                here.at, here.process, here.ballot, here.value, strict=True
+            ):
                 what = "" if value < 0 or verb == "promises" else f" {self.value_name(value)}"
                 text = what.strip() if row else verb + what
-                table.add(at, row or self.names[process], f"ballot {ballot}", text, value=what or None)
-        note = "A value is chosen once a majority accepts it in one ballot. Later ballots must propose that value."
+                table.add(
+                    at, row or self.names[process], f"ballot {ballot}", text, value=what or None
+                )
+        note = (
+            "A value is chosen once a majority accepts it in one ballot. "
+            "Later ballots must propose that value."
+        )
         columns = [f"ballot {b}" for b in sorted(ballots)]
-        return table.picture("What was proposed, promised and accepted in each ballot", columns, note)
+        return table.picture(
+            "What was proposed, promised and accepted in each ballot", columns, note
+        )
 
     # What events are about
 
@@ -154,14 +170,16 @@ class Paxos(Timeline):
     def actor(self) -> Int64:
         """Whose step each event shows, which at a receipt is the sender; -1 if unknown."""
         nobody = self.named("paxos.prepare", "paxos.accept") & ~self.kind(Kind.SEND, Kind.RECEIVE)
-        return np.where(nobody, NOT_KNOWN, np.where(self.kind(Kind.RECEIVE), self.peer, self.process))
+        return np.where(
+            nobody, NOT_KNOWN, np.where(self.kind(Kind.RECEIVE), self.peer, self.process)
+        )
 
     @cached_property
     def instance(self) -> Int64:
         """By position, the code of the instance; `ALL` or `MISSING` if the event names none.
 
-        An event is about all instances only if its process names instances elsewhere, or if a process that does so also
-        omits the instance for the same ballot.
+        An event is about all instances only if its process names instances elsewhere, or if a
+        process that does so also omits the instance for the same ballot.
         """
         codes = self.values("paxos.instance")
         if self.gaps.field_skipped("paxos.instance"):
@@ -171,13 +189,18 @@ class Paxos(Timeline):
         promised = self.promised
         ballot = np.where(promised >= 0, promised, self.ballot)
         for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
-        names_some = self.in_run(lambda paxos: paxos.shows(paxos.values("paxos.instance") >= 0))[self.process]
+        names_some = self.in_run(lambda paxos: paxos.shows(paxos.values("paxos.instance") >= 0))[
+            self.process
+        ]
         for_all &= names_some | isin(ballot, ballot[for_all & names_some])
         return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
 
     @cached_property
     def _usable(self) -> Bool:
-        """The events that can be used. A field of the wrong type rules out all: 17 and 17.0 would be two values."""
+        """The events that can be used.
+
+        A field of the wrong type rules out all: 17 and 17.0 would be two values.
+        """
         return ~self.kind(Kind.FAULT) & (not self._unreadable)
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
@@ -187,7 +210,9 @@ class Paxos(Timeline):
     @cached_property
     def _unreadable(self) -> tuple[Statement, ...]:
         columns = (f"paxos.{name}" for name in FIELDS)
-        return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
+        return missing_fields(
+            self.execution, *(column for column in columns if self.present(column).any())
+        )
 
     # Steps
 
@@ -196,9 +221,13 @@ class Paxos(Timeline):
         return PaxosSteps(at, who[at], self.instance[at], ballot[at], value[at])
 
     def _announced(self, name: str, state: Int64) -> PaxosSteps:
-        """The steps shown by events with this name, at both ends of a message, unless the local state shows them."""
+        """The steps shown by events with this name, at both ends of a message, unless the local
+        state shows them.
+        """
         events = self.named(name) & (self.ballot >= 0) & (self.actor >= 0)
-        return self._steps(events & (self.kind(Kind.RECEIVE) | (state < 0)), self.actor, self.ballot, self.proposed)
+        return self._steps(
+            events & (self.kind(Kind.RECEIVE) | (state < 0)), self.actor, self.ballot, self.proposed
+        )
 
     @cached_property
     def promises(self) -> PaxosSteps:
@@ -249,7 +278,9 @@ class Paxos(Timeline):
 
     @cached_property
     def proposals(self) -> PaxosSteps:
-        """Each proposal once: where it is sent, else where it is received, else where it is accepted."""
+        """Each proposal once: where it is sent, else where it is received, else where it is
+        accepted.
+        """
         key = ("instance", "ballot", "value")
         accepted = self.acceptances[self.acceptances.value >= 0]
         return (self.requests.first(*key) + accepted.first(*key)).first(*key)
@@ -261,7 +292,10 @@ class Paxos(Timeline):
 
     @cached_property
     def disputed(self) -> Bool:
-        """By instance, whether it has several values. Most rules can skip the instances that do not."""
+        """By instance, whether it has several values.
+
+        Most rules can skip the instances that do not.
+        """
         instances = self.values_used.per("instance")
         disputed = np.zeros(int(self.instance.max(initial=0)) + 1, np.bool_)
         disputed[instances.facts.instance[instances.bounds[:-1][instances.differ("value")]]] = True
@@ -270,13 +304,19 @@ class Paxos(Timeline):
     @cached_property
     def begun(self) -> PaxosSteps:
         """Started ballots and prepare requests."""
-        events = self.named("paxos.start_ballot", "paxos.prepare") & (self.ballot >= 0) & (self.actor >= 0)
+        events = (
+            self.named("paxos.start_ballot", "paxos.prepare")
+            & (self.ballot >= 0)
+            & (self.actor >= 0)
+        )
         return self._steps(events, self.actor, self.ballot, self.proposed)
 
     @cached_property
     def learned(self) -> PaxosSteps:
         """Values that are learned, or announced as chosen."""
-        events = self.named("paxos.learn", "paxos.chosen") & (self.proposed >= 0) & (self.actor >= 0)
+        events = (
+            self.named("paxos.learn", "paxos.chosen") & (self.proposed >= 0) & (self.actor >= 0)
+        )
         steps = self._steps(events, self.actor, self.ballot, self.proposed)
         return steps[steps.instance >= 0]
 
@@ -296,8 +336,12 @@ class Paxos(Timeline):
         events = self.named(*names) & self._usable
         lacking = {
             "paxos.instance": events & (self.instance == MISSING) & ~self.named("paxos.submit"),
-            "paxos.ballot": events & (self.ballot < 0) & ~self.named("paxos.learn", "paxos.submit", "paxos.chosen"),
-            "paxos.value": events & (self.proposed < 0) & self.named("paxos.accept", "paxos.learn", "paxos.submit"),
+            "paxos.ballot": events
+            & (self.ballot < 0)
+            & ~self.named("paxos.learn", "paxos.submit", "paxos.chosen"),
+            "paxos.value": events
+            & (self.proposed < 0)
+            & self.named("paxos.accept", "paxos.learn", "paxos.submit"),
         }
         return tuple(
             Statement(Why.FIELD_MISSING, f"{field} is missing at {self._name_events(where)}")
@@ -317,7 +361,12 @@ class Paxos(Timeline):
         lacking = self.acceptances[self.acceptances.value < 0]
         at = isin(np.arange(len(self.rows)), lacking.at)
         return (
-            (Statement(Why.FIELD_MISSING, f"the accepted value is missing at {self._name_events(at)} (paxos.value)"),)
+            (
+                Statement(
+                    Why.FIELD_MISSING,
+                    f"the accepted value is missing at {self._name_events(at)} (paxos.value)",
+                ),
+            )
             if len(lacking)
             else ()
         )
@@ -357,23 +406,33 @@ class Paxos(Timeline):
 
     @cached_property
     def acceptors(self) -> Acceptors:
-        """Those that the run names; else those that promise, accept or are asked to, padded to the run's `n`."""
+        """Those that the run names; else those that promise, accept or are asked to, padded to the
+        run's `n`.
+        """
         lists = [] if self._unreadable else self.groups("paxos.acceptors")[1]
         if lists:
             members = np.array(lists[0][0], np.int64)
             if len(lists) > 1:
                 return Acceptors(
-                    members, 0, True, Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere")
+                    members,
+                    0,
+                    True,
+                    Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere"),
                 )
             return Acceptors(
-                members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors is empty")
+                members,
+                0,
+                True,
+                None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors is empty"),
             )
         members = np.flatnonzero(self.in_run(Paxos._acting))
         declared = self.trace.run.n
         return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)
 
     def _acting(self) -> Bool:
-        asked = self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
+        asked = (
+            self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
+        )
         return self.any_of(self.promises.process, self.acceptances.process, self.peer[asked])
 
     def any_of(self, *processes: Int64) -> Bool:
@@ -388,7 +447,9 @@ class Paxos(Timeline):
         return Past(self, unique(self.process), {}, messages_only=True)
 
     def happened(self, first: Int64, second: Int64) -> Bool:
-        """Whether each event of `first` is its counterpart or came before it, even if no message links them."""
+        """Whether each event of `first` is its counterpart or came before it, even if no message
+        links them.
+        """
         if not len(self.time_rank):
             return self.known.precedes(first, second)
         before: Bool = self.time_rank[first] <= self.time_rank[second]
@@ -400,9 +461,11 @@ class Paxos(Timeline):
         return self.starts_with("paxos.init", "smr.init")
 
     def records_until(self, at: Int64, records: Bool) -> Bool:
-        """Shape (events, names): the processes that recorded every event of a sort that came before each event.
+        """Shape (events, names): the processes that recorded every event of a sort that came before
+        each event.
 
-        Such a log has its start (paxos.init) and continues past the event, so nothing relevant was cut.
+        Such a log has its start (paxos.init) and continues past the event, so nothing relevant was
+        cut.
 
         records: shape (names,): the processes that are known to record that sort.
         """
@@ -412,10 +475,13 @@ class Paxos(Timeline):
         reaches[:, : len(ends)] = goes_on.reshape(len(at), len(ends))
         return reaches & records & self.starts
 
-    def records_requested_steps(self, steps: PaxosSteps, request: str, answer: str, asked: PaxosSteps) -> Bool:
+    def records_requested_steps(
+        self, steps: PaxosSteps, request: str, answer: str, asked: PaxosSteps
+    ) -> Bool:
         """Shape (names,): the acceptors that record the steps that others request.
 
-        Each has a step at the receipt of a request, at the response to one, or for another process's ballot.
+        Each has a step at the receipt of a request, at the response to one, or for another
+        process's ballot.
         """
         steps = self.own(steps)
         which, of = steps.join(asked, "instance", "ballot")
@@ -423,7 +489,9 @@ class Paxos(Timeline):
         for_others[which[steps.process[which] != asked.process[of]]] = True
         received = self.kind(Kind.RECEIVE)[steps.at]
         sent = self.kind(Kind.SEND)[steps.at]
-        shown = (self.named(request)[steps.at] & received) | (self.named(answer)[steps.at] & (sent | for_others))
+        shown = (self.named(request)[steps.at] & received) | (
+            self.named(answer)[steps.at] & (sent | for_others)
+        )
         responded = isin(np.arange(len(self.rows)), steps.at[shown])
         lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))
         return self.shows(responded) & ~self.shows(lost)

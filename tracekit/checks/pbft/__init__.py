@@ -1,1 +1,4 @@
-"""PBFT. `messages` reads the recording; `rules` and then `views` have the rules in the order of the paper."""
+"""PBFT.
+
+`messages` reads the recording; `rules` and then `views` have the rules in the order of the paper.
+"""

@@ -1,4 +1,6 @@
-"""The signed messages of PBFT in a recording, how many replicas there are, and which of them are Byzantine."""
+"""The signed messages of PBFT in a recording, how many replicas there are, and which of them are
+Byzantine.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +55,9 @@ class Messages(Facts):
 
 @immutable
 class Entries(Facts):
-    """The entries that new views list: a request, its sequence number, and the view in which it was prepared or 0."""
+    """The entries that new views list: a request, its sequence number, and the view in which it was
+    prepared or 0.
+    """
 
     view: Int64
     sequence: Int64
@@ -62,9 +66,11 @@ class Entries(Facts):
 
 @immutable
 class Contradictions(Facts):
-    """Pairs of messages of one phase, view and sequence number that one replica signed for different requests.
+    """Pairs of messages of one phase, view and sequence number that one replica signed for
+    different requests.
 
-    `first_at` and `before` are the position and digest of the first message; `at` and `digest` are those of the second.
+    `first_at` and `before` are the position and digest of the first message; `at` and `digest` are
+    those of the second.
     """
 
     first_at: Int64
@@ -84,7 +90,10 @@ class Pbft(Timeline):
         super().__init__(execution)
         self._codes: dict[str, int] = {}
         self.view, self.sequence = self.numbers("pbft.view"), self.numbers("pbft.sequence")
-        self.digest, self.state = self.values("pbft.digest", self._code), self.values("pbft.state", self._code)
+        self.digest, self.state = (
+            self.values("pbft.digest", self._code),
+            self.values("pbft.state", self._code),
+        )
 
     def _code(self, text: str) -> int:
         return self._codes.setdefault(text, len(self._codes))
@@ -92,16 +101,25 @@ class Pbft(Timeline):
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports fields of the wrong type."""
         columns = (f"pbft.{name}" for name in FIELDS)
-        return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
+        return missing_fields(
+            self.execution, *(column for column in columns if self.present(column).any())
+        )
 
     def incomplete(self, *names: str) -> tuple[Statement, ...]:
         """A reason if messages with these names lack a field, so that no rule can look at them."""
         named = (np.flatnonzero(self.named(name)) for name in names)
-        at = np.concatenate([at[~self._has_fields(name, at)] for name, at in zip(names, named, strict=True)])
+        at = np.concatenate(
+            [at[~self._has_fields(name, at)] for name, at in zip(names, named, strict=True)]
+        )
         if not len(at):
             return ()
         sentence = f"{count(len(at), 'message')} could not be checked, such as {self.event(at[0])}"
-        return (Statement(Why.FIELD_MISSING, f"{sentence}, which lacks its sender, view, sequence number or digest"),)
+        return (
+            Statement(
+                Why.FIELD_MISSING,
+                f"{sentence}, which lacks its sender, view, sequence number or digest",
+            ),
+        )
 
     # Messages
 
@@ -153,26 +171,40 @@ class Pbft(Timeline):
         entries, _ = self.listed_in(views.at, "new")
         row = np.searchsorted(views.at, entries.at)
         carried = Messages(
-            entries.at, views.process[row], views.signer[row], views.view[row], entries.sequence, entries.digest
+            entries.at,
+            views.process[row],
+            views.signer[row],
+            views.view[row],
+            entries.sequence,
+            entries.digest,
         )
         return (self.messages("pbft.pre_prepare") + carried).by("at")
 
     @cached_property
     def contradictions(self) -> Contradictions:
-        """At most one per signer, phase, view and sequence number. A signature counts wherever it turns up."""
-        by_phase = [self._contradictions(sent) for sent in (self.proposals, self.prepares, self.commits)]
+        """At most one per signer, phase, view and sequence number.
+
+        A signature counts wherever it turns up.
+        """
+        by_phase = [
+            self._contradictions(sent) for sent in (self.proposals, self.prepares, self.commits)
+        ]
         return by_phase[0] + by_phase[1] + by_phase[2]
 
     def _contradictions(self, messages: Messages) -> Contradictions:
         groups = messages.per("signer", "view", "sequence")
-        groups = self.in_file_order(groups.where(groups.differ("digest")).facts).per("signer", "view", "sequence")
+        groups = self.in_file_order(groups.where(groups.differ("digest")).facts).per(
+            "signer", "view", "sequence"
+        )
         signed = groups.facts
         first = groups.bounds[:-1][groups.of]
         other = np.flatnonzero(signed.digest != signed.digest[first])
         other = other[np.unique(groups.of[other], return_index=True)[1]]
         pair = signed[other]
         before = signed[first[other]]
-        return Contradictions(pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest)
+        return Contradictions(
+            pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest
+        )
 
     @cached_property
     def executed(self) -> Messages:
@@ -181,7 +213,9 @@ class Pbft(Timeline):
         return executions[self.honest[executions.process]]
 
     def listed_in(self, at: Int64, what: str) -> tuple[Entries, Bool]:
-        """The `prepared` or `new` entries of view changes and new views, and which of these events record them."""
+        """The `prepared` or `new` entries of view changes and new views, and which of these events
+        record them.
+        """
         names = [f"pbft.{what}_{name}" for name in LISTS[what]]
         lists = [column for name in names if (column := self.trace.lists(name)) is not None]
         nothing = np.empty(0, np.int64)
@@ -189,12 +223,16 @@ class Pbft(Timeline):
         if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
         lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
-        recorded = np.logical_and.reduce([column.present[rows] for column in lists]) & (lengths == lengths[0]).all(
-            axis=0
-        )
+        recorded = np.logical_and.reduce([column.present[rows] for column in lists]) & (
+            lengths == lengths[0]
+        ).all(axis=0)
         which, within = expand_ranges(np.zeros_like(at), np.where(recorded, lengths[0], 0))
-        sequence, digest, *view = (self._items(column)[column.offsets[rows[which]] + within] for column in lists)
-        return Entries(at[which], view[0] if view else np.zeros_like(which), sequence, digest), recorded
+        sequence, digest, *view = (
+            self._items(column)[column.offsets[rows[which]] + within] for column in lists
+        )
+        return Entries(
+            at[which], view[0] if view else np.zeros_like(which), sequence, digest
+        ), recorded
 
     def _items(self, column: ListColumn) -> Int64:
         """The items of all lists, as numbers or as codes of strings."""
@@ -202,14 +240,18 @@ class Pbft(Timeline):
         assert isinstance(items, Column), "a list of numbers or texts"
         texts = [] if items.texts is None else items.texts.to_pylist()
         codes = np.array([*map(self._code, texts), NOT_KNOWN], np.int64)
-        members: Int64 = items.values.astype(np.int64) if items.texts is None else codes[items.values]
+        members: Int64 = (
+            items.values.astype(np.int64) if items.texts is None else codes[items.values]
+        )
         return members
 
     # Replicas
 
     @cached_property
     def n(self) -> int:
-        """The number of replicas: as declared, or else the number that vote, which is a lower bound."""
+        """The number of replicas: as declared, or else the number that vote, which is a lower
+        bound.
+        """
         return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
 
     def _voters(self) -> Bool:
@@ -217,7 +259,9 @@ class Pbft(Timeline):
 
     @cached_property
     def f(self) -> int:
-        """How many replicas may be Byzantine: as declared, or else as many as n replicas tolerate."""
+        """How many replicas may be Byzantine: as declared, or else as many as n replicas
+        tolerate.
+        """
         return (self.n - 1) // 3 if self.trace.run.f is None else self.trace.run.f
 
     @property
@@ -232,20 +276,32 @@ class Pbft(Timeline):
         if self.trace.run.n is None:
             assumed.append(
                 Statement(
-                    Assumed.MEMBERS, f"replicas: the {self.n} that send pre-prepares, prepares or commits (assumed)"
+                    Assumed.MEMBERS,
+                    f"replicas: the {self.n} that send pre-prepares, prepares or commits (assumed)",
                 )
             )
         if self.trace.run.f is None:
-            assumed.append(Statement(Assumed.FAULTS, f"f: {self.f} of {self.n} replicas may be Byzantine (assumed)"))
+            assumed.append(
+                Statement(
+                    Assumed.FAULTS, f"f: {self.f} of {self.n} replicas may be Byzantine (assumed)"
+                )
+            )
         return tuple(assumed)
 
     def enough(self, count: Int64, others: int = 0) -> Answers:
-        """Whether `count` replicas plus `others` make a quorum. If f is not declared, a smaller one may do."""
+        """Whether `count` replicas plus `others` make a quorum.
+
+        If f is not declared, a smaller one may do.
+        """
         least = self.n // 2 + 1 if self.trace.run.f is None else self.quorum
-        return np.where(count + others >= self.quorum, YES, np.where(count + others >= least, MAYBE, NO))
+        return np.where(
+            count + others >= self.quorum, YES, np.where(count + others >= least, MAYBE, NO)
+        )
 
     def quorum_proof(self, at: Int64) -> Answers:
-        """Whether a quorum signed each event's claim; MAYBE if the event does not list its signers."""
+        """Whether a quorum signed each event's claim; MAYBE if the event does not list its
+        signers.
+        """
         who, position = self.listed("pbft.signers")
         positions = np.unique(np.stack([position, who]), axis=1)[0]
         signers = np.searchsorted(positions, at, "right") - np.searchsorted(positions, at, "left")
@@ -266,18 +322,25 @@ class Pbft(Timeline):
         named = self.named(name)
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._has_fields(name, at)]]
-        known: Bool = self.starts & self.records_in_run(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
+        known: Bool = self.starts & self.records_in_run(
+            lambda run: run.named(name) & run.kind(Kind.RECEIVE)
+        )
         return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property
     def starts(self) -> Bool:
-        """Shape (names,): the processes that record their start. If none does, those whose start is declared."""
+        """Shape (names,): the processes that record their start.
+
+        If none does, those whose start is declared.
+        """
         shown = self.starts_with("pbft.init")
         return shown if shown.any() else self.among(self.gaps.declared_starts)
 
     # Descriptions
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """What each replica signed and executed for a sequence number, phase by phase."""
         table = Table(self, positions)
         number = int(facts.get("sequence", self.sequence[positions[-1]]))
@@ -289,21 +352,35 @@ class Pbft(Timeline):
             "checkpoint": self.messages("pbft.checkpoint"),
         }
         about = {phase: messages[messages.sequence == number] for phase, messages in about.items()}
-        views = unique(np.concatenate([messages.view for phase, messages in about.items() if phase != "checkpoint"]))
+        views = unique(
+            np.concatenate(
+                [messages.view for phase, messages in about.items() if phase != "checkpoint"]
+            )
+        )
         for phase, messages in about.items():
             first = messages.first("signer", "view", "digest").by("signer").at[:MAX_PICTURED]
             for one in (*first, *np.intersect1d(messages.at, positions)) if number >= 0 else ():
                 signer = self.names[self.signer[one]]
                 name = f"{signer}, Byzantine" if signer in self.byzantine else signer
                 code = messages.digest[messages.at == one][0]
-                when = f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
+                when = (
+                    f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
+                )
                 table.add(one, name, phase, self.text_of(code) + when, value=code)
-        note = "The primary proposes a request (pre-prepare). Replicas vote on it twice (prepare, commit), then run it."
-        return table.picture(f"What each replica signed and did for sequence number {number}", about, note)
+        note = (
+            "The primary proposes a request (pre-prepare). Replicas vote on it twice (prepare, "
+            "commit), then run it."
+        )
+        return table.picture(
+            f"What each replica signed and did for sequence number {number}", about, note
+        )
 
     def request(self, message: Messages) -> str:
         """Describes a request: ``write k1 4 (view 0, sequence number 5)``."""
-        return f"{self.text_of(message.digest[0])} (view {message.view[0]}, sequence number {message.sequence[0]})"
+        return (
+            f"{self.text_of(message.digest[0])} (view {message.view[0]}, "
+            f"sequence number {message.sequence[0]})"
+        )
 
     def text_of(self, digest: int) -> str:
         """The digest that a code stands for, shortened if it is long."""

@@ -23,7 +23,8 @@ pbft_rule = partial(rule, Pbft)
 MATCH = ("view", "sequence", "digest")
 UNRECORDED_RECEIPTS = Statement(
     Why.EVENTS_MISSING,
-    "its process may have received messages that are not recorded (it records no pbft.init, or no such messages)",
+    "its process may have received messages that are not recorded (it records no pbft.init, "
+    "or no such messages)",
 )
 
 
@@ -44,7 +45,8 @@ def resilience(p: Pbft) -> Finding:
     faults = ", ".join(f"{name} {why}" for name, why in wrong.items())
     verb = "is" if len(wrong) == 1 else "are"
     remark = (
-        f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; PBFT tolerates {p.f}"
+        f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; "
+        f"PBFT tolerates {p.f}"
     )
     what = "Byzantine" if "crashed for good" not in wrong.values() else f"faulty ({faults})"
     too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}, but PBFT tolerates {p.f}."
@@ -53,7 +55,8 @@ def resilience(p: Pbft) -> Finding:
         broken.append(
             Statement(
                 Assumed.FAULTS,
-                f"There are {p.n} replicas, but PBFT needs {3 * p.f + 1} to tolerate {count(p.f, 'fault')}.",
+                f"There are {p.n} replicas, but PBFT needs {3 * p.f + 1} to tolerate "
+                f"{count(p.f, 'fault')}.",
             )
         )
     return Finding(
@@ -66,13 +69,21 @@ def resilience(p: Pbft) -> Finding:
     )
 
 
-@pbft_rule("pbft.agreement", "executed request", method="what honest replicas executed, by sequence number", reads=())
+@pbft_rule(
+    "pbft.agreement",
+    "executed request",
+    method="what honest replicas executed, by sequence number",
+    reads=(),
+)
 def agreement(p: Pbft) -> Finding:
     """Honest replicas execute the same request at a sequence number."""
     groups = p.executed.per("process", "view", "sequence")
     several = groups.where(groups.differ("digest")).facts
     executed = p.in_file_order(p.executed[~p.executed.among(several, "sequence")])
-    why = "executed several requests at one sequence number in one view; for a batch, pbft.digest must be its digest"
+    why = (
+        "executed several requests at one sequence number in one view; "
+        "for a batch, pbft.digest must be its digest"
+    )
 
     def describe(alike: Messages) -> Violation:
         _, pair = first_difference(alike, "digest")
@@ -80,8 +91,8 @@ def agreement(p: Pbft) -> Finding:
         requests = [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "different-requests-executed",
-            f"{both(names)} executed different requests at sequence number {pair.sequence[0]}: {requests[0]} and "
-            f"{requests[1]}. All honest replicas must execute the same one.",
+            f"{both(names)} executed different requests at sequence number {pair.sequence[0]}: "
+            f"{requests[0]} and {requests[1]}. All honest replicas must execute the same one.",
             [(at, p.text(at)) for at in pair.at],
             facts={"sequence": pair.sequence[0], "replicas": names, "requests": requests},
             rivals=pair.at,
@@ -95,7 +106,9 @@ def agreement(p: Pbft) -> Finding:
         describe=describe,
         certain=np.full(len(executed), True),
         examined=len(executed),
-        reasons=tuple(Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1])
+        reasons=tuple(
+            Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1]
+        )
         or p.incomplete("pbft.execute"),
     )
 
@@ -130,15 +143,16 @@ def validity(p: Pbft) -> Finding:
         name = p.names[claimed[i]]
         return p.violation(
             "request-never-sent",
-            f"{p.name(at)} executed {request} for {name}, which never sent this request. Replicas must execute only "
-            "what clients have signed.",
+            f"{p.name(at)} executed {request} for {name}, which never sent this request. "
+            "Replicas must execute only what clients have signed.",
             [(position, p.text(position)) for position in (*proposed, at)],
             facts={"replica": p.name(at), "client": name, "request": request},
         )
 
     why = Statement(
         Why.EVENTS_MISSING,
-        "no client is recorded as sending the request, but some requests may be missing from the log",
+        "no client is recorded as sending the request, but some requests may be missing from the "
+        "log",
     )
     answers = answer(known, known | _request_would_show(p, executed, claimed))
     return every(executed, answers, describe, why, reasons=p.incomplete("pbft.execute"))
@@ -147,16 +161,21 @@ def validity(p: Pbft) -> Finding:
 def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
     """For which executed requests the client's message would have been recorded.
 
-    The client must record what it sends. At least one proposer must exist, and all of them must log incoming requests.
+    The client must record what it sends. At least one proposer must exist, and all of them must log
+    incoming requests.
     """
     proposers = p.proposals.first("signer", "digest")
-    known: Bool = (client >= 0) & p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))[client]
+    known: Bool = (client >= 0) & p.records_in_run(
+        lambda run: run.named("pbft.request") & run.kind(Kind.SEND)
+    )[client]
     known &= executed.among(proposers, "digest")
     # If the client's log may be cut, the primary's log must include the proposal.
     proposed = p.messages("pbft.pre_prepare")
     whole = p.among(p.gaps.declared_whole) & p.assumed_whole.processes
     known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
-    return known & ~executed.among(proposers[~p.records_receipts_of("pbft.request")[proposers.signer]], "digest")
+    return known & ~executed.among(
+        proposers[~p.records_receipts_of("pbft.request")[proposers.signer]], "digest"
+    )
 
 
 # 4.2 The three phases
@@ -170,7 +189,9 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
     reads=(),
 )
 def equivocation(p: Pbft) -> Finding:
-    """An honest replica never signs two different messages for one phase, view and sequence number."""
+    """An honest replica never signs two different messages for one phase, view and sequence
+    number.
+    """
     pairs = p.contradictions
     honest = p.honest[pairs.signer]
     mine = pairs[honest]
@@ -182,10 +203,15 @@ def equivocation(p: Pbft) -> Finding:
         requests = [p.text_of(digest) for digest in (pair.before[0], pair.digest[0])]
         return p.violation(
             "contradicted-itself",
-            f"{name} signed two {phase} messages for sequence number {pair.sequence[0]} in view {pair.view[0]}: one "
-            f"for {requests[0]}, one for {requests[1]}. It may sign only one.",
+            f"{name} signed two {phase} messages for sequence number {pair.sequence[0]} in view "
+            f"{pair.view[0]}: one for {requests[0]}, one for {requests[1]}. It may sign only one.",
             [(at, p.text(at)) for at in (pair.first_at[0], pair.at[0])],
-            facts={"replica": name, "view": pair.view[0], "sequence": pair.sequence[0], "requests": requests},
+            facts={
+                "replica": name,
+                "view": pair.view[0],
+                "sequence": pair.sequence[0],
+                "requests": requests,
+            },
         )
 
     equivocators = [p.names[code] for code in unique(pairs.signer[~honest])]
@@ -208,7 +234,9 @@ def equivocation(p: Pbft) -> Finding:
     reads=(),
 )
 def prepared_certificate(p: Pbft) -> Finding:
-    """An honest replica sends a commit only with a pre-prepare and matching prepares of a quorum."""
+    """An honest replica sends a commit only with a pre-prepare and matching prepares of a
+    quorum.
+    """
     claims = p.commits[(p.commits.process == p.commits.signer) & p.honest[p.commits.signer]]
     claims = claims.first("process", *MATCH)
     proposed, primary = _had_pre_prepare(p, claims)
@@ -221,7 +249,8 @@ def prepared_certificate(p: Pbft) -> Finding:
         if proposed[i] == NO:
             return p.violation(
                 "commit-without-pre-prepare",
-                f"{name} sent a commit for {p.request(claim)}, although the primary had not proposed it.",
+                f"{name} sent a commit for {p.request(claim)}, although the primary had not "
+                "proposed it.",
                 [(at, p.text(at))],
                 facts={"replica": name},
             )
@@ -229,22 +258,25 @@ def prepared_certificate(p: Pbft) -> Finding:
         signers, events = _witness(p, claim, p.prepares, int(primary[i]))
         return p.violation(
             "commit-without-quorum",
-            f"{name} sent a commit for {p.request(claim)} {_describe_signers(signers, 'prepare')}. It must "
-            f"have them from {count(p.quorum - 1, 'different backup')}.",
+            f"{name} sent a commit for {p.request(claim)} "
+            f"{_describe_signers(signers, 'prepare')}. It must have them from "
+            f"{count(p.quorum - 1, 'different backup')}.",
             [(position, p.text(position)) for position in (*own, *events, at)],
             facts={"replica": name, "prepares": signers, "needed": p.quorum - 1},
         )
 
     answers = np.minimum(proposed, prepared)
     reasons = p.incomplete("pbft.commit")
-    return every(claims, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on)
+    return every(
+        claims, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on
+    )
 
 
 def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
     """Whether each replica had a pre-prepare by then, and who the primary was (-1 if unknown).
 
-    A missing pre-prepare counts only if the replica records those of others, another replica led the view, and either
-    this is the first view or the replica records how it began.
+    A missing pre-prepare counts only if the replica records those of others, another replica led
+    the view, and either this is the first view or the replica records how it began.
     """
     proposals = p.proposals.first("process", *MATCH)
     claim, of = claims.join(proposals, "process", *MATCH)
@@ -252,10 +284,15 @@ def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
     leads = claims.among(p.proposals, "view", process="signer")
     primary = np.where(leads, claims.process, NOT_KNOWN)
     primary[claim[early]] = proposals.signer[of[early]]
-    first = claims.view == min(run.view[run.view >= 0].min(initial=np.iinfo(np.int64).max) for run in (p, p.of_run))
+    first = claims.view == min(
+        run.view[run.view >= 0].min(initial=np.iinfo(np.int64).max) for run in (p, p.of_run)
+    )
     begun = first | claims.among(p.messages("pbft.new_view"), "process", "view")
     recorded = (
-        begun & ~leads & claims.among(p.proposals, "view") & p.records_receipts_of("pbft.pre_prepare")[claims.process]
+        begun
+        & ~leads
+        & claims.among(p.proposals, "view")
+        & p.records_receipts_of("pbft.pre_prepare")[claims.process]
     )
     answers = np.where(recorded, NO, MAYBE)
     answers[claim[early]] = YES
@@ -263,9 +300,15 @@ def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
 
 
 def _quorum_signed(
-    p: Pbft, claims: Messages, votes: Messages, name: str, others: int = 0, excluded: Int64 | None = None
+    p: Pbft,
+    claims: Messages,
+    votes: Messages,
+    name: str,
+    others: int = 0,
+    excluded: Int64 | None = None,
 ) -> Answers:
-    """Whether each claim's process held matching messages from a quorum of different replicas at that time.
+    """Whether each claim's process held matching messages from a quorum of different replicas at
+    that time.
 
     others: how many replicas count without a message.
     excluded: for each claim, the replica whose message does not count.
@@ -284,22 +327,44 @@ def _quorum_signed(
     own |= p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))[claims.process]
     # If no message ever matches, one digest may be of a batch and the other of a request.
     comparable = isin(claims.process, claims.process[claim])
-    sure = comparable & p.records_receipts_of(name)[claims.process] & (p.enough(signers + ~own, others) == NO)
+    sure = (
+        comparable
+        & p.records_receipts_of(name)[claims.process]
+        & (p.enough(signers + ~own, others) == NO)
+    )
     return np.where(p.enough(signers, others) == YES, YES, np.where(sure, NO, MAYBE))
 
 
 def _describe_signers(signers: list[str], what: str) -> str:
-    return f"with matching {what}s only from {listed(signers)}" if signers else f"without any matching {what}"
+    return (
+        f"with matching {what}s only from {listed(signers)}"
+        if signers
+        else f"without any matching {what}"
+    )
 
 
-def _witness(p: Pbft, claim: Messages, votes: Messages, excluded: int = NOT_KNOWN) -> tuple[list[str], Int64]:
-    """Who had signed a matching message, and where those messages are. Only one of the replica's own is shown."""
-    mine = votes[votes.among(claim, "process", *MATCH) & (votes.at < claim.at[0]) & (votes.signer != excluded)]
+def _witness(
+    p: Pbft, claim: Messages, votes: Messages, excluded: int = NOT_KNOWN
+) -> tuple[list[str], Int64]:
+    """Who had signed a matching message, and where those messages are.
+
+    Only one of the replica's own is shown.
+    """
+    mine = votes[
+        votes.among(claim, "process", *MATCH)
+        & (votes.at < claim.at[0])
+        & (votes.signer != excluded)
+    ]
     again = (mine.signer == claim.process[0]) & ~isin(mine.at, mine.first("signer").at)
     return [p.names[code] for code in dict.fromkeys(mine.signer.tolist())], mine.at[~again][:8]
 
 
-@pbft_rule("pbft.committed-certificate", "executed request", method="commits before each request executed", reads=())
+@pbft_rule(
+    "pbft.committed-certificate",
+    "executed request",
+    method="commits before each request executed",
+    reads=(),
+)
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
     claims = p.executed.first("process", *MATCH)
@@ -310,25 +375,36 @@ def committed_certificate(p: Pbft) -> Finding:
         signers, events = _witness(p, claim, p.commits)
         return p.violation(
             "executed-without-quorum",
-            f"{name} executed {p.request(claim)} {_describe_signers(signers, 'commit')}. It must have them "
-            f"from {count(p.quorum, 'different replica')}.",
+            f"{name} executed {p.request(claim)} {_describe_signers(signers, 'commit')}. "
+            f"It must have them from {count(p.quorum, 'different replica')}.",
             [(position, p.text(position)) for position in (*events, claim.at[0])],
             facts={"replica": name, "commits": signers, "needed": p.quorum},
         )
 
-    # A replica that was away fetches requests from others, with a proof that is not a commit message.
+    # A replica that was away fetches requests from others, with a proof that is not a commit
+    # message.
     fetched = ~claims.among(p.commits, "process", *MATCH)
     answers = unless(fetched, _quorum_signed(p, claims, p.commits, "pbft.commit"))
-    why = Statement(Why.EVENTS_MISSING, f"it may have fetched the request from others, or {UNRECORDED_RECEIPTS}")
-    return every(claims, answers, describe, why, reasons=p.incomplete("pbft.execute"), rests_on=p.rests_on)
+    why = Statement(
+        Why.EVENTS_MISSING, f"it may have fetched the request from others, or {UNRECORDED_RECEIPTS}"
+    )
+    return every(
+        claims, answers, describe, why, reasons=p.incomplete("pbft.execute"), rests_on=p.rests_on
+    )
 
 
 # 4.3 Garbage collection
 
 
-@pbft_rule("pbft.checkpoint", "checkpoint", method="digests by sequence number; signers of each stable checkpoint")
+@pbft_rule(
+    "pbft.checkpoint",
+    "checkpoint",
+    method="digests by sequence number; signers of each stable checkpoint",
+)
 def checkpoint(p: Pbft) -> Finding:
-    """Honest replicas agree on the state at a checkpoint, and it is stable once a quorum has signed it."""
+    """Honest replicas agree on the state at a checkpoint, and it is stable once a quorum has signed
+    it.
+    """
     signed = p.messages("pbft.checkpoint")
     signed = p.in_file_order(signed[p.honest[signed.signer]])
     stable = _stable(p)
@@ -339,8 +415,8 @@ def checkpoint(p: Pbft) -> Finding:
         states = [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "checkpoints-differ",
-            f"{both(names)} signed different states for checkpoint {pair.sequence[0]}: {states[0]} and {states[1]}. "
-            "Honest replicas must have the same state.",
+            f"{both(names)} signed different states for checkpoint {pair.sequence[0]}: "
+            f"{states[0]} and {states[1]}. Honest replicas must have the same state.",
             [(at, p.text(at)) for at in pair.at],
             facts={"sequence": pair.sequence[0], "replicas": names, "states": states},
             rivals=pair.at,
@@ -351,8 +427,9 @@ def checkpoint(p: Pbft) -> Finding:
         signers = p.signers(stable.at[i])
         return p.violation(
             "stable-without-quorum",
-            f"{p.name(at)} treated checkpoint {stable.sequence[i]} as stable with checkpoint messages only from "
-            f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
+            f"{p.name(at)} treated checkpoint {stable.sequence[i]} as stable with checkpoint "
+            f"messages only from {listed(signers)}. It must have them from "
+            f"{count(p.quorum, 'different replica')}.",
             [(at, p.text(at))],
             facts={"replica": p.name(at), "signers": signers, "needed": p.quorum},
         )
@@ -363,12 +440,20 @@ def checkpoint(p: Pbft) -> Finding:
     return together(
         p,
         "checkpoint",
-        one("digest", per=["sequence"], of=signed, describe=differ, certain=np.full(len(signed), True)),
+        one(
+            "digest",
+            per=["sequence"],
+            of=signed,
+            describe=differ,
+            certain=np.full(len(signed), True),
+        ),
         every(
             stable,
             answers,
             early,
-            Statement(Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"),
+            Statement(
+                Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"
+            ),
             certain=np.full(len(stable), True),
         ),
         rests_on=p.rests_on,
@@ -378,4 +463,6 @@ def checkpoint(p: Pbft) -> Finding:
 def _stable(p: Pbft) -> Messages:
     """The events at which checkpoints become stable at honest replicas."""
     at = np.flatnonzero(p.named("pbft.stable_checkpoint") & (p.sequence >= 0) & p.honest[p.process])
-    return Messages(at, p.process[at], p.process[at], np.zeros(len(at), np.int64), p.sequence[at], p.state[at])
+    return Messages(
+        at, p.process[at], p.process[at], np.zeros(len(at), np.int64), p.sequence[at], p.state[at]
+    )

@@ -16,24 +16,35 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 UNRECORDED_START = Statement(
-    Why.FIELD_MISSING, "its initial requests are not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
+    Why.FIELD_MISSING,
+    "its initial requests are not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)",
 )
 
 
-@rule(Pbft, "pbft.view-change", "new view", method="each new view against the requests prepared before it", reads=())
+@rule(
+    Pbft,
+    "pbft.view-change",
+    "new view",
+    method="each new view against the requests prepared before it",
+    reads=(),
+)
 def view_change(p: Pbft) -> Finding:
-    """A new view keeps, for every number above the stable checkpoint, what was prepared in the highest view."""
+    """A new view keeps, for every number above the stable checkpoint, what was prepared in the
+    highest view.
+    """
     views = _new_views(p)
     dropped, filled, known = _mistakes(p, views.at)
-    quorum_proof: Answers = np.where(p.present("pbft.signers")[views.at], p.quorum_proof(views.at), YES)
+    quorum_proof: Answers = np.where(
+        p.present("pbft.signers")[views.at], p.quorum_proof(views.at), YES
+    )
 
     def alone(i: int) -> Violation:
         at = int(views.at[i])
         signers = p.signers(at)
         return p.violation(
             "new-view-without-quorum",
-            f"{_who_began(p, at)} view {p.view[at]} with view changes only from {listed(signers)}. It must have them "
-            f"from {count(p.quorum, 'different replica')}.",
+            f"{_who_began(p, at)} view {p.view[at]} with view changes only from "
+            f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
             [(at, p.text(at))],
             facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
         )
@@ -49,7 +60,9 @@ def view_change(p: Pbft) -> Finding:
             UNRECORDED_START,
             certain=certain[0],
         ),
-        never(dropped, lambda i: _describe_dropped(p, dropped[[i]]), certain=certain[1], examined=0),
+        never(
+            dropped, lambda i: _describe_dropped(p, dropped[[i]]), certain=certain[1], examined=0
+        ),
         never(filled, lambda i: _describe_filled(p, filled[[i]]), certain=certain[2], examined=0),
         reasons=p.incomplete("pbft.new_view"),
         rests_on=p.rests_on,
@@ -59,29 +72,40 @@ def view_change(p: Pbft) -> Finding:
 def _new_views(p: Pbft) -> Messages:
     """The new views to judge.
 
-    One from an honest primary counts once, at its send if that is recorded. One from a Byzantine primary counts at each
-    honest replica that enters it.
+    One from an honest primary counts once, at its send if that is recorded. One from a Byzantine
+    primary counts at each honest replica that enters it.
     """
     views = p.messages("pbft.new_view")
     entered = p.messages("pbft.enter_view")
     own = p.honest[views.signer]
     views = replace(views, process=np.where(own, views.signer, views.process))
-    views = p.in_file_order(views[own | (p.honest[views.process] & views.among(entered, "process", "view"))])
+    views = p.in_file_order(
+        views[own | (p.honest[views.process] & views.among(entered, "process", "view"))]
+    )
     return views[order_by(p.kind(Kind.RECEIVE)[views.at])].first("process", "view").by("at")
 
 
 def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
-    """The requests that new views drop, those that they invent, and which new views record enough to tell."""
+    """The requests that new views drop, those that they invent, and which new views record enough
+    to tell.
+    """
     stable = p.numbers("pbft.stable")
     prepared, reported = p.listed_in(at, "prepared")
     new, begun = p.listed_in(at, "new")
     known = reported & begun & (stable[at] >= 0)
-    prepared, new = (e[isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new))
-    latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first("at", "sequence")
-    # Two requests are prepared for one number and view only if too many replicas are Byzantine. Either will do then.
+    prepared, new = (
+        e[isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new)
+    )
+    latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first(
+        "at", "sequence"
+    )
+    # Two requests are prepared for one number and view only if too many replicas are Byzantine.
+    # Either will do then.
     latest_too = prepared[prepared.among(latest, "at", "sequence", "view")]
     kept = latest_too[latest_too.among(new, "at", "sequence", "digest")]
-    invented = new[~new.among(prepared, "at", "sequence") & new.among(p.messages("pbft.request"), "digest")]
+    invented = new[
+        ~new.among(prepared, "at", "sequence") & new.among(p.messages("pbft.request"), "digest")
+    ]
     return latest[~latest.among(kept, "at", "sequence")], invented, known
 
 
@@ -104,8 +128,9 @@ def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
     reported_at = reports.at[reports.among(entry, "view", "sequence", "digest")][:1]
     return p.violation(
         "prepared-request-dropped",
-        f"{_who_began(p, at)} view {p.view[at]} without {request}, which was prepared for sequence number {number} in "
-        f"view {entry.view[0]}. The new view {instead}, but it must keep every prepared request.",
+        f"{_who_began(p, at)} view {p.view[at]} without {request}, "
+        f"which was prepared for sequence number {number} in view {entry.view[0]}. "
+        f"The new view {instead}, but it must keep every prepared request.",
         [
             *((position, f"{p.text(position)}, {request} prepared") for position in reported_at),
             (at, f"{p.text(at)}, without {request}"),
@@ -120,8 +145,8 @@ def _describe_filled(p: Pbft, entry: Entries) -> Violation:
     number = entry.sequence[0]
     return p.violation(
         "gap-filled-with-request",
-        f"{_who_began(p, at)} view {p.view[at]} with {request} at sequence number {number}, for which nothing was "
-        "prepared. Such numbers must get the null request.",
+        f"{_who_began(p, at)} view {p.view[at]} with {request} at sequence number {number}, "
+        "for which nothing was prepared. Such numbers must get the null request.",
         [(at, p.text(at))],
         facts={"view": p.view[at], "sequence": number, "request": request},
     )

@@ -1,8 +1,10 @@
-"""Puts many Raft groups into one view, because building a view costs far more than judging a small group.
+"""Puts many Raft groups into one view, because building a view costs far more than judging a small
+group.
 
-Each group becomes a section of the batch's trace (`tracekit.checks.rules.sections`), with processes and messages of its
-own. Only groups that record the same sorts of things share a batch, and a batch falls apart if its groups turn out to
-differ in another way. A batch of one group keeps its names, so only that one can describe a violation.
+Each group becomes a section of the batch's trace (`tracekit.checks.rules.sections`), with processes
+and messages of its own. Only groups that record the same sorts of things share a batch, and a batch
+falls apart if its groups turn out to differ in another way. A batch of one group keeps its names,
+so only that one can describe a violation.
 """
 
 from __future__ import annotations
@@ -35,7 +37,8 @@ from tracekit.trace.trace import Trace
 T = TypeVar("T")
 
 MAX_CELLS = 4_000_000
-"""The most rows times processes of a batch. Vector clocks and quorums have a cell for every process of a trace."""
+"""The most rows times processes of a batch. Vector clocks and quorums have a cell for every process
+of a trace."""
 SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
 """The fields that rules read besides Raft's own."""
 PROCESS_FIELDS = (*Raft.names_from, "fault.process")
@@ -86,7 +89,12 @@ class Batch:
         begins = self.sections.bounds[chosen]
         ends = self.sections.bounds[chosen + 1]
         sections = Sections(np.append(0, np.cumsum(ends - begins)), self.sections.work)
-        return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
+        return Batch(
+            self.numbers[chosen],
+            self.trace.select(expand_ranges(begins, ends)[1]),
+            sections,
+            self._options,
+        )
 
 
 class Batches:
@@ -104,7 +112,8 @@ class Batches:
     def map(self, function: Callable[[Batch], T]) -> list[tuple[Batch, T]]:
         """Calls a function on each batch, in the order of their first groups.
 
-        Where it raises `SectionsDiffer`, the batch is split for good, and the function is called on the pieces.
+        Where it raises `SectionsDiffer`, the batch is split for good, and the function is called on
+        the pieces.
         """
         waiting = list(self._batches)
         results = []
@@ -122,7 +131,9 @@ class Batches:
         """The run's first group, alone."""
         first = self._batches[0]
         if len(first) > 1:
-            self._batches = sorted([*first.split(np.minimum(np.arange(len(first)), 1)), *self._batches[1:]])
+            self._batches = sorted(
+                [*first.split(np.minimum(np.arange(len(first)), 1)), *self._batches[1:]]
+            )
         return self._batches[0]
 
 
@@ -140,7 +151,8 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
         return sections.having(events[rows])
 
     sort = combine_codes(*(having(events).astype(np.int8) for events in _sorts_of_events(trace)))
-    stands_alone = np.full(len(groups), "" in trace.processes)  # An empty name also stands for nobody.
+    # An empty name also stands for nobody.
+    stands_alone = np.full(len(groups), "" in trace.processes)
     if _has_order_without_ids(trace):
         stands_alone |= ~having(_has_message_id(trace))
     sort = np.where(stands_alone, -1 - np.arange(len(groups)), sort)
@@ -149,20 +161,31 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     widths = np.full(len(groups), len(trace.processes))
     if "vclock" not in trace:
         widths = sections.count_distinct(trace.process[rows])
-    batches = [batch for alike in _positions_by_label(sort) for batch in _cut_to_size(alike, sizes, widths)]
+    batches = [
+        batch for alike in _positions_by_label(sort) for batch in _cut_to_size(alike, sizes, widths)
+    ]
 
     # The columns are read once, since reading a packed one takes as long for a few rows as for all.
-    in_batches = trace.select(np.concatenate([groups[number].rows for batch in batches for number in batch]))
+    in_batches = trace.select(
+        np.concatenate([groups[number].rows for batch in batches for number in batch])
+    )
     begin = 0
     for batch in batches:
         bounds = np.append(0, np.cumsum(sizes[batch]))
         end = begin + int(bounds[-1])
-        yield Batch(batch, in_batches.select(slice(begin, end)), Sections(bounds, len(rows)), execution.options)
+        yield Batch(
+            batch,
+            in_batches.select(slice(begin, end)),
+            Sections(bounds, len(rows)),
+            execution.options,
+        )
         begin = end
 
 
 def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
-    """The events about which rules ask the trace itself, rather than its sections, whether there are any."""
+    """The events about which rules ask the trace itself, rather than its sections, whether there
+    are any.
+    """
     is_receive = trace.is_kind(Kind.RECEIVE)
     yield is_receive
     for name in sorted(trace.names.intersection(MESSAGES)):
@@ -171,7 +194,11 @@ def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
         yield is_named & is_receive
     for column in _fields_of_rules(trace).values():
         yield column.present
-        if isinstance(column, Column) and column.texts is not None and (blank := column.code("")) >= 0:
+        if (
+            isinstance(column, Column)
+            and column.texts is not None
+            and (blank := column.code("")) >= 0
+        ):
             yield column.present & (column.values != blank)
     yield _has_text(trace, "raft.effective", lambda text: text != "apply")
     yield _has_text(trace, CONFIGURATIONS, bool)
@@ -202,7 +229,9 @@ def _rows_of_cells(column: AnyColumn) -> Int64:
 
 
 def _has_order_without_ids(trace: Trace) -> bool:
-    """Whether vector clocks or declared channels order the events of a group that has no message ids."""
+    """Whether vector clocks or declared channels order the events of a group that has no message
+    ids.
+    """
     channels = trace.run.channels
     return "vclock" in trace or bool(channels.get("fifo") and channels.get("reliable"))
 
@@ -225,7 +254,9 @@ def _cut_to_size(numbers: Int64, sizes: Int64, widths: Int64) -> list[Int64]:
     cuts = [0]
     rows = 0
     processes = 0
-    for at, (size, width) in enumerate(zip(sizes[numbers].tolist(), widths[numbers].tolist(), strict=True)):
+    for at, (size, width) in enumerate(
+        zip(sizes[numbers].tolist(), widths[numbers].tolist(), strict=True)
+    ):
         if rows and (rows + size) * (processes + width) > MAX_CELLS:
             cuts.append(at)
             rows = processes = 0
@@ -247,19 +278,30 @@ def _as_run(trace: Trace) -> Trace:
 
 
 def _alone(trace: Trace) -> Trace:
-    """The trace of one group. It forgets the other processes and strings, which may be thousands."""
-    trace = replace(trace, columns={name: _compact(column) for name, column in trace.columns.items()})
+    """The trace of one group.
+
+    It forgets the other processes and strings, which may be thousands.
+    """
+    trace = replace(
+        trace, columns={name: _compact(column) for name, column in trace.columns.items()}
+    )
     if "vclock" in trace:
         return trace
     codes, process = factorize(trace.process)
     processes = tuple(trace.processes[code] for code in codes.tolist())
     components = min(trace.components, len(processes))
-    return replace(trace, processes=processes, components=components, process=process.astype(np.int32))
+    return replace(
+        trace, processes=processes, components=components, process=process.astype(np.int32)
+    )
 
 
 def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, ListColumn):
-        return replace(column, items=_compact_texts(column.items)) if isinstance(column.items, Column) else column
+        return (
+            replace(column, items=_compact_texts(column.items))
+            if isinstance(column.items, Column)
+            else column
+        )
     return _compact_texts(column)
 
 
@@ -280,8 +322,13 @@ def _side_by_side(trace: Trace, sections: Sections) -> Trace:
     members = np.arange(len(sections) * width)
     if "vclock" not in trace:
         members, process = factorize(process)
-    processes = tuple(name_in_section(code // width, trace.processes[code % width]) for code in members.tolist())
-    columns = {name: _in_sections(name, column, section) for name, column in _fields_of_rules(trace).items()}
+    processes = tuple(
+        name_in_section(code // width, trace.processes[code % width]) for code in members.tolist()
+    )
+    columns = {
+        name: _in_sections(name, column, section)
+        for name, column in _fields_of_rules(trace).items()
+    }
     together = replace(
         trace,
         processes=processes,
@@ -290,18 +337,28 @@ def _side_by_side(trace: Trace, sections: Sections) -> Trace:
         columns=columns,
         run=replace(trace.run, other={}),
     )
-    return with_coverage_renamed(together, ((sections.own_name(name), name) for name in _all_names(together)))
+    return with_coverage_renamed(
+        together, ((sections.own_name(name), name) for name in _all_names(together))
+    )
 
 
 def _all_names(trace: Trace) -> Iterator[str]:
-    """The processes that have events or are mentioned. They are looked for only if somebody asks."""
+    """The processes that have events or are mentioned.
+
+    They are looked for only if somebody asks.
+    """
     yield from Raft(Execution(trace)).names
 
 
 def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
-    """A column in which no name or message id occurs in two sections. `section` has the section of each row."""
+    """A column in which no name or message id occurs in two sections.
+
+    `section` has the section of each row.
+    """
     if field == "message" and isinstance(column, Column) and not is_empty(column):
-        return Column(factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid)
+        return Column(
+            factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid
+        )
     if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
         return _compact(column)
     rename = _rename_configuration if field == CONFIGURATIONS else name_in_section

@@ -1,8 +1,10 @@
-"""The law of clusters: all servers of a Raft group are one cluster, unless the log gives a sign of several.
+"""The law of clusters: all servers of a Raft group are one cluster, unless the log gives a sign of
+several.
 
-The signs are another cluster id, configurations that nothing connects, and every server starting afresh. A test
-runner's header arrives here as a cluster id (`tracekit.mappings.separate_tests`). After a strong sign, the clusters are
-checked separately. After a weak one, a violation that needs both clusters is UNKNOWN.
+The signs are another cluster id, configurations that nothing connects, and every server starting
+afresh. A test runner's header arrives here as a cluster id (`tracekit.mappings.separate_tests`).
+After a strong sign, the clusters are checked separately. After a weak one, a violation that needs
+both clusters is UNKNOWN.
 
 One server that starts again without its state is no sign.
 """
@@ -42,8 +44,13 @@ class Sign:
     doubt: str = ""
 
 
-def find_clusters(trace: Trace, lives: Cluster, *, trust_weak: bool) -> tuple[list[Cluster], list[Sign]]:
-    """Splits the lives of a group by every strong sign, or by every sign. Also returns the signs that it used."""
+def find_clusters(
+    trace: Trace, lives: Cluster, *, trust_weak: bool
+) -> tuple[list[Cluster], list[Sign]]:
+    """Splits the lives of a group by every strong sign, or by every sign.
+
+    Also returns the signs that it used.
+    """
     clusters: list[Cluster] = []
     used: list[Sign] = []
     if trust_weak and (late := next((life for life in lives if life.late_from), None)):
@@ -53,7 +60,11 @@ def find_clusters(trace: Trace, lives: Cluster, *, trust_weak: bool) -> tuple[li
     waiting = [lives]
     while waiting:
         some = waiting.pop()
-        signs = (sign for find in (_by_ids, _by_configurations, _by_fresh_starts) for sign in find(trace, some))
+        signs = (
+            sign
+            for find in (_by_ids, _by_configurations, _by_fresh_starts)
+            for sign in find(trace, some)
+        )
         sign = next((sign for sign in signs if trust_weak or not sign.doubt), None)
         if sign is None:
             clusters.append(some)
@@ -89,19 +100,25 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
 
 
 def _doubt_new_id(lives: Cluster) -> str:
-    """Why a server with a new id may only have been wiped: most of its configuration keeps the old one."""
+    """Why a server with a new id may only have been wiped: most of its configuration keeps the old
+    one.
+    """
     last_ids = {life.server: life.cluster for life in lives}
     for old, new in pairwise(lives):
         if old.server != new.server or old.cluster == new.cluster:
             continue
-        left_behind = [server for server in new.members - {new.server} if last_ids.get(server) == old.cluster]
+        left_behind = [
+            server for server in new.members - {new.server} if last_ids.get(server) == old.cluster
+        ]
         if left_behind and 2 * len(left_behind) >= len(new.members):
             return f"{new.server} still lists {min(left_behind)}, which keeps the old id"
     return ""
 
 
 def _continued_ids(lives: Cluster) -> dict[str, set[str]]:
-    """By id, the earlier ids whose terms its servers all carry on, as when several tests share a cluster."""
+    """By id, the earlier ids whose terms its servers all carry on, as when several tests share a
+    cluster.
+    """
     earlier: dict[str, set[str]] = {}
     starts_over = {life.cluster for life in lives if life.starts_empty or life.first_term == 1}
     for old, new in pairwise(sorted(lives, key=lambda life: life.server)):
@@ -124,7 +141,11 @@ def _by_configurations(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         return
     declared = [cluster for cluster in clusters if any(life.members for life in cluster)]
     if len(declared) > 1:
-        yield Sign(clusters, "the configurations have no server in common", _doubt_configurations(trace, clusters))
+        yield Sign(
+            clusters,
+            "the configurations have no server in common",
+            _doubt_configurations(trace, clusters),
+        )
     elif clock_of(trace).endswith("_ns"):
         for number in range(1, len(clusters)):
             old = _join(clusters[:number])
@@ -187,7 +208,9 @@ def _founds_anew(life: Life, new: Cluster) -> bool:
 
 
 def _has_old_life(new: Cluster, returned: Cluster) -> bool:
-    """Whether the cut is too early: a server is active before any returns, and is then wiped like them."""
+    """Whether the cut is too early: a server is active before any returns, and is then wiped like
+    them.
+    """
     first_return = min(life.born for life in returned)
     early = {life.server for life in new if life.since < first_return}
     return any(life.server in early and life.since >= first_return for life in new)
@@ -208,7 +231,10 @@ def _divide_at_first_wipes(lives: Cluster) -> Iterator[tuple[Cluster, Cluster]]:
 
 
 def _doubt_servers(old: Cluster, returned: Cluster) -> str:
-    """Why some server of the old cluster may have kept its state. Names may be aliases, so this counts them."""
+    """Why some server of the old cluster may have kept its state.
+
+    Names may be aliases, so this counts them.
+    """
     if missing := {life.server for life in old} - {life.server for life in returned}:
         return f"the log does not show that {min(missing)} does"
     if not all(life.is_bootstrapped for life in returned):
@@ -256,7 +282,10 @@ def _pause(old: Cluster, new: Cluster) -> int:
 
 
 def _connect(lives: Cluster, keys_of: Callable[[Life], Iterable[str]]) -> list[Cluster]:
-    """Puts lives together if a chain of common keys leads from one to the other. The earliest cluster comes first."""
+    """Puts lives together if a chain of common keys leads from one to the other.
+
+    The earliest cluster comes first.
+    """
     linked = link(map(keys_of, lives))
     clusters: dict[frozenset[str], list[Life]] = {}
     for life in _in_time_order(lives):
@@ -265,7 +294,10 @@ def _connect(lives: Cluster, keys_of: Callable[[Life], Iterable[str]]) -> list[C
 
 
 def _exchange_messages(trace: Trace, clusters: Sequence[Cluster]) -> bool:
-    """Whether a cluster receives a message of Raft that only another one sent. Each may use the same ids."""
+    """Whether a cluster receives a message of Raft that only another one sent.
+
+    Each may use the same ids.
+    """
     ids = trace.get("message")
     if ids is None:
         return False

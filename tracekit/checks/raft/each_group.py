@@ -1,7 +1,8 @@
 """Applies a rule to every Raft group of a run, and combines what it finds.
 
-The result is the same as if each group were judged alone. A batch of groups yields only counts and undecided cases.
-Whatever has to be put into words, a violation or a new reason, comes from the view of a single group.
+The result is the same as if each group were judged alone. A batch of groups yields only counts and
+undecided cases. Whatever has to be put into words, a violation or a new reason, comes from the view
+of a single group.
 """
 
 from __future__ import annotations
@@ -31,9 +32,13 @@ from tracekit.execution import Execution
 from tracekit.results import Violation
 
 WIPED = Statement(
-    Assumed.READER, "a server that restarts without its state was reset on purpose, so its terms start over (assumed)"
+    Assumed.READER,
+    "a server that restarts without its state was reset on purpose, "
+    "so its terms start over (assumed)",
 )
-NAME_CLUSTERS = "Analyze each cluster's logs separately, or record the cluster of each server (raft.cluster)."
+NAME_CLUSTERS = (
+    "Analyze each cluster's logs separately, or record the cluster of each server (raft.cluster)."
+)
 
 Findings = Sequence[tuple[Batch, Finding]]
 """What a rule found in each batch, in the order of their first groups."""
@@ -81,13 +86,18 @@ def _withdraw(finding: Finding, clusters: Sequence[Group]) -> Finding:
     group = suspected.facts.get("group", "")
     own_first = sorted(clusters, key=lambda cluster: cluster.name != group)
     sign = next(sign for cluster in own_first for sign in cluster.signs if sign.doubt)
-    caveat = f"But these may be different clusters: {sign.evidence}, though {sign.doubt}. {NAME_CLUSTERS}"
+    caveat = (
+        f"But these may be different clusters: {sign.evidence}, though {sign.doubt}. "
+        f"{NAME_CLUSTERS}"
+    )
     why = Statement(Why.AMBIGUOUS, caveat).after_finding(suspected.summary)
     return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
 
 
 def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findings:
-    """Singles out the groups that break the rule, and the first group that has each sort of reason."""
+    """Singles out the groups that break the rule, and the first group that has each sort of
+    reason.
+    """
     known_reasons: set[object] = set()
 
     def judge_batch(batch: Batch) -> Finding:
@@ -97,7 +107,9 @@ def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findin
         if len(batch) == 1:
             known_reasons.update(reasons)
         elif len(finding.broken):
-            raise SectionsDiffer(np.where(batch.sections.having(_locate_broken(finding)), sections, -1))
+            raise SectionsDiffer(
+                np.where(batch.sections.having(_locate_broken(finding)), sections, -1)
+            )
         elif not reasons <= known_reasons:
             raise SectionsDiffer(sections < len(batch) // 2)
         return finding
@@ -139,21 +151,34 @@ def _describe(case: tuple[Group, Finding, object]) -> Violation:
     violation = finding.describe(broken)
     if not group.title:
         return violation
-    names = {fact: name for fact, name in (("group", group.name), ("cluster", group.cluster)) if name}
-    return replace(violation, summary=f"In {group.title}: {violation.summary}", facts={**violation.facts, **names})
+    names = {
+        fact: name for fact, name in (("group", group.name), ("cluster", group.cluster)) if name
+    }
+    return replace(
+        violation,
+        summary=f"In {group.title}: {violation.summary}",
+        facts={**violation.facts, **names},
+    )
 
 
 def _explain_split(groups: Sequence[Group]) -> Iterator[Statement]:
     """Says why some events were not compared."""
     signs = {group.name: group.signs for group in groups}
-    for evidence in dict.fromkeys(sign.evidence for own in signs.values() for sign in own if not sign.doubt):
-        yield Statement(Assumed.MEMBERS, f"the log has several clusters, which are checked separately ({evidence})")
+    for evidence in dict.fromkeys(
+        sign.evidence for own in signs.values() for sign in own if not sign.doubt
+    ):
+        yield Statement(
+            Assumed.MEMBERS,
+            f"the log has several clusters, which are checked separately ({evidence})",
+        )
     if any(group.is_wiped for group in groups):
         yield WIPED
 
 
 def _undecided(whole: Raft, findings: Findings) -> tuple[Int64, Statement | None]:
-    """The positions of the undecided cases in the run, group by group, and what is missing at the first."""
+    """The positions of the undecided cases in the run, group by group, and what is missing at the
+    first.
+    """
     findings = [(batch, finding) for batch, finding in findings if len(finding.undecided)]
     if not findings:
         return np.empty(0, np.int64), None
@@ -177,5 +202,7 @@ def _first_reasons(alone: Sequence[tuple[Group, Finding]], examined: int) -> tup
 def _assumptions(findings: Findings) -> list[Statement]:
     """Each sort of assumption, in the words of the last group that makes it."""
     by_last_group = sorted(findings, key=lambda pair: int(pair[0].numbers[-1]))
-    by_code = {code_of(one): one for _, finding in (*findings, *by_last_group) for one in finding.rests_on}
+    by_code = {
+        code_of(one): one for _, finding in (*findings, *by_last_group) for one in finding.rests_on
+    }
     return list(by_code.values())

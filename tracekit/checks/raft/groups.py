@@ -1,4 +1,7 @@
-"""Several Raft groups or clusters in one trace. Each has its own terms, votes and log, so rules judge it on its own."""
+"""Several Raft groups or clusters in one trace.
+
+Each has its own terms, votes and log, so rules judge it on its own.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,15 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.clusters import Cluster, Sign, find_clusters
 from tracekit.checks.raft.hints import may_have_clusters, records_signs
-from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, has_several, lives_of, terms_of, times_of
+from tracekit.checks.raft.lives import (
+    BOOTSTRAP,
+    CLUSTER,
+    MEMBERS,
+    has_several,
+    lives_of,
+    terms_of,
+    times_of,
+)
 from tracekit.checks.raft.state import STATE
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
@@ -47,13 +58,19 @@ class Group:
     @property
     def title(self) -> str:
         """What messages call it, such as ``group 7``; empty if it needs no name."""
-        names = (f"group {self.name}" if self.name else "", f"cluster {self.cluster}" if self.cluster else "")
+        names = (
+            f"group {self.name}" if self.name else "",
+            f"cluster {self.cluster}" if self.cluster else "",
+        )
         return " of ".join(filter(None, names))
 
 
 @transient
 def clusters_of(execution: Execution) -> list[Group]:
-    """The clusters of all groups, or none if there are fewer than two. A server's starts belong to all its groups."""
+    """The clusters of all groups, or none if there are fewer than two.
+
+    A server's starts belong to all its groups.
+    """
     if GROUP not in execution.trace and not records_signs(execution.trace):
         return []
     return _unless_alone(_find_all_clusters(execution.trace, trust_weak=False))
@@ -61,7 +78,9 @@ def clusters_of(execution: Execution) -> list[Group]:
 
 @transient
 def groups_of(execution: Execution) -> list[Group]:
-    """Like `clusters_of`, but what a wiped server does in terms that it had been through is a group of its own."""
+    """Like `clusters_of`, but what a wiped server does in terms that it had been through is a group
+    of its own.
+    """
     return set_wipes_apart(execution.trace, execution.derive(clusters_of))
 
 
@@ -82,12 +101,16 @@ def _find_all_clusters(trace: Trace, *, trust_weak: bool) -> list[Group]:
     if not hinted.any():
         return groups
     # The columns are read once, since reading a packed one takes as long for a few rows as for all.
-    selected = trace.select(np.concatenate([groups[number].rows for number in np.flatnonzero(hinted)]))
+    selected = trace.select(
+        np.concatenate([groups[number].rows for number in np.flatnonzero(hinted)])
+    )
     clusters = []
     begin = 0
     for group, is_hinted in zip(groups, hinted.tolist(), strict=True):
         if is_hinted:
-            clusters += _split_group(selected.select(slice(begin, begin + len(group.rows))), group, trust_weak)
+            clusters += _split_group(
+                selected.select(slice(begin, begin + len(group.rows))), group, trust_weak
+            )
             begin += len(group.rows)
         else:
             clusters.append(group)
@@ -100,19 +123,25 @@ def _split_group(trace: Trace, group: Group, trust_weak: bool) -> list[Group]:
     if len(clusters) < 2:
         return [group]
     number = _number_rows(trace, clusters)
-    ids = [" and ".join(dict.fromkeys(life.cluster for life in cluster if life.cluster)) for cluster in clusters]
+    ids = [
+        " and ".join(dict.fromkeys(life.cluster for life in cluster if life.cluster))
+        for cluster in clusters
+    ]
     if len(set(ids)) == 1:
         ids = [""] * len(ids)
     order = order_by(number)
     rows = np.split(group.rows[order], np.searchsorted(number[order], np.arange(1, len(clusters))))
-    return [replace(group, rows=own, cluster=name, signs=signs) for own, name in zip(rows, ids, strict=True)]
+    return [
+        replace(group, rows=own, cluster=name, signs=signs)
+        for own, name in zip(rows, ids, strict=True)
+    ]
 
 
 def _number_rows(trace: Trace, clusters: Sequence[Cluster]) -> Int64:
     """The cluster of each row.
 
-    A client's or an observer's row goes to the cluster that began last before it. If it names a leader, it goes to the
-    last of those that have this server.
+    A client's or an observer's row goes to the cluster that began last before it. If it names a
+    leader, it goes to the last of those that have this server.
     """
     time = times_of(trace)
     leaders = trace.get("raft.leader")
@@ -146,14 +175,17 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
         name = str(names.at(number))
         own = rows[bounds[number] : bounds[number + 1]]
         if len(shared):
-            concerned = isin(trace.process[shared], trace.process[own]) | (trace.kind[shared] == Kind.FAULT)
+            concerned = isin(trace.process[shared], trace.process[own]) | (
+                trace.kind[shared] == Kind.FAULT
+            )
             yield name, np.sort(np.append(own, shared[concerned]))
         else:
             yield name, own
 
 
 def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
-    """Splits each cluster where servers start again without their state, so that their terms and logs may start over.
+    """Splits each cluster where servers start again without their state, so that their terms and
+    logs may start over.
 
     clusters: as `clusters_of` returns them.
     """
@@ -170,7 +202,9 @@ def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
 
 
 def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -> list[Int64]:
-    """A wiped server is back with the others once it reaches its old term, unless all of them are wiped."""
+    """A wiped server is back with the others once it reaches its old term, unless all of them are
+    wiped.
+    """
     if not is_wipe[rows].any():
         return [rows]
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]
@@ -178,7 +212,10 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
     process = trace.process[rows]
     term = term[rows]
     generation = np.zeros(len(rows), np.int64)
-    spans = [(at, *np.searchsorted(process, [process[at], process[at] + 1])) for at in np.flatnonzero(is_wipe).tolist()]
+    spans = [
+        (at, *np.searchsorted(process, [process[at], process[at] + 1]))
+        for at in np.flatnonzero(is_wipe).tolist()
+    ]
     spans = [(at, begin, end) for at, begin, end in spans if term[begin:at].max(initial=0) > 0]
     everyone = isin(process[term > 0], [process[at] for at, _, _ in spans]).all()
     for at, begin, end in spans:
@@ -188,7 +225,9 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
 
 
 def _concerns_server(trace: Trace) -> Bool:
-    stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | trace.named("raft.init", "raft.restart", "raft.crash")
+    stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | trace.named(
+        "raft.init", "raft.restart", "raft.crash"
+    )
     return (stops | having(trace, CLUSTER)) & ~having(trace, *STATE)
 
 
@@ -202,7 +241,11 @@ def event_without_group(execution: Execution) -> Statement | None:
     trace = execution.trace
     if not has_several(trace, GROUP):
         return None
-    of_raft = having(trace, *STATE) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
-    for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[:1].tolist():
+    of_raft = having(trace, *STATE) | trace.named(
+        *(name for name in trace.names if name.startswith("raft."))
+    )
+    for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[
+        :1
+    ].tolist():
         return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(row)}")
     return None

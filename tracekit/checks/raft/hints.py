@@ -1,4 +1,7 @@
-"""Finds, for all Raft groups at once, the few that may have a sign of several clusters. Only those are examined."""
+"""Finds, for all Raft groups at once, the few that may have a sign of several clusters.
+
+Only those are examined.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,10 @@ def records_signs(trace: Trace) -> bool:
 
 
 def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) -> Bool:
-    """Which groups may have a strong sign, or with `weakly` any sign. `groups` has the rows of each. O(n)."""
+    """Which groups may have a strong sign, or with `weakly` any sign.
+
+    `groups` has the rows of each. O(n).
+    """
     hinted = np.zeros(len(groups), np.bool_)
     if not weakly and not records_signs(trace):
         return hinted
@@ -39,7 +45,13 @@ def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) ->
         fields = {name: column for name, column in trace.columns.items() if name in FIELDS}
         trace = replace(trace, columns=fields).select(np.concatenate(groups))
     group = np.repeat(np.arange(len(groups)), [len(rows) for rows in groups])
-    hinted[[number for number, ids in strings_by_owner(trace, group, (CLUSTER,)).items() if len(ids) > 1]] = True
+    hinted[
+        [
+            number
+            for number, ids in strings_by_owner(trace, group, (CLUSTER,)).items()
+            if len(ids) > 1
+        ]
+    ] = True
     hinted[_lack_common_member(trace, group)] = True
     if weakly or BOOTSTRAP in trace.names:
         hinted[group[_fresh_starts(trace, group, weakly=weakly)]] = True
@@ -62,7 +74,9 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
 
 
 def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
-    """The rows at which a server starts empty after it has been in a term, or `weakly` after others have."""
+    """The rows at which a server starts empty after it has been in a term, or `weakly` after others
+    have.
+    """
     term = terms_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
     server = factorize(group * len(trace.processes) + trace.process)[1]

@@ -1,4 +1,5 @@
-"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or its cluster id.
+"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or
+its cluster id.
 
 A life never spans two clusters, so `clusters` has only to sort whole lives.
 """
@@ -26,7 +27,14 @@ MEMBERS = "raft.members"
 BOOTSTRAP = "raft.bootstrap"
 CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
 LISTS_IN_STRINGS = (MEMBERS, "raft.entry_configurations")
-OF_SERVERS = ("raft.voters", "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
+OF_SERVERS = (
+    "raft.voters",
+    "raft.role",
+    "raft.vote",
+    "raft.commit",
+    "raft.log_from",
+    "raft.apply_index",
+)
 """A process without any of these only observes the servers, as the controller of Kafka does."""
 NEVER = np.iinfo(np.int64).max
 
@@ -39,16 +47,20 @@ class Life:
     ----------
     rows: its rows, in program order.
     cluster: its cluster id; empty if it records none.
-    late_from: the server's previous id, if these events may be stragglers from that cluster. Otherwise empty.
-    starts_empty: whether it begins in term 0, or with `BOOTSTRAP`. is_bootstrapped: whether it is the latter.
-    is_founder: whether it has a configuration while it is still empty, so that it cannot have joined other servers.
+    late_from: the server's previous id, if these events may be stragglers from that cluster.
+        Otherwise empty.
+    starts_empty: whether it begins in term 0, or with `BOOTSTRAP`. is_bootstrapped: whether it is
+        the latter.
+    is_founder: whether it has a configuration while it is still empty, so that it cannot have
+        joined other servers.
     only_observes: whether it is only an observer's report of one leader and its configuration.
     members: the servers in its configurations.
     contacts: the servers that it votes for, follows or exchanges messages with.
     first_term, last_term: the first and the last term above 0; 0 if it has none.
     born: the time of its first event.
     since, until: the times of its first and last event in a term above 0.
-    chooses_at: the first time at which it leads, names a leader or votes for another server; otherwise `NEVER`.
+    chooses_at: the first time at which it leads, names a leader or votes for another server;
+        otherwise `NEVER`.
     """
 
     server: str
@@ -70,7 +82,10 @@ class Life:
 
     @property
     def names(self) -> frozenset[str]:
-        """The server itself, and all that it mentions. An observer may watch one cluster after another."""
+        """The server itself, and all that it mentions.
+
+        An observer may watch one cluster after another.
+        """
         mentioned = self.members | self.contacts
         return mentioned if self.only_observes and mentioned else mentioned | {self.server}
 
@@ -111,11 +126,16 @@ def stops_of(trace: Trace) -> Bool:
 
 
 def strings_by_owner(trace: Trace, owner: Int64, fields: Collection[str]) -> Mapping[int, set[str]]:
-    """The names that the rows of each owner have in some fields. `owner` has a code for each row, or -1."""
+    """The names that the rows of each owner have in some fields.
+
+    `owner` has a code for each row, or -1.
+    """
     strings: dict[int, set[str]] = defaultdict(set)
     for field in fields:
         for code, text in _distinct_cells(trace, owner, field):
-            strings[code].update(re.findall(r"[^\s,/\[\]]+", text) if field in LISTS_IN_STRINGS else [text])
+            strings[code].update(
+                re.findall(r"[^\s,/\[\]]+", text) if field in LISTS_IN_STRINGS else [text]
+            )
     return strings
 
 
@@ -128,7 +148,9 @@ def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[in
         return
     at = np.flatnonzero(cells.present & (owner >= 0))
     values, codes = factorize(cells.values[at])
-    texts = values.tolist() if cells.texts is None else [cells.text(code) for code in values.tolist()]
+    texts = (
+        values.tolist() if cells.texts is None else [cells.text(code) for code in values.tolist()]
+    )
     for pair in unique(owner[at].astype(np.int64) * len(texts) + codes).tolist():
         if text := str(texts[pair % len(texts)]):
             yield pair // len(texts), text
@@ -144,7 +166,10 @@ def lives_of(trace: Trace) -> list[Life]:
         acts |= having(trace, CLUSTER)
     is_server = isin(trace.process, trace.process[acts])
     has_members = having(trace, *CONFIGURATIONS)
-    spans = [*_cut_servers(trace, is_server, term, is_bootstrap), *_cut_observers(trace, has_members & ~is_server)]
+    spans = [
+        *_cut_servers(trace, is_server, term, is_bootstrap),
+        *_cut_observers(trace, has_members & ~is_server),
+    ]
     owner = np.full(len(trace), -1)
     for number, rows in enumerate(spans):
         owner[rows] = number
@@ -198,7 +223,9 @@ def _knows_leader(trace: Trace) -> Bool:
     knows = trace.named("raft.become_leader", "raft.learn_leader")
     role = trace.get("raft.role")
     if role is not None and role.texts is not None:
-        leading = [code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"]
+        leading = [
+            code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"
+        ]
         knows = knows | isin(role.values, leading)
     return knows
 
@@ -209,7 +236,9 @@ def _names_other(trace: Trace, field: str) -> Bool:
     if column is None:
         return np.zeros(len(trace), np.bool_)
     values, codes = factorize(column.values[column.present])
-    names = [str(value if column.texts is None else column.text(value)) for value in values.tolist()]
+    names = [
+        str(value if column.texts is None else column.text(value)) for value in values.tolist()
+    ]
     is_server = np.array([bool(name) and _is_server(trace, name) for name in names], np.bool_)
     named = np.array([trace.process_code(name) for name in names], np.int64)
     names_other = np.zeros(len(trace), np.bool_)
@@ -221,12 +250,18 @@ def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool)
     """Yields the rows of each life."""
     ids = trace.get(CLUSTER)
     is_stop = stops_of(trace)
-    cluster = np.full(len(trace), -1) if ids is None else np.where(ids.present, factorize(ids.values)[1], -1)
+    cluster = (
+        np.full(len(trace), -1)
+        if ids is None
+        else np.where(ids.present, factorize(ids.values)[1], -1)
+    )
     for own in _split_rows(trace, is_server):
         starts = is_bootstrap[own]
         if not is_stop[own].any():  # Otherwise term 0 is what a restart forgot.
             starts = starts | (_changes(term[own]) & (term[own] == 0))
-        yield from (own[begin:end] for begin, end in pairwise(_find_cuts(term[own], starts, cluster[own])))
+        yield from (
+            own[begin:end] for begin, end in pairwise(_find_cuts(term[own], starts, cluster[own]))
+        )
 
 
 def _cut_observers(trace: Trace, reports: Bool) -> list[Int64]:
@@ -235,7 +270,9 @@ def _cut_observers(trace: Trace, reports: Bool) -> list[Int64]:
 
 
 def _split_rows(trace: Trace, chosen: Bool, *fields: str) -> list[Int64]:
-    """Puts some rows in program order, and cuts them where the process or one of some fields changes."""
+    """Puts some rows in program order, and cuts them where the process or one of some fields
+    changes.
+    """
     rows = np.flatnonzero(chosen)
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]
     changes = np.diff(trace.process[rows]) != 0
@@ -253,7 +290,10 @@ def _changes(values: Int64) -> Bool:
 
 
 def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
-    """The bounds of one server's lives. It may name its cluster before or after it says that it starts empty."""
+    """The bounds of one server's lives.
+
+    It may name its cluster before or after it says that it starts empty.
+    """
     cuts = [0]
     renames = _changes(cluster)
     terms_before = np.append(0, np.cumsum(term > 0))
@@ -267,7 +307,8 @@ def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
 
 
 def _count_stragglers(previous: Life, life: Life, term: Int64) -> int:
-    """How many events go on in the terms of the previous cluster, before the server falls back to an early term.
+    """How many events go on in the terms of the previous cluster, before the server falls back to
+    an early term.
 
     The servers of a finished test often write a few more lines.
     """

@@ -43,7 +43,8 @@ from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, packed_p
 from tracekit.trace.schema import Kind
 
 MAX_INDEX = 1 << 60
-"""Larger indexes are a recorder's mistake. They are clamped to this one, which makes the whole log unknown."""
+"""Larger indexes are a recorder's mistake. They are clamped to this one, which makes the whole log
+unknown."""
 MAX_MATCH_INDEX = 1 << 36
 """The same limit for the indexes that followers acknowledge."""
 CELLS_PER_BLOCK = 4_000_000
@@ -110,7 +111,8 @@ class Committed(Facts):
 class Commits(Facts):
     """Events at which a leader raises its commit index by counting replicas.
 
-    What it may have learned before it won the election is not included. An entry of its own term cannot be that.
+    What it may have learned before it won the election is not included. An entry of its own term
+    cannot be that.
 
     Attributes
     ----------
@@ -123,13 +125,16 @@ class Commits(Facts):
 
 
 class Logs:
-    """The logs of all servers. An entry is a node of the tree in ``kernels/raft.py``, or -1 if it is not recorded.
+    """The logs of all servers.
+
+    An entry is a node of the tree in ``kernels/raft.py``, or -1 if it is not recorded.
 
     Attributes
     ----------
     changes: the events at which logs changed.
     spans: each change in the form that the kernel reads.
-    configurations: for each listed entry, the code of its raft.entry_configurations; -1 if it has none.
+    configurations: for each listed entry, the code of its raft.entry_configurations; -1 if it has
+        none.
     log: by position, the last entry of the log; 0 if it is empty.
     floor: by position, the first index of the log that is recorded.
     """
@@ -144,19 +149,25 @@ class Logs:
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
-        self.changes = Changes(at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES)))
+        self.changes = Changes(
+            at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES))
+        )
         log = np.full(len(raft.rows), -1, raft.narrow)
         floor = np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
         self.changed[at] = True
         log[at] = states[:, LOG]
         floor[at] = states[:, FLOOR]
-        self.log, self.floor = (in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor))
+        self.log, self.floor = (
+            in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor)
+        )
 
     # Entries
 
     def entries(self, at: Any, index: Any) -> Int64:
-        """The entry at each index of the log after each event; `SHORT` if the log ends before it."""
+        """The entry at each index of the log after each event; `SHORT` if the log ends before
+        it.
+        """
         at, index = np.broadcast_arrays(np.atleast_1d(at), np.atleast_1d(index).astype(np.int64))
         out = np.empty(len(at), np.int64)
         self.loops.entries_at(self.nodes, self.log[at], self.floor[at], index.copy(), out)
@@ -175,7 +186,10 @@ class Logs:
         return self.changes.at[self.nodes[entry, CHANGE]]
 
     def stored(self, entry: int, process: int | None = None) -> list[int]:
-        """Where each process, or just one, first stored the entry. O(changes), so use it only for witnesses."""
+        """Where each process, or just one, first stored the entry.
+
+        O(changes), so use it only for witnesses.
+        """
         if entry < 0:
             return []
         index = self.nodes[entry, DEPTH]
@@ -185,12 +199,17 @@ class Logs:
         return [int(p) for p in at[first if process is None else first[holders == process]]]
 
     def rewritten(self, at: int, index: int) -> tuple[int, str, str]:
-        """What a change did at an index: the old entry (-1 if unknown), its description, and that of the new entry.
+        """What a change did at an index: the old entry (-1 if unknown), its description, and that
+        of the new entry.
 
         The last is empty if the entry was removed.
         """
         old, new = self.entries([at - 1, at], index).tolist()
-        return old, self.text(old) if old >= 0 else f"entry {index}", self.text(new) if new >= 0 else ""
+        return (
+            old,
+            self.text(old) if old >= 0 else f"entry {index}",
+            self.text(new) if new >= 0 else "",
+        )
 
     def ancestor(self, entry: int, index: int) -> int:
         """The entry at a lower index of the same log."""
@@ -199,13 +218,19 @@ class Logs:
     def text(self, entry: int | np.integer[Any]) -> str:
         """Describes an entry: ``entry 2 of term 2``."""
         term = int(self.nodes[entry, TERM])
-        return f"entry {int(self.nodes[entry, DEPTH])} of " + (f"term {term}" if term >= 0 else "an unknown term")
+        return f"entry {int(self.nodes[entry, DEPTH])} of " + (
+            f"term {term}" if term >= 0 else "an unknown term"
+        )
 
     def digest(self, entry: int | np.integer[Any]) -> str | None:
         """The digest of an entry's command, or None if it is not recorded."""
         column = self.raft.trace.lists("raft.entry_digests")
         code = int(self.nodes[entry, DIGEST])
-        return column.items.text(code) if code >= 0 and column and isinstance(column.items, Column) else None
+        return (
+            column.items.text(code)
+            if code >= 0 and column and isinstance(column.items, Column)
+            else None
+        )
 
     @cached_property
     def all(self) -> Entries:
@@ -217,14 +242,23 @@ class Logs:
         inner = self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
         at = self.writer(entry)
         return Entries(
-            at, self.raft.sections.of(at), entry, index[entry], term[entry], command[entry], previous_term[entry], inner
+            at,
+            self.raft.sections.of(at),
+            entry,
+            index[entry],
+            term[entry],
+            command[entry],
+            previous_term[entry],
+            inner,
         )
 
     # How far the rebuilt logs can be trusted
 
     @property
     def ends(self) -> tuple[Int64, Int64]:
-        """The index and term of the last entry, where an event records them or requests votes; -1 elsewhere."""
+        """The index and term of the last entry, where an event records them or requests votes; -1
+        elsewhere.
+        """
         return expanded(self._ends[0]), expanded(self._ends[1])
 
     @cached_property
@@ -238,14 +272,21 @@ class Logs:
 
     @cached_property
     def _receipts_unrecorded_from(self) -> Int64:
-        """Shape (names,): the position from which a process may have received entries without recording them."""
+        """Shape (names,): the position from which a process may have received entries without
+        recording them.
+        """
         return np.minimum(
-            *(self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response") for name in CARRY_ENTRIES)
+            *(
+                self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
+                for name in CARRY_ENTRIES
+            )
         )
 
     @cached_property
     def _unrecorded_installs(self) -> Bool:
-        """Receipts of snapshots at processes that never record what a snapshot does to their log."""
+        """Receipts of snapshots at processes that never record what a snapshot does to their
+        log.
+        """
         raft = self.raft
         installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
         records = raft.records_in_run(lambda view: view.numbers("raft.snapshot_index") >= 1)
@@ -254,28 +295,41 @@ class Logs:
 
     @cached_property
     def stale(self) -> Bool:
-        """By position, whether unrecorded entries may have arrived since an event last stated the whole log.
+        """By position, whether unrecorded entries may have arrived since an event last stated the
+        whole log.
 
         A process receives no entries while it campaigns within one term.
         """
         raft = self.raft
         position = np.arange(len(self.raft.rows), dtype=self.raft.narrow)
-        campaigns = raft.campaigns & (raft.before(raft.campaigns) == 1) & (raft.term == raft.before(raft.term))
+        campaigns = (
+            raft.campaigns
+            & (raft.before(raft.campaigns) == 1)
+            & (raft.term == raft.before(raft.term))
+        )
         exposed = (position >= self._receipts_unrecorded_from[raft.process]) & ~campaigns
         exposed |= self._unrecorded_installs
         whole = (np.minimum(*self.ends) >= 0) | (raft.numbers("raft.log_from") == 1)
-        last, known = (np.maximum.accumulate(np.where(which, position, -1)) for which in (exposed, whole))
+        last, known = (
+            np.maximum.accumulate(np.where(which, position, -1)) for which in (exposed, whole)
+        )
         stale: Bool = (last > known) & (last >= raft.begin)
         return stale
 
     @cached_property
     def _records(self) -> Bool:
-        """By position, whether the process records log changes. Only then does a lack of them mean anything."""
-        return self.raft.records_in_run(lambda raft: raft.numbers("raft.log_from") >= 1)[self.raft.process]
+        """By position, whether the process records log changes.
+
+        Only then does a lack of them mean anything.
+        """
+        return self.raft.records_in_run(lambda raft: raft.numbers("raft.log_from") >= 1)[
+            self.raft.process
+        ]
 
     @cached_property
     def _next_confirmation(self) -> Int64:
-        """By position, whether the next event that mentions the log confirms it as rebuilt: 1 yes, -1 no, 0 silent.
+        """By position, whether the next event that mentions the log confirms it as rebuilt: 1 yes,
+        -1 no, 0 silent.
 
         An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
         """
@@ -284,34 +338,56 @@ class Logs:
         confirms = np.full(len(self.log), -2, np.int8)
         confirms[self.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
-        lacking = self.ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
-        # Entries that arrive at an event which states the end of the stored log were not there before.
+        lacking = self.ahead | (
+            (self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log))
+        )
+        # Entries that arrive at an event which states the end of the stored log were not there
+        # before.
         arriving = raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
         confirms[lacking & ~arriving] = -1
         following = np.where(confirms > -2, np.arange(count, dtype=raft.narrow), count)
         at = np.full(count, count, raft.narrow)
         at[:-1] = np.minimum.accumulate(following[:0:-1])[::-1]
         there = np.minimum(at, count - 1)
-        confirmation = np.where((at < count) & (raft.process[there] == raft.process), confirms[there], 0)
-        return np.where(raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0, -1, confirmation)
+        confirmation = np.where(
+            (at < count) & (raft.process[there] == raft.process), confirms[there], 0
+        )
+        return np.where(
+            raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0,
+            -1,
+            confirmation,
+        )
 
     @cached_property
     def sure(self) -> Bool:
-        """By position, whether the log was as rebuilt. Only then does a missing entry mean anything."""
-        sure: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~self.stale)
+        """By position, whether the log was as rebuilt.
+
+        Only then does a missing entry mean anything.
+        """
+        sure: Bool = (self._next_confirmation > 0) | (
+            (self._next_confirmation == 0) & self._records & ~self.stale
+        )
         return sure
 
     @cached_property
     def settled(self) -> Bool:
-        """By position, whether the log also stayed as rebuilt until the process's next event, or its end."""
-        may_go_on = (self._receipts_unrecorded_from <= len(self.log)) | self.raft.assumed_whole.may_end_early
+        """By position, whether the log also stayed as rebuilt until the process's next event, or
+        its end.
+        """
+        may_go_on = (
+            self._receipts_unrecorded_from <= len(self.log)
+        ) | self.raft.assumed_whole.may_end_early
         is_last = np.append(self.raft.first[1:], True)
         stale = np.where(is_last, may_go_on[self.raft.process], np.append(self.stale[1:], True))
-        settled: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~stale)
+        settled: Bool = (self._next_confirmation > 0) | (
+            (self._next_confirmation == 0) & self._records & ~stale
+        )
         return settled
 
     def is_refuted(self, at: Int64) -> Bool:
-        """Whether an event shows that the log was not as rebuilt, although its process records changes."""
+        """Whether an event shows that the log was not as rebuilt, although its process records
+        changes.
+        """
         refuted: Bool = (self._next_confirmation[at] < 0) & self._records[at]
         return refuted
 
@@ -332,7 +408,9 @@ class Logs:
         """The index of the last entry as recorded, else as rebuilt; -1 if unknown."""
         recorded = self.ends[0]
         known = (recorded >= 0) | self.changed
-        return self.raft.carry_forward(np.where(recorded >= 0, recorded, self.index_of(self.log)), known)
+        return self.raft.carry_forward(
+            np.where(recorded >= 0, recorded, self.index_of(self.log)), known
+        )
 
     @packed_property
     def last_term(self) -> Int64:
@@ -341,40 +419,52 @@ class Logs:
         index = self.last_index
         rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
         known = (recorded >= 0) | self.changed | (index != self.raft.before(index))
-        return self.raft.carry_forward(np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known)
+        return self.raft.carry_forward(
+            np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known
+        )
 
     @cached_property
     def still_leads(self) -> Bool:
-        """`ServerStates.still_leads`, except where an entry of a later term shows that the leader had stepped down."""
+        """`ServerStates.still_leads`, except where an entry of a later term shows that the leader
+        had stepped down.
+        """
         return self.raft.still_leads & (self.last_term <= self.raft.term)
 
     # Commits
 
     @cached_property
     def ahead(self) -> Bool:
-        """Where the commit index rises past the end of the log, which cannot happen in Raft's own state."""
+        """Where the commit index rises past the end of the log, which cannot happen in Raft's own
+        state.
+        """
         commit = self.raft.commit
         rises = (commit > self.raft.before(commit)) & ~self.raft.restart
         return rises & (self.log >= 0) & (commit > self.index_of(self.log))
 
     @cached_property
     def lag(self) -> bool:
-        """Whether log changes are recorded late, as by programs that log them when they reach the disk.
+        """Whether log changes are recorded late, as by programs that log them when they reach the
+        disk.
 
-        An entry at or below the commit index may then be an old one that the next change replaces, so a commit only
-        counts from that change on.
+        An entry at or below the commit index may then be an old one that the next change replaces,
+        so a commit only counts from that change on.
         """
         return self.raft.sections.any(self.ahead)
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions behind a verdict about committed entries."""
-        sentence = "commit indexes run ahead of the recorded logs, so a commit counts only from the next log change"
+        sentence = (
+            "commit indexes run ahead of the recorded logs, so a commit counts only from the next "
+            "log change"
+        )
         return (Statement(Assumed.CONVENTION, sentence),) if self.lag else ()
 
     @property
     def reached(self) -> Int64:
-        """The highest term that the process may have reached, judging by what it received and stored."""
+        """The highest term that the process may have reached, judging by what it received and
+        stored.
+        """
         return np.maximum(self.raft.highest_seen, self.last_term)
 
     @cached_property
@@ -382,9 +472,13 @@ class Logs:
         """See `Commits`."""
         raft = self.raft
         before = self.raft.before(self.raft.commit)
-        at = np.flatnonzero(raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before))
+        at = np.flatnonzero(
+            raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before)
+        )
         rises = Commits(at, raft.commit[at], raft.term[at], self.entries(at, raft.commit[at]))
-        return rises[self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))]
+        return rises[
+            self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))
+        ]
 
     @cached_property
     def committed(self) -> Committed:
@@ -394,14 +488,22 @@ class Logs:
         floor = self.floor
         replaced = np.zeros(len(self.log), self.raft.narrow)
         replaced[self.changes.at] = self.changes.replaced
-        if self._unrecorded_installs.any():  # What is committed may be the snapshot, not the entries that it replaced.
+        # What is committed may be the snapshot, not the entries that it replaced.
+        if self._unrecorded_installs.any():
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
             log = np.where(
-                raft.carry_forward((~restated).astype(np.int64), self._unrecorded_installs | restated) > 0, -1, log
+                raft.carry_forward(
+                    (~restated).astype(np.int64), self._unrecorded_installs | restated
+                )
+                > 0,
+                -1,
+                log,
             )
         if self.lag:
             following = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
-            log = np.where((following >= 0) & (raft.process[following] == raft.process), log[following], -1)
+            log = np.where(
+                (following >= 0) & (raft.process[following] == raft.process), log[following], -1
+            )
             floor = floor[following]
             replaced = replaced[following]
         reach = np.minimum(raft.commit, self.index_of(log))
@@ -412,7 +514,9 @@ class Logs:
         self.loops.entries_at(self.nodes, log[at], floor[at], reach[at], entry)
         cut = np.where(other_log & (replaced > 0), replaced - 1, before)
         since = np.maximum(np.minimum(before, cut) + 1, floor)
-        return Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])[entry > 0]
+        return Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])[
+            entry > 0
+        ]
 
     @cached_property
     def committed_entries(self) -> Applied:
@@ -420,31 +524,41 @@ class Logs:
         known = self.committed
         room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
         pairs = np.empty((int(room.sum()), 2), np.int64)
-        which, entry = pairs[: self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)].T
+        which, entry = pairs[
+            : self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)
+        ].T
         index = self.nodes[entry, DEPTH]
         command = self.nodes[entry, DIGEST]
-        facts = Applied(known.at[which], known.group[which], index, self.term_of(entry), command, entry)
+        facts = Applied(
+            known.at[which], known.group[which], index, self.term_of(entry), command, entry
+        )
         return self.raft.in_file_order(facts)
 
     def heads(self) -> Committed:
         """The committed logs that are not a prefix of another."""
         known = self.committed
         heads = np.empty((len(known) + HEADS, 2), np.int64)
-        count = self.loops.committed_heads(self.nodes, np.stack([known.entry, known.floor, known.group], axis=1), heads)
+        count = self.loops.committed_heads(
+            self.nodes, np.stack([known.entry, known.floor, known.group], axis=1), heads
+        )
         firsts = known[isin(known.entry, heads[:count, 0])].first("entry")
         return firsts[np.searchsorted(firsts.entry, heads[:count, 0])]
 
     def first_missing(self, leaders: Leaders, known: Committed) -> tuple[Int64, Int64, bool]:
-        """Compares each leader's first log with what was committed in lower terms. Sort both by group and term.
+        """Compares each leader's first log with what was committed in lower terms.
 
-        Returns the lowest index that each leader lacks (0 if none), a committed log that has it, and whether more logs
-        diverged than could be followed.
+        Sort both by group and term.
+
+        Returns the lowest index that each leader lacks (0 if none), a committed log that has it,
+        and whether more logs diverged than could be followed.
         """
         out = np.zeros((len(leaders), 2), np.int64)
         full = self.loops.incomplete_leaders(
             self.nodes,
             np.stack([known.entry, known.floor, known.term, known.group], axis=1),
-            np.stack([self.log[leaders.at], self.floor[leaders.at], leaders.term, leaders.group], axis=1),
+            np.stack(
+                [self.log[leaders.at], self.floor[leaders.at], leaders.term, leaders.group], axis=1
+            ),
             np.empty((HEADS, 2), np.int64),
             out,
         )
@@ -457,10 +571,18 @@ class Logs:
         """The order of events, for rules about replicated entries."""
         messages = self.raft.kind(Kind.SEND, Kind.RECEIVE)
         length = self.last_index
-        elections = self.raft.named(*(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES)))
-        copied = (length > np.maximum(self.raft.before(length), 0)) & ~self.raft.leads & ~self.raft.named("raft.init")
+        elections = self.raft.named(
+            *(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES))
+        )
+        copied = (
+            (length > np.maximum(self.raft.before(length), 0))
+            & ~self.raft.leads
+            & ~self.raft.named("raft.init")
+        )
         having = self.raft.sections.having
-        unrecorded = self.raft.sections.agree(having(messages) & ~having(messages & ~elections) & having(copied))
+        unrecorded = self.raft.sections.agree(
+            having(messages) & ~having(messages & ~elections) & having(copied)
+        )
         return PastOfSteps(
             self.raft,
             self.raft.members,
@@ -469,7 +591,9 @@ class Logs:
         )
 
     def stored_before(self, commits: Commits, past: Past) -> Answers:
-        """Shape (commits, names): whether each process held the entry in its last state before the commit."""
+        """Shape (commits, names): whether each process held the entry in its last state before the
+        commit.
+        """
         raft = self.raft
         bounds = self.raft.execution.program_order.starts
         starts = bounds[:-1]
@@ -488,10 +612,17 @@ class Logs:
         held[commits.entry < 0] = MAYBE
         return held
 
-    def add_removed_entries(self, held: Answers, commits: Commits, doubtful: Bool, past: Past) -> None:
-        """Updates `held` with entries stored before a commit and removed again. O(removals) per doubtful commit."""
+    def add_removed_entries(
+        self, held: Answers, commits: Commits, doubtful: Bool, past: Past
+    ) -> None:
+        """Updates `held` with entries stored before a commit and removed again.
+
+        O(removals) per doubtful commit.
+        """
         removals = self.changes[self.changes.replaced > 0]
-        for case in np.flatnonzero(doubtful & (commits.index >= removals.replaced.min(initial=MAX_INDEX))):
+        for case in np.flatnonzero(
+            doubtful & (commits.index >= removals.replaced.min(initial=MAX_INDEX))
+        ):
             cut = removals.at[removals.replaced <= commits.index[case]]
             cut = cut[past.includes(cut, commits.at[case])]
             entry = self.entries(cut - 1, commits.index[case])
@@ -499,16 +630,25 @@ class Logs:
             np.maximum.at(held[case], self.raft.process[cut], np.where(entry < 0, NO, had))
 
     def add_acknowledgements(self, held: Answers, commits: Commits, doubtful: Bool) -> Answers:
-        """Raises `held` by one step, NO to MAYBE or MAYBE to YES, for voters that acknowledged the entry."""
+        """Raises `held` by one step, NO to MAYBE or MAYBE to YES, for voters that acknowledged the
+        entry.
+        """
         raft = self.raft
         cases = np.flatnonzero(doubtful)
-        responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(Kind.RECEIVE)
+        responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(
+            Kind.RECEIVE
+        )
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
-        term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # Responses count within one term.
+        # Responses count within one term.
+        term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))
         voters = unique(raft.peer[responses])
         for voter in voters[raft.sections.having(commits.at[cases])[raft.section_of_name[voters]]]:
-            match = np.where(responses & (raft.peer == voter), raft.numbers("raft.message_index"), np.int64(-1))
-            best = np.maximum.accumulate(term_run * MAX_MATCH_INDEX + np.clip(match, -1, MAX_MATCH_INDEX - 2) + 1)
+            match = np.where(
+                responses & (raft.peer == voter), raft.numbers("raft.message_index"), np.int64(-1)
+            )
+            best = np.maximum.accumulate(
+                term_run * MAX_MATCH_INDEX + np.clip(match, -1, MAX_MATCH_INDEX - 2) + 1
+            )
             matched = best[commits.at[cases]] % MAX_MATCH_INDEX - 1 >= commits.index[cases]
             held[cases, voter] = np.minimum(held[cases, voter] + matched, YES)
         return held
@@ -520,7 +660,10 @@ class Logs:
         raft = self.raft
         index, term = self.ends
         known = changed | (index >= 0)
-        before = [raft.before(raft.carry_forward(np.where(changed, -2, end), known)) for end in (index, term)]
+        before = [
+            raft.before(raft.carry_forward(np.where(changed, -2, end), known))
+            for end in (index, term)
+        ]
         again = (index == before[0]) & ((term == before[1]) | (term < 0)) & ~changed & ~raft.restart
         again &= ~self.stale
         return np.where(again, -1, index), np.where(again, -1, term)
@@ -528,39 +671,56 @@ class Logs:
     def _read_changes(self) -> tuple[Int64, Int64, Int64, Int64]:
         """Reads the log changes in the form that ``log_tree`` in ``kernels/raft.py`` takes.
 
-        Returns their positions, the changes, the entries written, and the configuration code of each entry.
+        Returns their positions, the changes, the entries written, and the configuration code of
+        each entry.
         """
         raft = self.raft
         names = ("log_from", "log_known_from", "snapshot_index")
         start, known, snapshot = (_capped(raft.numbers(f"raft.{name}")) for name in names)
-        lists = [raft.trace.lists(f"raft.entry_{what}") for what in ("terms", "digests", "configurations")]
+        lists = [
+            raft.trace.lists(f"raft.entry_{what}")
+            for what in ("terms", "digests", "configurations")
+        ]
         if lists[0] is None and lists[1] is None:
             start[:] = -1
         start[start < 1] = -1
         known[known < 2] = -1
         snapshot[snapshot < 1] = -1
         last, last_term = self._new_ends((start >= 0) | (known >= 0) | (snapshot >= 0))
-        empty = raft.named("raft.init") & ~raft.restart & (np.maximum.reduce([start, known, last]) < 0)
+        empty = (
+            raft.named("raft.init") & ~raft.restart & (np.maximum.reduce([start, known, last]) < 0)
+        )
         start[empty & self._records] = 1
         at = np.flatnonzero((start >= 0) | (known >= 0) | (last >= 0) | (snapshot >= 0))
         cut = at[(start[at] > 1) & ~raft.first[at] & self.stale[at - 1]]
         known[cut] = np.maximum(known[cut], start[cut])
         rows = raft.rows[at]
         lengths = [_lengths(column, rows) for column in lists]
-        counts = np.where((start[at] >= 0) & (start[at] < MAX_INDEX), np.maximum(lengths[0], lengths[1]), 0)
+        counts = np.where(
+            (start[at] >= 0) & (start[at] < MAX_INDEX), np.maximum(lengths[0], lengths[1]), 0
+        )
         begin = np.cumsum(counts) - counts
         entries = np.full((3, int(counts.sum())), -1)
         for column, length, out in zip(lists, lengths, entries, strict=True):
             _copy_lists(column, rows, np.minimum(length, counts), begin, out)
         term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
-        changes = [start[at], known[at], begin, counts, snapshot[at], term[at], last[at], last_term[at]]
+        changes = [
+            start[at],
+            known[at],
+            begin,
+            counts,
+            snapshot[at],
+            term[at],
+            last[at],
+            last_term[at],
+        ]
         return at, np.stack(changes, axis=1), entries[:2].T.copy(), entries[2]
 
     def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
         """Builds the nodes, and the state after each change.
 
-        If two entries share an index and a term, a log that is only known to end there could be either. It is then
-        matched with neither, and the tree is built again.
+        If two entries share an index and a term, a log that is only known to end there could be
+        either. It is then matched with neither, and the tree is built again.
         """
         capacity = 1 + len(entries) + 3 * len(changes)
         nodes = np.empty((capacity, 7), np.int64)
@@ -569,7 +729,9 @@ class Logs:
         groups = _divide_by_group(np.searchsorted(at, self.raft.sections.bounds), starts, changes)
         while True:
             table = np.full(groups[-1, 1], -1)
-            count = self.loops.log_tree(groups, starts, changes, entries, nodes, table, np.full_like(table, -1), states)
+            count = self.loops.log_tree(
+                groups, starts, changes, entries, nodes, table, np.full_like(table, -1), states
+            )
             taken = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
             if not len(taken):
                 return nodes[:count].copy(), states
@@ -601,7 +763,9 @@ def _lengths(lists: ListColumn | None, rows: Int64) -> Int64:
     return np.where(lists.present[rows], lists.offsets[rows + 1] - lists.offsets[rows], 0)
 
 
-def _copy_lists(lists: ListColumn | None, rows: Int64, counts: Int64, begin: Int64, out: Int64) -> None:
+def _copy_lists(
+    lists: ListColumn | None, rows: Int64, counts: Int64, begin: Int64, out: Int64
+) -> None:
     """Copies the items of each row's list into `out`, starting at that row's `begin`."""
     if lists is None or not isinstance(lists.items, Column):
         return

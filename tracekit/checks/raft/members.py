@@ -1,4 +1,6 @@
-"""Who votes: the configuration that each server uses, the configurations in the logs, and what makes a quorum."""
+"""Who votes: the configuration that each server uses, the configurations in the logs, and what
+makes a quorum.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,8 @@ class Configuration(NamedTuple):
 
     Attributes
     ----------
-    outgoing: in joint consensus, the voters of the previous configuration. A quorum needs a majority of both.
+    outgoing: in joint consensus, the voters of the previous configuration. A quorum needs a
+        majority of both.
     unnamed: how many more voters there are whose names are not recorded.
     """
 
@@ -49,15 +52,22 @@ class Configuration(NamedTuple):
         return _quorums([self], np.zeros(len(did), np.int64), did)
 
     def needs(self, names: Sequence[str]) -> str:
-        """Describes a quorum: ``2 of 3``, or in joint consensus ``2 of n1, n2 and n3, and 2 of n2, n3 and n4``."""
+        """Describes a quorum: ``2 of 3``, or in joint consensus
+        ``2 of n1, n2 and n3, and 2 of n2, n3 and n4``.
+        """
         if not self.outgoing:
             return f"{self.needed} of {len(self.voters) + self.unnamed}"
         groups = (self.outgoing, self.voters)
-        return ", and ".join(f"{len(g) // 2 + 1} of {listed([names[v] for v in g])}" for g in groups)
+        return ", and ".join(
+            f"{len(g) // 2 + 1} of {listed([names[v] for v in g])}" for g in groups
+        )
 
 
 def _quorums(configurations: Sequence[Configuration], used: Int64, did: Answers) -> Answers:
-    """Whether a quorum answers YES in each case. `used` is the index of each case's configuration."""
+    """Whether a quorum answers YES in each case.
+
+    `used` is the index of each case's configuration.
+    """
     unnamed = np.array([configuration.unnamed for configuration in configurations])[used]
     voters, outgoing, _ = zip(*configurations, strict=True)
     answers = _majorities(voters, used, unnamed, did, MAYBE)
@@ -69,7 +79,10 @@ def _quorums(configurations: Sequence[Configuration], used: Int64, did: Answers)
 def _majorities(
     sets: Sequence[tuple[int, ...]], used: Int64, unnamed: Int64, did: Answers, if_empty: np.int8
 ) -> Answers:
-    """Whether more than half of each case's set of processes answers YES. Its `unnamed` members answer MAYBE."""
+    """Whether more than half of each case's set of processes answers YES.
+
+    Its `unnamed` members answer MAYBE.
+    """
     width = max(map(len, sets))
     members = np.array([(*one, *(-1,) * (width - len(one))) for one in sets], np.int64)[used]
     votes = np.where(members >= 0, np.take_along_axis(did, members, axis=1), NO)
@@ -82,7 +95,10 @@ def _majorities(
 
 @immutable
 class ConfigurationEntries(Facts):
-    """Configuration entries in logs. `entry` is a node of `Logs`, and `new` is the configuration's code."""
+    """Configuration entries in logs.
+
+    `entry` is a node of `Logs`, and `new` is the configuration's code.
+    """
 
     index: Int64
     entry: Int64
@@ -96,7 +112,8 @@ class Members:
     ----------
     used: by position, the configuration that the process uses after the event; -1 if unknown.
     reason: why no configuration is known anywhere in the trace, or None.
-    assumed: whether the voters are not recorded, so that every process that runs Raft is assumed to vote.
+    assumed: whether the voters are not recorded, so that every process that runs Raft is assumed to
+        vote.
     """
 
     used: Expanding[Int64] = Expanding()
@@ -115,12 +132,23 @@ class Members:
             self.used = np.repeat(self._code_all_servers(), np.diff(raft.sections.bounds))
         else:
             at, lists = raft.groups("raft.voters", "raft.voters_outgoing")
-            codes = np.array([*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1])[at]
+            codes = np.array(
+                [*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1]
+            )[at]
             # Where a log changed without a record, the voters may have changed too.
-            lost = isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0]) | self.logs.stale
-            used = raft.carry_forward(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
-            silent = ~raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))[raft.process]
-            self.used = in_runs(np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow))
+            lost = (
+                isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0])
+                | self.logs.stale
+            )
+            used = raft.carry_forward(
+                codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations")))
+            )
+            silent = ~raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))[
+                raft.process
+            ]
+            self.used = in_runs(
+                np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow)
+            )
 
     def _code(self, configuration: Configuration) -> int:
         """The code of a configuration, which is added to `known` if new; 0 if it has no voters."""
@@ -138,7 +166,10 @@ class Members:
         for server in raft.members.tolist():
             servers[raft.section_of_name[server]].append(server)
         declared = raft.trace.run.n or 0
-        return [self._code(Configuration(tuple(own), (), max(declared - len(own), 0))) for own in servers]
+        return [
+            self._code(Configuration(tuple(own), (), max(declared - len(own), 0)))
+            for own in servers
+        ]
 
     def _why_unknown(self) -> Statement | None:
         raft = self.raft
@@ -147,7 +178,8 @@ class Members:
             if logged:
                 return Statement(
                     Why.FIELD_MISSING,
-                    "raft.voters is not recorded, and the logs contain membership changes (raft.entry_configurations)",
+                    "raft.voters is not recorded, and the logs contain membership changes "
+                    "(raft.entry_configurations)",
                 )
             return (
                 Statement(Why.FIELD_MISSING, "raft.voters is not recorded, and there are learners")
@@ -157,34 +189,48 @@ class Members:
         if self._joint and not is_recorded(raft.execution, "raft.voters_outgoing"):
             return Statement(
                 Why.FIELD_MISSING,
-                "raft.voters_outgoing is not recorded, and there is joint consensus (raft.entry_configurations)",
+                "raft.voters_outgoing is not recorded, and there is joint consensus "
+                "(raft.entry_configurations)",
             )
         return None
 
     @property
     def _joint(self) -> bool:
         """Whether some log has a joint configuration."""
-        return any(text.partition("/")[2].strip() for text in self.raft.distinct("raft.entry_configurations"))
+        return any(
+            text.partition("/")[2].strip()
+            for text in self.raft.distinct("raft.entry_configurations")
+        )
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:
-        """The assumptions about the voters. There are none if they are recorded or their number is declared."""
+        """The assumptions about the voters.
+
+        There are none if they are recorded or their number is declared.
+        """
         raft = self.raft
         if not self.assumed or raft.trace.run.n is not None:
             return ()
         servers = raft.sections.agree(raft.count_by_section(raft.members))
-        return (Statement(Assumed.MEMBERS, f"voters: all {servers} processes that run Raft (assumed)"),)
+        return (
+            Statement(Assumed.MEMBERS, f"voters: all {servers} processes that run Raft (assumed)"),
+        )
 
     def at(self, position: int) -> Configuration:
         """The configuration in use after an event."""
         return self.known[self.used[position]] if self.used[position] >= 0 else Configuration(())
 
     def quorum(self, at: Int64, did: Answers) -> Answers:
-        """Whether a quorum answers YES at each event. An event that changes the configuration may use either."""
+        """Whether a quorum answers YES at each event.
+
+        An event that changes the configuration may use either.
+        """
         after = self.used[at]
         before = self.raft.before(self.used)[at]
         # The first configuration has no voters, and stands for an unknown one.
-        by_after, by_before = (_quorums(self.known, np.maximum(used, 0), did) for used in (after, before))
+        by_after, by_before = (
+            _quorums(self.known, np.maximum(used, 0), did) for used in (after, before)
+        )
         return np.maximum(by_after, by_before)
 
     # Configurations in the logs
@@ -194,8 +240,13 @@ class Members:
         """Every configuration that an event lists among the entries that it writes."""
         logs = self.logs
         column = self.raft.trace.lists("raft.entry_configurations")
-        texts = column.items.texts if column is not None and isinstance(column.items, Column) else None
-        codes = [self._code(self._parse(text or "")) or -1 for text in (texts.to_pylist() if texts is not None else ())]
+        texts = (
+            column.items.texts if column is not None and isinstance(column.items, Column) else None
+        )
+        codes = [
+            self._code(self._parse(text or "")) or -1
+            for text in (texts.to_pylist() if texts is not None else ())
+        ]
         code = np.array([*codes, -1])[logs.configurations]
         entry = np.flatnonzero(code >= 0)
         change = np.searchsorted(logs.spans[:, FIRST_ENTRY], entry, side="right") - 1
@@ -226,7 +277,9 @@ class Members:
 
     @cached_property
     def latest(self) -> Int64:
-        """For each node, the node of the latest configuration in its log; `ROOT` for the initial one, -1 if unknown."""
+        """For each node, the node of the latest configuration in its log; `ROOT` for the initial
+        one, -1 if unknown.
+        """
         latest = np.empty(len(self.of_entry), np.int64)
         self.logs.loops.latest_marked(self.logs.nodes, self.of_entry >= 0, latest)
         return latest
@@ -238,7 +291,9 @@ class Members:
 
     def before(self, entries: Int64) -> Int64:
         """The node of the configuration that precedes each entry in its log."""
-        return np.where(entries >= 0, self.latest[self.logs.nodes[np.maximum(entries, 0), PARENT]], -1)
+        return np.where(
+            entries >= 0, self.latest[self.logs.nodes[np.maximum(entries, 0), PARENT]], -1
+        )
 
     def of(self, entries: Int64, process: Int64) -> Int64:
         """The configuration that each node from `latest` means for each process; -1 if unknown."""
@@ -262,21 +317,32 @@ class Members:
         """The configurations that leaders append in their own terms."""
         raft = self.raft
         listed = self.listed[self.listed.entry >= 0]
-        own = raft.leads[listed.at] & (self.logs.term_of(listed.entry) == raft.term[listed.at]) & ~raft.first[listed.at]
+        own = (
+            raft.leads[listed.at]
+            & (self.logs.term_of(listed.entry) == raft.term[listed.at])
+            & ~raft.first[listed.at]
+        )
         return listed[own & (self.logs.entries(listed.at - 1, listed.index) != listed.entry)]
 
     # Which configuration a server must use
 
     @cached_property
     def late(self) -> bool:
-        """Whether a configuration takes effect when it is applied, rather than when it enters the log."""
+        """Whether a configuration takes effect when it is applied, rather than when it enters the
+        log.
+        """
         column = self.raft.trace.whole.get("raft.effective")
-        return column is not None and column.texts is not None and set(column.texts.to_pylist()) == {"apply"}
+        return (
+            column is not None
+            and column.texts is not None
+            and set(column.texts.to_pylist()) == {"apply"}
+        )
 
     def in_use(self, at: Int64) -> Answers:
         """Whether each decision uses the latest configuration in the process's log.
 
-        A decision is made in the state before its event. If the event changes the log, it may also be made after that.
+        A decision is made in the state before its event. If the event changes the log, it may also
+        be made after that.
         """
         process = self.raft.process[at]
         before = np.maximum(at - 1, 0)
@@ -301,14 +367,21 @@ class Members:
         node = np.where((commit <= 0) | (last == 0), ROOT, node)
         newest = self.of(node, raft.process[before])
         used = self.used[before]
-        answers = answer(used == newest, (np.minimum(used, newest) >= 0) & ~raft.first[at] & self.logs.sure[before])
+        answers = answer(
+            used == newest,
+            (np.minimum(used, newest) >= 0) & ~raft.first[at] & self.logs.sure[before],
+        )
         applied = raft.running_max(raft.numbers("raft.apply_index"))[before]
         for i in np.flatnonzero(answers == NO).tolist():
-            answers[i] = self._used_since(int(node[i]), int(applied[i]), raft.process[[before[i]]], int(used[i]))
+            answers[i] = self._used_since(
+                int(node[i]), int(applied[i]), raft.process[[before[i]]], int(used[i])
+            )
         return answers
 
     def _used_since(self, node: int, applied: int, process: Int64, used: int) -> np.int8:
-        """Whether `used` is the configuration of `node` or an earlier one, back to the last one applied."""
+        """Whether `used` is the configuration of `node` or an earlier one, back to the last one
+        applied.
+        """
         codes: set[int] = set()
         while node >= 0:
             codes.add(int(self.of(np.array([node]), process)[0]))
@@ -322,8 +395,14 @@ class Members:
         return MAYBE
 
     def text(self, code: int | np.integer[Any]) -> str:
-        """Describes a configuration: ``n1, n2 and n3``, or ``n1, n2 and n3 jointly with n3, n4 and n5``."""
+        """Describes a configuration: ``n1, n2 and n3``, or
+        ``n1, n2 and n3 jointly with n3, n4 and n5``.
+        """
         if code < 0:
             return "(not recorded)"
-        groups = [listed(sorted(self.raft.names[v] for v in group)) for group in self.known[code][:2] if group]
+        groups = [
+            listed(sorted(self.raft.names[v] for v in group))
+            for group in self.known[code][:2]
+            if group
+        ]
         return " jointly with ".join(groups)

@@ -1,7 +1,9 @@
-"""The order of events where servers record their whole state after each step that changes it (`raft.observed`).
+"""The order of events where servers record their whole state after each step that changes it
+(`raft.observed`).
 
-Such an event comes after the change that it shows, and maybe after the response that announced the change. So its
-position can show that a server acted in time, but does not by itself show that it acted too late.
+Such an event comes after the change that it shows, and maybe after the response that announced the
+change. So its position can show that a server acted in time, but does not by itself show that it
+acted too late.
 """
 
 from __future__ import annotations
@@ -19,12 +21,15 @@ from tracekit.trace.schema import Kind
 
 OBSERVED = "raft.observed"
 ENTRIES_ACKNOWLEDGED = Statement(
-    Assumed.ORDER, "an entry counts as acknowledged from the timestamp at which a server's state shows it"
+    Assumed.ORDER,
+    "an entry counts as acknowledged from the timestamp at which a server's state shows it",
 )
 
 
 class PastOfSteps(Past):
-    """A past in which an observed state counts from the sends directly before it, which are part of the same step."""
+    """A past in which an observed state counts from the sends directly before it, which are part of
+    the same step.
+    """
 
     @cached_property
     def _counts_from(self) -> Int64:
@@ -49,7 +54,9 @@ class PastOfSteps(Past):
 
 
 class PastByValue(Past):
-    """A past that holds each process's events until a value, such as the time or the term, exceeds the event's own."""
+    """A past that holds each process's events until a value, such as the time or the term, exceeds
+    the event's own.
+    """
 
     def __init__(self, raft: ServerStates, values: Int64) -> None:
         super().__init__(raft, raft.members, {})
@@ -61,7 +68,9 @@ class PastByValue(Past):
         return [np.maximum.accumulate(self._values[start:end]) for start, end in pairwise(bounds)]
 
     def until(self, at: Int64) -> Int64:
-        lengths = [np.searchsorted(highest, self._values[at], side="right") for highest in self._highest]
+        lengths = [
+            np.searchsorted(highest, self._values[at], side="right") for highest in self._highest
+        ]
         until: Int64 = self.timeline.execution.program_order.starts[:-1] + np.stack(lengths, axis=1)
         until[np.arange(len(at)), self.timeline.process[at]] = at + 1
         return until
@@ -76,14 +85,17 @@ def are_logs_observed(raft: ServerStates) -> bool:
 
 
 def is_seen_leaving_term(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): who recorded all that it did in the term of each event, and then entered a later term."""
+    """Shape (cases, names): who recorded all that it did in the term of each event, and then
+    entered a later term.
+    """
     exits = _find_exits(raft, at)
     is_seen: Bool = (exits >= 0) & ~raft.restart[exits] & raft.assumed_whole.intact
     return is_seen
 
 
 def may_have_died_unobserved(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): who may have acted in the term of each event, and was killed before it recorded that.
+    """Shape (cases, names): who may have acted in the term of each event, and was killed before it
+    recorded that.
 
     Its state after the restart would show the action, unless that state is already in a later term.
     """
@@ -93,7 +105,9 @@ def may_have_died_unobserved(raft: ServerStates, at: Int64) -> Bool:
 
 
 def is_seen_through_election(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): whose states begin before each election's term, and go on to hold an entry of that term."""
+    """Shape (cases, names): whose states begin before each election's term, and go on to hold an
+    entry of that term.
+    """
     term = raft.term[at][:, None]
     states = np.flatnonzero(raft.flags(OBSERVED))
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
@@ -105,7 +119,9 @@ def is_seen_through_election(raft: ServerStates, at: Int64) -> Bool:
 
 
 def _find_exits(raft: ServerStates, at: Int64) -> Int64:
-    """Shape (cases, names): each process's first event in a later term than each event's; -1 if it has none."""
+    """Shape (cases, names): each process's first event in a later term than each event's; -1 if it
+    has none.
+    """
     ends = raft.execution.program_order.starts[1:]
     until = PastByValue(raft, raft.term).until(at)
     exits = np.full((len(at), len(raft.names)), -1)

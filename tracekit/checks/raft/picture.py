@@ -24,7 +24,9 @@ ELECTION_FACTS = {"leaders", "candidates", "votes"}
 def votes_in(
     raft: ServerStates, votes: Votes, positions: Sequence[int], facts: Mapping[str, Any]
 ) -> Mapping[str, Any] | None:
-    """Who voted for whom in the term, and who led it; None if the violation is not about an election."""
+    """Who voted for whom in the term, and who led it; None if the violation is not about an
+    election.
+    """
     if not facts.keys() & ELECTION_FACTS:
         return None
     table = Table(raft, positions)
@@ -38,10 +40,15 @@ def votes_in(
     return table.picture(f"The election of term {term}, as recorded")
 
 
-def logs_at(logs: Logs, positions: Sequence[int], facts: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The logs at each step. Without a common clock, another server's log is its last state in the step's past.
+def logs_at(
+    logs: Logs, positions: Sequence[int], facts: Mapping[str, Any]
+) -> dict[str, Any] | None:
+    """The logs at each step.
 
-    ``terms`` lists the term of each entry from index ``first`` on: None past the end of the log, -1 if unknown.
+    Without a common clock, another server's log is its last state in the step's past.
+
+    ``terms`` lists the term of each entry from index ``first`` on: None past the end of the log, -1
+    if unknown.
     """
     raft = logs.raft
     servers = [int(p) for p in raft.members if p < len(raft.trace.processes)]
@@ -56,11 +63,18 @@ def logs_at(logs: Logs, positions: Sequence[int], facts: Mapping[str, Any]) -> d
     indexes = np.arange(first, focus + AFTER + 1)
     steps = [[_log(logs, p, _state(raft, at, p), indexes) for p in servers] for at in positions]
     shown = [log for step in steps for log in step]
-    lengths = (sum(term is not None for term in log["terms"]) for log in shown if log["term"] is not None)
+    lengths = (
+        sum(term is not None for term in log["terms"]) for log in shown if log["term"] is not None
+    )
     longest = max(lengths, default=len(indexes))
     for log in shown:
         log["terms"] = log["terms"][: max(1, longest)]
-    return {"picture": "logs", "first": first, "index": None if index is None else focus, "steps": steps}
+    return {
+        "picture": "logs",
+        "first": first,
+        "index": None if index is None else focus,
+        "steps": steps,
+    }
 
 
 def _state(raft: ServerStates, at: int, process: int) -> int:
@@ -77,7 +91,13 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
     raft = logs.raft
     name = raft.names[process]
     if at < 0:
-        return {"process": name, "term": None, "leads": False, "commit": 0, "terms": [-1] * len(indexes)}
+        return {
+            "process": name,
+            "term": None,
+            "leads": False,
+            "commit": 0,
+            "terms": [-1] * len(indexes),
+        }
     entries = logs.entries(np.full(len(indexes), at), indexes)
     terms = logs.term_of(entries)
     return {
@@ -85,5 +105,8 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
         "term": int(raft.term[at]) if raft.term[at] >= 0 else None,
         "leads": bool(raft.leads[at]),
         "commit": max(0, int(raft.known_commit[at])),
-        "terms": [None if e == SHORT else int(t) for e, t in zip(entries.tolist(), terms.tolist(), strict=True)],
+        "terms": [
+            None if e == SHORT else int(t)
+            for e, t in zip(entries.tolist(), terms.tolist(), strict=True)
+        ],
     }

@@ -1,7 +1,7 @@
 """Votes in a run that records no vote messages, so that only the servers' states show them.
 
-Other messages say nothing about when a vote reached its candidate. So a vote counts towards a quorum unless the
-recording puts it after the election.
+Other messages say nothing about when a vote reached its candidate. So a vote counts towards a
+quorum unless the recording puts it after the election.
 """
 
 from __future__ import annotations
@@ -12,19 +12,26 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed, Statement
-from tracekit.checks.raft.observed import OBSERVED, is_seen_through_election, may_have_died_unobserved
+from tracekit.checks.raft.observed import (
+    OBSERVED,
+    is_seen_through_election,
+    may_have_died_unobserved,
+)
 from tracekit.checks.raft.state import Leaders, ServerStates
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, Votes, ends_unable_to_vote, may_have_voted
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.trace.schema import Kind
 
 VOTES_ARRIVED = Statement(
-    Assumed.ORDER, "a vote that a server's state shows counts as received (no vote messages are recorded)"
+    Assumed.ORDER,
+    "a vote that a server's state shows counts as received (no vote messages are recorded)",
 )
 
 
 def records_vote_messages(raft: ServerStates) -> bool:
-    """Whether the run records a response to a request for votes, or the receipt of such a request."""
+    """Whether the run records a response to a request for votes, or the receipt of such a
+    request.
+    """
 
     def are_vote_messages(view: ServerStates) -> Bool:
         return view.named(RESPONSE) | (view.named(REQUEST) & view.kind(Kind.RECEIVE))
@@ -43,13 +50,16 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
     voted = np.where(is_unrecorded | _voted_for_alias(raft, won, votes), MAYBE, NO)
     election, vote = won.join(votes, "term", process="candidate")
     shown = _is_in_time(raft, votes.at[vote], won.at[election])
-    shown[votes.voter[vote] == won.process[election]] = YES  # It voted for itself when it began to campaign.
+    # It voted for itself when it began to campaign.
+    shown[votes.voter[vote] == won.process[election]] = YES
     np.maximum.at(voted, (election, votes.voter[vote]), shown)
     return voted
 
 
 def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
-    """Shape (elections, names): who voted in that term for what may be another name of the winner, such as its id."""
+    """Shape (elections, names): who voted in that term for what may be another name of the winner,
+    such as its id.
+    """
     has_log = raft.shows(raft.first)
     for_strangers = votes[~has_log[votes.candidate]]
     is_called_by_name = won.among(votes[votes.voter != votes.candidate], process="candidate")
@@ -62,7 +72,8 @@ def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
 
 
 def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): whose vote, if it came in time, would not lie beyond the last line that is here.
+    """Shape (elections, names): whose vote, if it came in time, would not lie beyond the last line
+    that is here.
 
     Logs that nothing orders may cover different periods, and a part of a run ends where it was cut.
     """
@@ -76,8 +87,11 @@ def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
 def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
     """Whether each vote was cast before its election, given the event that first shows it."""
     is_late = _follows(raft, vote, election)
-    # Unless the line is the vote itself, that was cast at some time since the last line that showed the server's vote.
-    previous = raft.before(raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote")))[vote]
+    # Unless the line is the vote itself, that was cast at some time since the last line that showed
+    # the server's vote.
+    previous = raft.before(
+        raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote"))
+    )[vote]
     was_late_before = (previous >= 0) & _follows(raft, previous, election)
     is_surely_late = is_late & (_is_cast_there(raft, vote, election) | was_late_before)
     if not len(raft.time_rank):
@@ -88,15 +102,19 @@ def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
 def _is_cast_there(raft: ServerStates, vote: Int64, election: Int64) -> Bool:
     """Whether each vote is logged as it is cast, and not by a later report of the server's state.
 
-    States may be polled if the election has no event of its own, or if the voter ever repeats an unchanged state.
-    A part of a run may lack those repeats.
+    States may be polled if the election has no event of its own, or if the voter ever repeats an
+    unchanged state. A part of a run may lack those repeats.
     """
     if raft.trace.outline is not None:
         return np.zeros(len(vote), np.bool_)
     shows_vote = raft.kind(Kind.INTERNAL) & raft.present("raft.vote")
     is_unchanged = (raft.vote == raft.before(raft.vote)) & (raft.term == raft.before(raft.term))
     is_polled = raft.shows((shows_vote & is_unchanged) | raft.flags(OBSERVED))
-    is_cast: Bool = shows_vote[vote] & ~is_polled[raft.process[vote]] & raft.named("raft.become_leader")[election]
+    is_cast: Bool = (
+        shows_vote[vote]
+        & ~is_polled[raft.process[vote]]
+        & raft.named("raft.become_leader")[election]
+    )
     return is_cast
 
 

@@ -16,7 +16,9 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class Snapshots(Facts):
-    """Snapshots that a process takes (`taken`) or installs, with their last entry and a digest of their state."""
+    """Snapshots that a process takes (`taken`) or installs, with their last entry and a digest of
+    their state.
+    """
 
     group: Int64
     index: Int64
@@ -27,7 +29,10 @@ class Snapshots(Facts):
 
 @immutable
 class LastEntry(Facts):
-    """Claims about the term of the entry at an index. `stated` is true for events and false for rebuilt logs."""
+    """Claims about the term of the entry at an index.
+
+    `stated` is true for events and false for rebuilt logs.
+    """
 
     group: Int64
     index: Int64
@@ -37,7 +42,10 @@ class LastEntry(Facts):
 
 @immutable
 class Progress(Facts):
-    """How far a process had come when it installed an older snapshot. `at` is -1 if the snapshot is not older."""
+    """How far a process had come when it installed an older snapshot.
+
+    `at` is -1 if the snapshot is not older.
+    """
 
     reached: Int64
     applied: Bool
@@ -54,11 +62,15 @@ def recorded_snapshots(raft: ServerStates) -> Snapshots:
 
 
 def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
-    """What snapshots, applied entries and committed logs say about the entries at which snapshots end."""
+    """What snapshots, applied entries and committed logs say about the entries at which snapshots
+    end.
+    """
     raft = logs.raft
     wanted = snapshots.first("group", "index")
     applied = raft.applied[raft.applied.among(wanted, "group", "index") & (raft.applied.term >= 0)]
-    claims = LastEntry(snapshots.at, snapshots.group, snapshots.index, snapshots.term, snapshots.at >= 0)
+    claims = LastEntry(
+        snapshots.at, snapshots.group, snapshots.index, snapshots.term, snapshots.at >= 0
+    )
     claims += LastEntry(applied.at, applied.group, applied.index, applied.term, applied.at >= 0)
     heads = logs.heads()
     head, snapshot = heads.join(wanted, "group")
@@ -73,8 +85,9 @@ def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
 def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     """Whether the entries of each snapshot were known to be committed.
 
-    The process that takes a snapshot must know it itself. For an installed one, any process in its past may know it.
-    The commit index of the installing event does not count, because that event is being judged.
+    The process that takes a snapshot must know it itself. For an installed one, any process in its
+    past may know it. The commit index of the installing event does not count, because that event is
+    being judged.
     """
     raft = logs.raft
     known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
@@ -89,14 +102,21 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     others = answer((highest_seen >= snapshots.index[installed][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
     has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.intact[runs]]) > 0
-    doubt = has_partial_log[snapshots.group[installed]] | ~logs.past.is_whole(snapshots.at[installed])
+    doubt = has_partial_log[snapshots.group[installed]] | ~logs.past.is_whole(
+        snapshots.at[installed]
+    )
     if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
         ended = ~raft.assumed_whole.reaches(runs, snapshots.at[installed][:, None])
         doubt |= (ended & same_group[:, runs]).any(axis=1)
-    # The snapshot may have come by an unrecorded route, or from a process that does not record its commits.
+    # The snapshot may have come by an unrecorded route, or from a process that does not record its
+    # commits.
     sent = raft.execution.messages.send_of[raft.rows[snapshots.at[installed]]]
     sender = np.where(sent >= 0, raft.positions[sent], 0)
-    unseen = ~raft.kind(Kind.RECEIVE)[snapshots.at[installed]] | (sent < 0) | ~raft.records_commits[sender]
+    unseen = (
+        ~raft.kind(Kind.RECEIVE)[snapshots.at[installed]]
+        | (sent < 0)
+        | ~raft.records_commits[sender]
+    )
     answers[installed] = unless(doubt | unseen, others)
     return raft.unless_deferred(snapshots.at, answers)
 
@@ -104,15 +124,20 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
 def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
     """Finds where a process had passed a snapshot that it installs.
 
-    Progress is what it had applied since it started, or its commit index if applied entries are never recorded.
+    Progress is what it had applied since it started, or its commit index if applied entries are
+    never recorded.
     """
     applied = raft.numbers("raft.apply_index")
     commit = raft.before(raft.commit)[snapshots.at]
     applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
     progress = Progress(
-        np.full(len(snapshots), -1), np.zeros(len(snapshots), np.int64), np.full(len(snapshots), applies)
+        np.full(len(snapshots), -1),
+        np.zeros(len(snapshots), np.int64),
+        np.full(len(snapshots), applies),
     )
-    for i in np.flatnonzero(~snapshots.taken & ~raft.restart[snapshots.at] & (commit > snapshots.index)).tolist():
+    for i in np.flatnonzero(
+        ~snapshots.taken & ~raft.restart[snapshots.at] & (commit > snapshots.index)
+    ).tolist():
         at = snapshots.at[i]
         begin = raft.begin[snapshots.at[i]]
         since = max([begin, *(begin + np.flatnonzero(raft.restart[begin:at]))[-1:]])

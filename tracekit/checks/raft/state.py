@@ -1,4 +1,6 @@
-"""Every Raft server's term, role, vote and commit index after every event, and from these who led and applied what."""
+"""Every Raft server's term, role, vote and commit index after every event, and from these who led
+and applied what.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +49,9 @@ MESSAGES = (*REQUESTS, *(f"{name}_response" for name in REQUESTS), "raft.timeout
 
 
 def occurs(fields: tuple[str, ...], event: str) -> Callable[[Execution], bool]:
-    """A test for whether a trace has one of these fields, or an event whose name starts with `event`."""
+    """A test for whether a trace has one of these fields, or an event whose name starts with
+    `event`.
+    """
     return lambda execution: (
         any(name in execution.trace.columns for name in fields)
         or any(name.startswith(event) for name in execution.trace.names)
@@ -73,7 +77,10 @@ class Leaders(Facts):
 
 @immutable
 class Applied(Facts):
-    """Entries applied to the state machine, or known to be committed. Only the latter have an `entry` of `Logs`."""
+    """Entries applied to the state machine, or known to be committed.
+
+    Only the latter have an `entry` of `Logs`.
+    """
 
     group: Int64
     index: Int64
@@ -85,11 +92,11 @@ class Applied(Facts):
 class ServerStates(Timeline):
     """Each server's state by position. A value that an event does not record is unchanged.
 
-    A crash ends the role, and a restart makes a follower. Both forget the commit index, which Figure 2 lists as
-    volatile. The term, the vote and the log survive.
+    A crash ends the role, and a restart makes a follower. Both forget the commit index, which
+    Figure 2 lists as volatile. The term, the vote and the log survive.
 
-    The trace may hold several groups, each in a section of its own. Facts that are compared across servers therefore
-    have the column `group`.
+    The trace may hold several groups, each in a section of its own. Facts that are compared across
+    servers therefore have the column `group`.
     """
 
     names_from = ("raft.vote", "raft.leader", "peer", "raft.voters", "raft.voters_outgoing")
@@ -98,50 +105,71 @@ class ServerStates(Timeline):
     def names(self) -> tuple[str, ...]:
         """`Timeline.names`, followed by the voters that only log entries name."""
         listed = (
-            name for text in self.distinct("raft.entry_configurations") for name in text.replace("/", " ").split()
+            name
+            for text in self.distinct("raft.entry_configurations")
+            for name in text.replace("/", " ").split()
         )
         elsewhere = self.sample.names if self.sample else ()
         return tuple(dict.fromkeys((*super().names, *listed, *elsewhere)))
 
     @cached_property
     def sample(self) -> ServerStates | None:
-        """In a part of a larger run, the view of the run's sample. It shows who records what, and not any state."""
+        """In a part of a larger run, the view of the run's sample.
+
+        It shows who records what, and not any state.
+        """
         whole = self.trace.whole
         return None if whole.process is self.trace.process else _view_of_sample(whole)
 
     def distinct(self, column: str) -> list[str]:
         """`Timeline.distinct`, in the whole run."""
-        return list(dict.fromkeys((*super().distinct(column), *(self.sample.distinct(column) if self.sample else ()))))
+        return list(
+            dict.fromkeys(
+                (*super().distinct(column), *(self.sample.distinct(column) if self.sample else ()))
+            )
+        )
 
     def shows_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
-        """Shape (names,): which processes have one of these events, here or in another part of the run."""
+        """Shape (names,): which processes have one of these events, here or in another part of the
+        run.
+        """
         shows = self.shows(events(self))
         sample = self.sample
         return (
-            shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])}) if sample else shows
+            shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])})
+            if sample
+            else shows
         )
 
     def records_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
         """`AssumedWhole.records`, with the events of the whole run."""
         shows = self.shows_in_run(events)
-        if self.gaps.declared_all and self.sections.agree(self.count_by_section(np.flatnonzero(shows)) > 0):
+        if self.gaps.declared_all and self.sections.agree(
+            self.count_by_section(np.flatnonzero(shows)) > 0
+        ):
             shows = shows | self.among(self.gaps.declared_all)
         return self.assumed_whole.intact & shows
 
     def unless_deferred(self, at: Int64, answers: Answers) -> Answers:
-        """Turns NO into MAYBE at the events that another part of the run judges, since their past is not all here."""
+        """Turns NO into MAYBE at the events that another part of the run judges, since their past
+        is not all here.
+        """
         deferred = self.execution.deferred
         return answers if deferred is None else unless(deferred[self.rows[at]], answers)
 
     def integer_type(self, column: str) -> type[Any]:
-        """Raft keeps some twenty arrays of terms, indexes and codes, so they are as narrow as the run allows."""
+        """Raft keeps some twenty arrays of terms, indexes and codes, so they are as narrow as the
+        run allows.
+        """
         if column == "raft.role":
             return np.int8
         return self.narrow if column == "peer" or column.startswith("raft.") else np.int64
 
     @cached_property
     def narrow(self) -> type[Any]:
-        """The integer type that holds every term, index and position of the run, and the sum of any two."""
+        """The integer type that holds every term, index and position of the run, and the sum of any
+        two.
+        """
         largest: float = len(self.rows)
         for name, column in self.trace.columns.items():
             data = column.items if isinstance(column, ListColumn) else column
@@ -152,7 +180,11 @@ class ServerStates(Timeline):
     @cached_property
     def restart(self) -> Bool:
         """Where a process starts again."""
-        restart: Bool = self.kind(Kind.RESTART) | self.named("raft.restart") | (self.named("raft.init") & ~self.first)
+        restart: Bool = (
+            self.kind(Kind.RESTART)
+            | self.named("raft.restart")
+            | (self.named("raft.init") & ~self.first)
+        )
         return restart
 
     @cached_property
@@ -165,8 +197,8 @@ class ServerStates(Timeline):
     def term(self) -> Int64:
         """The current term.
 
-        It becomes unknown when a process campaigns or leads without saying in which term, unless it was already a
-        candidate in the known one. A follower of a term never leads it.
+        It becomes unknown when a process campaigns or leads without saying in which term, unless it
+        was already a candidate in the known one. A follower of a term never leads it.
         """
         recorded = self.numbers("raft.term")
         role = self._recorded_role
@@ -186,23 +218,32 @@ class ServerStates(Timeline):
     def commit(self) -> Int64:
         """The commit index."""
         commit = self.numbers("raft.commit")
-        return self.carry_forward(np.where(self.crash, -1, commit), (commit != -1) | self.restart | self.crash)
+        return self.carry_forward(
+            np.where(self.crash, -1, commit), (commit != -1) | self.restart | self.crash
+        )
 
     @packed_property
     def known_commit(self) -> Int64:
-        """The commit index, raised to cover what the process has applied or announced to its followers."""
+        """The commit index, raised to cover what the process has applied or announced to its
+        followers.
+        """
         announced = np.where(self.kind(Kind.SEND), self.numbers("raft.message_commit"), -1)
-        return np.maximum(self.commit, self.running_max(np.maximum(self.numbers("raft.apply_index"), announced)))
+        return np.maximum(
+            self.commit, self.running_max(np.maximum(self.numbers("raft.apply_index"), announced))
+        )
 
     @cached_property
     def records_commits(self) -> Bool:
         """By position, whether the recorded commit index is all that the process knew.
 
-        That is so if the event states it, or if the process records rises of it in the same role. The role matters
-        because leaders learn of commits in different events than followers do.
+        That is so if the event states it, or if the process records rises of it in the same role.
+        The role matters because leaders learn of commits in different events than followers do.
         """
         rises = (self.commit > self.before(self.commit)) & ~self.first
-        records = [self.assumed_whole.records(rises & role)[self.process] for role in (self.leads, ~self.leads)]
+        records = [
+            self.assumed_whole.records(rises & role)[self.process]
+            for role in (self.leads, ~self.leads)
+        ]
         return self.present("raft.commit") | np.where(self.leads, *records)
 
     @packed_property
@@ -230,7 +271,10 @@ class ServerStates(Timeline):
 
     @cached_property
     def role(self) -> Int64:
-        """The last recorded role. A leader that enters another term has stepped down, even without a record of it."""
+        """The last recorded role.
+
+        A leader that enters another term has stepped down, even without a record of it.
+        """
         recorded = np.where(self.crash, NO_ROLE, self._recorded_role)
         recorded = np.where(self.restart & (recorded == -1), FOLLOWER, recorded)
         role = self.carry_forward(recorded, recorded != -1)
@@ -256,7 +300,9 @@ class ServerStates(Timeline):
     @cached_property
     def leads_unknown_term(self) -> Int64:
         """The positions at which a process becomes leader of a term that is not known."""
-        return np.flatnonzero((self.role == LEADER) & (self.before(self.role) != LEADER) & (self.term < 0))
+        return np.flatnonzero(
+            (self.role == LEADER) & (self.before(self.role) != LEADER) & (self.term < 0)
+        )
 
     @cached_property
     def still_leads(self) -> Bool:
@@ -267,16 +313,25 @@ class ServerStates(Timeline):
 
     @property
     def highest_seen(self) -> Int64:
-        """The highest term that the process has recorded or received. Some recorders omit that it adopted a term."""
+        """The highest term that the process has recorded or received.
+
+        Some recorders omit that it adopted a term.
+        """
         return np.maximum(self.running_max(self.term), self._received_terms)
 
     @cached_property
     def members(self) -> Int64:
         """The processes that run Raft, including those known only from others' messages."""
-        runs: Bool = np.logical_or.reduce([self.named(*ROLE_EVENTS), *(self.present(name) for name in STATE)])
+        runs: Bool = np.logical_or.reduce(
+            [self.named(*ROLE_EVENTS), *(self.present(name) for name in STATE)]
+        )
         peers = self.peer[self.named(*MESSAGES)]
-        elsewhere = [self.codes[self.sample.names[p]] for p in self.sample.members] if self.sample else []
-        return union(self.process[runs], np.append(peers[peers >= 0], np.array(elsewhere, np.int64)))
+        elsewhere = (
+            [self.codes[self.sample.names[p]] for p in self.sample.members] if self.sample else []
+        )
+        return union(
+            self.process[runs], np.append(peers[peers >= 0], np.array(elsewhere, np.int64))
+        )
 
     # Facts
 
@@ -286,7 +341,9 @@ class ServerStates(Timeline):
         at = np.flatnonzero(self.leads & ~self.still_leads)
         won = (self.before(self.role) != -1) & ~self.restart
         stated = (self._recorded_role == LEADER) & (self.numbers("raft.term") >= 0)
-        leaders = Leaders(at, self.sections.of(at), self.process[at], self.term[at], won[at], stated[at])
+        leaders = Leaders(
+            at, self.sections.of(at), self.process[at], self.term[at], won[at], stated[at]
+        )
         return leaders.first("process", "term")
 
     @cached_property
@@ -297,7 +354,9 @@ class ServerStates(Timeline):
         at = np.flatnonzero(index >= 0)
         term = self.numbers("raft.apply_term")
         return self.in_file_order(
-            Applied(at, self.sections.of(at), index[at], term[at], command[at], np.full(len(at), -1))
+            Applied(
+                at, self.sections.of(at), index[at], term[at], command[at], np.full(len(at), -1)
+            )
         )
 
     @cached_property
@@ -316,10 +375,12 @@ class ServerStates(Timeline):
     def may_have_restarted(self, at: Int64) -> Bool:
         """Whether the process may have restarted before each event without a record of it.
 
-        It may have if it applies entries again afterward, or if it never records its starts and the user has not
-        declared the run complete.
+        It may have if it applies entries again afterward, or if it never records its starts and the
+        user has not declared the run complete.
         """
-        records_starts = self.records_in_run(lambda raft: raft.restart | raft.crash | raft.named("raft.init"))
+        records_starts = self.records_in_run(
+            lambda raft: raft.restart | raft.crash | raft.named("raft.init")
+        )
         starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)

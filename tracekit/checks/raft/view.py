@@ -1,4 +1,7 @@
-"""Everything that the rules of Raft read from a trace. Each part is computed when a rule first needs it."""
+"""Everything that the rules of Raft read from a trace.
+
+Each part is computed when a rule first needs it.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,12 @@ from tracekit.checks.raft.observed import PastOfSteps
 from tracekit.checks.raft.picture import logs_at, votes_in
 from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
 from tracekit.checks.raft.state import ServerStates
-from tracekit.checks.raft.votes import Votes, recorded_votes, unrecorded_own_votes, votes_in_responses
+from tracekit.checks.raft.votes import (
+    Votes,
+    recorded_votes,
+    unrecorded_own_votes,
+    votes_in_responses,
+)
 from tracekit.checks.rules.answers import Answers
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.past import Past
@@ -43,7 +51,10 @@ class Raft(ServerStates):
 
     @cached_property
     def received_votes(self) -> Votes:
-        """The votes that only their candidates record. The voter may have no log, or one that begins later."""
+        """The votes that only their candidates record.
+
+        The voter may have no log, or one that begins later.
+        """
         received = votes_in_responses(self, Kind.RECEIVE).first("voter", "term", "candidate")
         return received[~received.among(self.votes, "voter", "term", "candidate")]
 
@@ -63,7 +74,13 @@ class Raft(ServerStates):
         return PastOfSteps(self, self.members, {"raft.request_vote": "raft.request_vote_response"})
 
     def by_quorum(
-        self, cases: Facts, did: Answers, past: Past, describe: Callable[[int], Violation], why: Statement, method: str
+        self,
+        cases: Facts,
+        did: Answers,
+        past: Past,
+        describe: Callable[[int], Violation],
+        why: Statement,
+        method: str,
     ) -> Finding:
         """The rule that every case needs a quorum of its current voters.
 
@@ -72,7 +89,9 @@ class Raft(ServerStates):
         unknown = tuple(reason for reason in (self.voters.reason, past.why_no_order) if reason)
         if unknown and self.sections.any(cases.at):
             return Finding(0, reasons=unknown)
-        answers = self.unless_deferred(cases.at, past.assuming_whole(self.voters.quorum(cases.at, did), cases.at))
+        answers = self.unless_deferred(
+            cases.at, past.assuming_whole(self.voters.quorum(cases.at, did), cases.at)
+        )
         return every(
             cases,
             answers,
@@ -82,6 +101,8 @@ class Raft(ServerStates):
             method=f"{method}, {past.method}",
         )
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
         """The votes if an election went wrong, else every server's log at each step."""
         return votes_in(self, self.votes, positions, facts) or logs_at(self.logs, positions, facts)

@@ -21,7 +21,8 @@ class Votes(Facts):
 
     Attributes
     ----------
-    cast: whether the vote was cast at this event, because the recorded state before it did not have the vote.
+    cast: whether the vote was cast at this event, because the recorded state before it did not have
+        the vote.
     stated: whether the event itself names the candidate and the term.
     """
 
@@ -34,7 +35,10 @@ class Votes(Facts):
 
 @immutable
 class Candidacy(Facts):
-    """How a candidate's log ended in the term of its election. `asked` is true if a request says so."""
+    """How a candidate's log ended in the term of its election.
+
+    `asked` is true if a request says so.
+    """
 
     candidate: Int64
     term: Int64
@@ -45,7 +49,9 @@ class Candidacy(Facts):
 
 @immutable
 class _UnclearResponse(Facts):
-    """A response to a candidate that may be a vote, but whose sender, term or outcome is not recorded."""
+    """A response to a candidate that may be a vote, but whose sender, term or outcome is not
+    recorded.
+    """
 
     process: Int64
     term: Int64
@@ -58,14 +64,20 @@ def recorded_votes(raft: ServerStates) -> Votes:
     at = np.flatnonzero((raft.vote >= 0) & (term >= 0) & new)
     stated = raft.present("raft.vote") & (raft.numbers("raft.term") >= 0)
     in_state = Votes(at, raft.process[at], term[at], raft.vote[at], _casts(raft, at), stated[at])
-    return (in_state + votes_in_responses(raft, Kind.SEND)).by("at").first("voter", "term", "candidate")
+    return (
+        (in_state + votes_in_responses(raft, Kind.SEND))
+        .by("at")
+        .first("voter", "term", "candidate")
+    )
 
 
 def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64]:
-    """The votes that candidates cast for themselves without a record, in terms in which they also vote for another.
+    """The votes that candidates cast for themselves without a record, in terms in which they also
+    vote for another.
 
-    Some logs call a pre-candidate a candidate, or name the term that a new candidate is leaving. So its own vote is
-    certain only if it entered the term as a candidate or went on to lead it. Also returns where it is not certain.
+    Some logs call a pre-candidate a candidate, or name the term that a new candidate is leaving. So
+    its own vote is certain only if it entered the term as a candidate or went on to lead it. Also
+    returns where it is not certain.
     """
     at = np.flatnonzero(raft.campaigns & (raft.term >= 0))
     process = raft.process[at]
@@ -97,8 +109,8 @@ def _casts(raft: ServerStates, at: Int64) -> Bool:
 def _term_of_vote(raft: ServerStates) -> Int64:
     """The term of the vote at each position.
 
-    If the vote has no term of its own and the process has heard of a later term than it recorded, this is the term of
-    the request that it grants, or unknown if there is none.
+    If the vote has no term of its own and the process has heard of a later term than it recorded,
+    this is the term of the request that it grants, or unknown if there is none.
     """
     asked = raft.named(REQUEST) & raft.kind(Kind.RECEIVE) & (raft.peer == raft.vote)
     of_request = np.where(asked, raft.numbers("raft.message_term"), -1)
@@ -109,32 +121,41 @@ def _term_of_vote(raft: ServerStates) -> Int64:
 def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     """Shape (elections, names): who may have voted for the winner without a record of it.
 
-    A process that records its votes is ruled out if the winner records every response since it became a candidate. If
-    no responses are recorded at all, it is ruled out if its log begins in an earlier term and reaches the election.
+    A process that records its votes is ruled out if the winner records every response since it
+    became a candidate. If no responses are recorded at all, it is ruled out if its log begins in an
+    earlier term and reaches the election.
     """
     responses = raft.named(RESPONSE)
     records = raft.records_in_run(lambda view: view.present("raft.vote"))
     ended = ~_log_reaches_election(raft, won)
     if raft.sections.any(responses):
-        shows_receipts = raft.shows_in_run(lambda view: view.named(RESPONSE) & view.kind(Kind.RECEIVE))
+        shows_receipts = raft.shows_in_run(
+            lambda view: view.named(RESPONSE) & view.kind(Kind.RECEIVE)
+        )
         unseen = ended & ~shows_receipts[won.process][:, None]
         return ~records | unseen | ~_all_votes_recorded(raft, won)[:, None]
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     first_term[raft.process[known]] = raft.term[known]
-    silent = ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (first_term >= won.term[:, None])
+    silent = ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (
+        first_term >= won.term[:, None]
+    )
     return silent | ended | _may_repeat_its_vote(raft, won)
 
 
 def _log_reaches_election(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): who cannot have voted for the winner after the last line of its log."""
+    """Shape (elections, names): who cannot have voted for the winner after the last line of its
+    log.
+    """
     policy = raft.assumed_whole
     everyone = np.arange(len(raft.names))
     return policy.reaches(everyone, won.at[:, None]) | ends_unable_to_vote(raft, won)
 
 
 def ends_unable_to_vote(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): whose log ends in a later term, or with a vote for another candidate in this one."""
+    """Shape (elections, names): whose log ends in a later term, or with a vote for another
+    candidate in this one.
+    """
     last = raft.assumed_whole.last
     term = np.where(last >= 0, raft.term[last], -1)
     for_another = (raft.vote[last] >= 0) & (raft.vote[last] != won.process[:, None])
@@ -143,7 +164,8 @@ def ends_unable_to_vote(raft: ServerStates, won: Leaders) -> Bool:
 
 
 def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): who entered the winner's term without a vote, and had last voted for the winner.
+    """Shape (elections, names): who entered the winner's term without a vote, and had last voted
+    for the winner.
 
     Some logs show a vote only where it differs from the one before.
     """
@@ -157,13 +179,17 @@ def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
 
 
 def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
-    """Whether every vote that the winner received since it became a candidate is recorded with sender and term."""
+    """Whether every vote that the winner received since it became a candidate is recorded with
+    sender and term.
+    """
     term = raft.numbers("raft.message_term")
     reject = raft.numbers("raft.message_reject")
     unclear = (reject != 1) & (np.minimum.reduce([reject, term, raft.peer]) < 0)
     at = np.flatnonzero(raft.named(RESPONSE) & raft.kind(Kind.RECEIVE) & unclear)
     responses = _UnclearResponse(at, raft.process[at], term[at])
-    lost = won.among(responses, "process", "term") | won.among(responses[responses.term < 0], "process")
+    lost = won.among(responses, "process", "term") | won.among(
+        responses[responses.term < 0], "process"
+    )
     stood = raft.carry_forward(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
     whole = ~raft.first[stood] | raft.named("raft.become_candidate")[stood]
     counted: Bool = whole & ~lost & raft.assumed_whole.records_receipts(RESPONSE)[won.process]
@@ -173,18 +199,23 @@ def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
 def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     """How the log of each vote's candidate ended.
 
-    The best source is the request that the vote answers. Next is the most up-to-date request of that term, so that a
-    repeated candidacy causes no false alarm. Last is the candidate's log when it began to campaign.
+    The best source is the request that the vote answers. Next is the most up-to-date request of
+    that term, so that a repeated candidacy causes no false alarm. Last is the candidate's log when
+    it began to campaign.
     """
     raft = logs.raft
     fields = [raft.numbers(f"raft.message_{what}") for what in ("term", "log_term", "index")]
     asks = np.flatnonzero(raft.named(REQUEST) & (np.minimum.reduce(fields) >= 0))
     candidate = np.where(raft.kind(Kind.SEND), raft.process, raft.peer)[asks]
-    at = np.flatnonzero(raft.campaigns & (raft.term >= 0) & (raft.before(raft.term) != raft.term) & logs.ends_there)
+    at = np.flatnonzero(
+        raft.campaigns & (raft.term >= 0) & (raft.before(raft.term) != raft.term) & logs.ends_there
+    )
     term, last_term, last_index = (what[asks] for what in fields)
     unknown = np.full(1, -1)
     sources = Candidacy(unknown, unknown, unknown, unknown, unknown, unknown > 0)
-    sources += Candidacy(at, raft.process[at], raft.term[at], logs.last_term[at], logs.last_index[at], at < 0)
+    sources += Candidacy(
+        at, raft.process[at], raft.term[at], logs.last_term[at], logs.last_index[at], at < 0
+    )
     sources += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
     vote, of = votes.join(sources, "candidate", "term")
     rank = sources.asked[of] * (1 + (sources.at[of] == votes.at[vote]))

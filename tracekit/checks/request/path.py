@@ -1,7 +1,8 @@
 """Where the time of a request went: the chain of spans that its end had to wait for.
 
-Read backward, a span waited for the child that ended last, then for the one that ended last before that child began,
-and so on (Zhang et al. 2022, "CRISP: Critical Path Analysis of Large-Scale Microservice Architectures", USENIX ATC).
+Read backward, a span waited for the child that ended last, then for the one that ended last before
+that child began, and so on (Zhang et al. 2022, "CRISP: Critical Path Analysis of Large-Scale
+Microservice Architectures", USENIX ATC).
 """
 
 from __future__ import annotations
@@ -13,7 +14,9 @@ from tracekit.base.immutable import immutable_value
 
 @immutable_value
 class Timed:
-    """When a span began and ended, and whether it serves a call whose client waits for the response."""
+    """When a span began and ended, and whether it serves a call whose client waits for the
+    response.
+    """
 
     start: int
     end: int
@@ -22,7 +25,9 @@ class Timed:
 
 @immutable_value
 class Share:
-    """A span's part of the path: when it was on it, by its caller's clock, and how much of that time was its own."""
+    """A span's part of the path: when it was on it, by its caller's clock, and how much of that
+    time was its own.
+    """
 
     start: int
     end: int
@@ -34,11 +39,13 @@ def critical_path(
 ) -> dict[int, Share]:
     """The spans that the end of the last span of `chain` waited for. O(n log n).
 
-    A child that outlives its parent was not waited for, unless it serves a call: a client that timed out waited until
-    then. A server whose clock puts it outside its call is centred in that call. The spans' own times add up to the
-    total duration, except for time between the spans of a chain, such as time in a queue.
+    A child that outlives its parent was not waited for, unless it serves a call: a client that
+    timed out waited until then. A server whose clock puts it outside its call is centred in that
+    call. The spans' own times add up to the total duration, except for time between the spans of a
+    chain, such as time in a queue.
 
-    chain: the request's root span. If that only started the real work, the spans that led to it follow.
+    chain: the request's root span. If that only started the real work, the spans that led to it
+        follow.
     """
     shares: dict[int, Share] = {}
     chained = set(chain)
@@ -52,7 +59,9 @@ def critical_path(
         span, start, end, shift = waiting.pop()
         until = end
         own = 0
-        placed = [(child, *_align(spans[child], spans[span], shift)) for child in children.get(span, ())]
+        placed = [
+            (child, *_align(spans[child], spans[span], shift)) for child in children.get(span, ())
+        ]
         for child, begun, ended, moved in sorted(placed, key=lambda p: (-p[2], p[1], p[0])):
             begun = max(begun, start)
             if span not in chained or span == chain[-1]:

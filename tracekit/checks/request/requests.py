@@ -17,7 +17,12 @@ def spans_recorded(execution: Execution) -> bool:
     """Whether any span begins."""
     trace = execution.trace
     ids = trace.get("span.id")
-    return ids is not None and ids.texts is not None and "time_ns" in trace and bool(trace.named("span.start").any())
+    return (
+        ids is not None
+        and ids.texts is not None
+        and "time_ns" in trace
+        and bool(trace.named("span.start").any())
+    )
 
 
 class Requests:
@@ -27,7 +32,8 @@ class Requests:
 
     Attributes
     ----------
-    begin, finish: int64, shape (n,): the rows of each span's events. `finish` is -1 if the span has no end.
+    begin, finish: int64, shape (n,): the rows of each span's events. `finish` is -1 if the span has
+        no end.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -47,11 +53,22 @@ class Requests:
         parents = self.trace.get("span.parent")
         assert ids is not None, "the checks need it"
         if parents is not None and parents.texts is not None and parents.texts != ids.texts:
-            among = numbers_of(pc.fill_null(pc.index_in(parents.texts, ids.texts), -2)).astype(np.int64)
+            among = numbers_of(pc.fill_null(pc.index_in(parents.texts, ids.texts), -2)).astype(
+                np.int64
+            )
             parent = np.append(among, -1)[parent]
         kinds = self.trace.get("span.kind")
-        names = [] if kinds is None or kinds.texts is None else [text.upper() for text in kinds.texts.to_pylist()]
-        known = np.array([*(SpanKind.__members__.get(name, SpanKind.INTERNAL) for name in names), SpanKind.INTERNAL])
+        names = (
+            []
+            if kinds is None or kinds.texts is None
+            else [text.upper() for text in kinds.texts.to_pylist()]
+        )
+        known = np.array(
+            [
+                *(SpanKind.__members__.get(name, SpanKind.INTERNAL) for name in names),
+                SpanKind.INTERNAL,
+            ]
+        )
         service = self.codes("span.service", self.begin)
         instance = self.codes("span.instance", self.begin)
         return Family(

@@ -1,4 +1,6 @@
-"""What an operator asks about requests: which were slow or failed and why, and what was odd about them."""
+"""What an operator asks about requests: which were slow or failed and why, and what was odd about
+them.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,10 @@ Measure = Callable[[Requests], tuple[str, Mapping[str, Any], tuple[Violation, ..
 
 
 def measure(name: str) -> Callable[[Measure], Callable[[Execution, Options], CheckResult]]:
-    """Registers a measurement of requests. It returns a remark, facts and pictures, and never fails."""
+    """Registers a measurement of requests.
+
+    It returns a remark, facts and pictures, and never fails.
+    """
 
     def register(function: Measure) -> Callable[[Execution, Options], CheckResult]:
         @wraps(function)
@@ -51,17 +56,31 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """How long requests took, and where the time of the slowest went."""
     ended = r.roots[r.finish[r.roots] >= 0]
     if not len(ended):
-        return f"{count(len(r.roots), 'request')}, none of which finished", {"requests": len(r.roots)}, ()
+        return (
+            f"{count(len(r.roots), 'request')}, none of which finished",
+            {"requests": len(r.roots)},
+            (),
+        )
     took = r.took[ended]
     slowest = int(ended[np.argmax(took)])
     median, high = (int(np.quantile(took, share, method="inverted_cdf")) for share in (0.5, 0.99))
-    usual = f" (median {duration(median)}, 99th percentile {duration(high)})" if len(ended) > 1 else ""
+    usual = (
+        f" (median {duration(median)}, 99th percentile {duration(high)})" if len(ended) > 1 else ""
+    )
     shown = waterfall(r, slowest)
     assert shown.moment is not None, "a waterfall is a picture"
     most = max(shown.moment["spans"], key=lambda span: span["own"])
     whole = shown.moment["took"]
-    where = f" and started work that finished after {duration(whole)}" if whole > r.took[slowest] else ""
-    where += f", {duration(most['own'])} of it in {most['name']}" if len(shown.moment["spans"]) > 1 else ""
+    where = (
+        f" and started work that finished after {duration(whole)}"
+        if whole > r.took[slowest]
+        else ""
+    )
+    where += (
+        f", {duration(most['own'])} of it in {most['name']}"
+        if len(shown.moment["spans"]) > 1
+        else ""
+    )
     facts = {
         "requests": len(r.roots),
         "median_ns": median,
@@ -78,12 +97,15 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
 def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """Which requests failed, and at which spans the errors began."""
     failed = r.roots[r.failed[r.roots]]
-    inner = np.zeros(len(r.begin), np.bool_)  # A span whose child failed is not where the error began.
+    # A span whose child failed is not where the error began.
+    inner = np.zeros(len(r.begin), np.bool_)
     parents = r.family.caused_by[r.failed]
     inner[parents[parents >= 0]] = True
     first = np.flatnonzero(r.failed & ~inner)
     in_request = r.failed[_request(r)[first]]
-    causes, others = (_count_by(r, some, r.error) for some in (first[in_request], first[~in_request]))
+    causes, others = (
+        _count_by(r, some, r.error) for some in (first[in_request], first[~in_request])
+    )
     facts = {
         "requests": len(r.roots),
         "failed": len(failed),
@@ -96,7 +118,10 @@ def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
         share = f"{len(failed):,} of {count(len(r.roots), 'request')}"
         remark.append(f"{share} failed (first: {r.event(failed[0])}): {_summarize(causes)}")
     if others:
-        remark.append(f"{count(int((~in_request).sum()), 'error')} in requests that did not fail: {_summarize(others)}")
+        remark.append(
+            f"{count(int((~in_request).sum()), 'error')} in requests that did not fail: "
+            f"{_summarize(others)}"
+        )
     return "; ".join(remark), facts, (waterfall(r, int(failed[0])),) if len(failed) else ()
 
 
@@ -109,12 +134,22 @@ def parents(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     columns = [column for name in CALLER_FIELDS if (column := r.trace.get(name)) is not None]
 
     def ends(span: int) -> str:
-        caller = next((str(v) for column in columns if (v := column.at(int(r.begin[span]))) is not None), "unknown")
+        caller = next(
+            (str(v) for column in columns if (v := column.at(int(r.begin[span]))) is not None),
+            "unknown",
+        )
         return f"{r.service(span)} (caller: {caller})"
 
     by = _count_by(r, missing, ends)
-    remark = f"{count(len(missing), 'span')} {'names' if len(missing) == 1 else 'name'} a parent that is not recorded"
-    return f"{remark}: {_summarize(by)}", {"missing": len(missing), "by": dict(by), "first": r.event(missing[0])}, ()
+    remark = (
+        f"{count(len(missing), 'span')} {'names' if len(missing) == 1 else 'name'} a parent that "
+        "is not recorded"
+    )
+    return (
+        f"{remark}: {_summarize(by)}",
+        {"missing": len(missing), "by": dict(by), "first": r.event(missing[0])},
+        (),
+    )
 
 
 @measure("request.clocks")
@@ -127,15 +162,22 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     if not len(called):
         return "", {"early": 0}, ()
     by: dict[str, int] = {}
-    pairs = combined(*(r.codes("span.service", r.begin[some]) for some in (called, r.family.caused_by[called])))
+    pairs = combined(
+        *(r.codes("span.service", r.begin[some]) for some in (called, r.family.caused_by[called]))
+    )
     order = order_by(-early)
     for worst in order[np.sort(np.unique(pairs[order], return_index=True)[1])[:MAX_KEPT]].tolist():
         ends = (r.service(int(s)) for s in (called[worst], r.family.caused_by[called[worst]]))
         by["{} from {}".format(*ends)] = int(early[worst])
     worst_first = sorted(by.items(), key=lambda entry: (-entry[1], entry[0]))
-    remark = listed([f"at {ends} (up to {duration(ns)} early)" for ends, ns in worst_first[:MAX_LISTED]])
+    remark = listed(
+        [f"at {ends} (up to {duration(ns)} early)" for ends, ns in worst_first[:MAX_LISTED]]
+    )
     facts = {"early": len(called), "by_ns": by, "first": r.event(called[0])}
-    which = f"{count(len(called), 'call')} {'was' if len(called) == 1 else 'were'} received before being sent"
+    which = (
+        f"{count(len(called), 'call')} {'was' if len(called) == 1 else 'were'} received before "
+        "being sent"
+    )
     return f"{which}, which shows clock skew: {remark}", facts, ()
 
 
@@ -146,7 +188,11 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     if not len(calls):
         return "", {"retries": 0, "fan_out": 0}, ()
     parent = r.family.caused_by[calls]
-    again = calls[retried(combined(parent, _query_codes(r, calls)), r.start[calls], r.end[calls], r.failed[calls])]
+    again = calls[
+        retried(
+            combined(parent, _query_codes(r, calls)), r.start[calls], r.end[calls], r.failed[calls]
+        )
+    ]
     fan_out = np.bincount(parent)
     widest = int(np.argmax(fan_out))
     facts = {
@@ -156,11 +202,14 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
         "first": r.event(again[0]) if len(again) else None,
     }
     remark = (
-        f"{count(len(again), 'call')} retried after a failure: {_summarize(_count_by(r, again, r.name))}"
+        f"{count(len(again), 'call')} retried after a failure: "
+        f"{_summarize(_count_by(r, again, r.name))}"
         if len(again)
         else ""
     )
-    wide = f"{r.event(widest)} made the most calls, {fan_out[widest]:,}" if fan_out[widest] > 1 else ""
+    wide = (
+        f"{r.event(widest)} made the most calls, {fan_out[widest]:,}" if fan_out[widest] > 1 else ""
+    )
     return "; ".join(filter(None, [remark, wide])), facts, ()
 
 
@@ -177,14 +226,20 @@ def retried(group: Int64, start: Int64, end: Int64, failed: Bool) -> Bool:
 @measure("request.repeated")
 def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """Requests in which a service asked for something that it had already received."""
-    columns = [column for name in QUERY_FIELDS if name in r.trace and (column := r.trace.get(name)) is not None]
+    columns = [
+        column
+        for name in QUERY_FIELDS
+        if name in r.trace and (column := r.trace.get(name)) is not None
+    ]
     has_query = np.zeros(len(r.begin), np.bool_)
     for column in columns:
         has_query |= column.present[r.begin]
     calls = np.flatnonzero(r.is_call & has_query & ~r.failed)
     if not len(calls):
         return "", {"repeated": 0}, ()
-    what = combined(_request(r)[calls], _query_codes(r, calls), r.codes("server.address", r.begin[calls]))
+    what = combined(
+        _request(r)[calls], _query_codes(r, calls), r.codes("server.address", r.begin[calls])
+    )
     _, first, times = np.unique(what, return_index=True, return_counts=True)
     several = np.flatnonzero(times > 1)
     if not len(several):
@@ -192,13 +247,25 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     requests = len(np.unique(_request(r)[calls[first[several]]]))
     most = int(several[np.argmax(times[several])])
     span = int(calls[first[most]])
-    facts = {"repeated": len(several), "requests": requests, "most": int(times[most]), "first": r.event(span)}
+    facts = {
+        "repeated": len(several),
+        "requests": requests,
+        "most": int(times[most]),
+        "first": r.event(span),
+    }
     remark = f"{count(requests, 'request')} asked for the same thing more than once"
-    return f"{remark}, most often {r.name(span)}: {times[most]:,} times (first: {r.event(span)})", facts, ()
+    return (
+        f"{remark}, most often {r.name(span)}: {times[most]:,} times (first: {r.event(span)})",
+        facts,
+        (),
+    )
 
 
 def _query_codes(r: Requests, calls: Int64) -> Int64:
-    """A code that is equal for calls in which a service asks for the same thing. HTTP calls may all be named GET."""
+    """A code that is equal for calls in which a service asks for the same thing.
+
+    HTTP calls may all be named GET.
+    """
     names = ("span.service", "span.name", *(name for name in QUERY_FIELDS if name in r.trace))
     return combined(*(r.codes(name, r.begin[calls]) for name in names))
 
@@ -213,12 +280,17 @@ def _requests(execution: Execution) -> Int64:
 
 
 def _count_by(r: Requests, spans: Int64, words: Callable[[int], str]) -> Sequence[tuple[str, int]]:
-    """Counts spans by their description, most frequent first. Only one span of each group is described."""
+    """Counts spans by their description, most frequent first.
+
+    Only one span of each group is described.
+    """
     rows = r.begin[spans]
     ends = np.where(r.finish[spans] >= 0, r.finish[spans], rows)
     attributes = [r.codes(name, rows) for name in (*CALLER_FIELDS, "error.type") if name in r.trace]
     kinds = combined(
-        *(r.codes(name, rows) for name in ("span.service", "span.name")), r.codes("span.error", ends), *attributes
+        *(r.codes(name, rows) for name in ("span.service", "span.name")),
+        r.codes("span.error", ends),
+        *attributes,
     )
     _, first, times = np.unique(kinds, return_index=True, return_counts=True)
     counts: Counter[str] = Counter()

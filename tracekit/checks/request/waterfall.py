@@ -1,4 +1,6 @@
-"""Pictures one request: the spans on its critical path, when each was on it, and how much time was its own."""
+"""Pictures one request: the spans on its critical path, when each was on it, and how much time was
+its own.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,8 @@ MAX_INTERVALS = 100
 MAX_SPANS = 100_000
 """The most spans of one request that are examined."""
 MIN_ID_LENGTH = 16
-"""The fewest digits in a trace id that a tracing backend would know. Chrome's tasks only have short numbers."""
+"""The fewest digits in a trace id that a tracing backend would know. Chrome's tasks only have short
+numbers."""
 
 
 def waterfall(r: Requests, root: int) -> Violation:
@@ -27,7 +30,8 @@ def waterfall(r: Requests, root: int) -> Violation:
     spans, children = _tree(r, root)
     last = max(spans, key=lambda span: (spans[span].end, -span))
     after = spans[last].end - spans[root].end
-    # Follow work that is mostly asynchronous to its end. For a failure, only what led to it matters.
+    # Follow work that is mostly asynchronous to its end. For a failure, only what led to it
+    # matters.
     chain = _chain(r, root, last) if after > r.took[root] and not r.failed[root] else [root]
     shares = critical_path(spans, children, chain)
     order = []
@@ -36,7 +40,9 @@ def waterfall(r: Requests, root: int) -> Violation:
     while waiting:  # Callers before callees, in time order.
         span = waiting.pop()
         order.append(span)
-        below = sorted((c for c in children.get(span, ()) if c in shares), key=lambda c: (-shares[c].start, c))
+        below = sorted(
+            (c for c in children.get(span, ()) if c in shares), key=lambda c: (-shares[c].start, c)
+        )
         depth |= dict.fromkeys(below, depth[span] + 1)
         waiting += below
     # The spans that took longest are always shown, and their callers if there is room.
@@ -57,13 +63,19 @@ def waterfall(r: Requests, root: int) -> Violation:
             "end": shares[span].end - shares[root].start,
             "own": shares[span].own,
             "failed": bool(r.failed[span]),
-            "working": _working(shares[span], [shares[c] for c in children.get(span, ()) if c in shares], shares[root]),
+            "working": _working(
+                shares[span],
+                [shares[c] for c in children.get(span, ()) if c in shares],
+                shares[root],
+            ),
         }
         for span in shown
     ]
     took = max(share.end for share in shares.values()) - shares[root].start
     outcome = f"{'failed after' if r.failed[root] else 'took'} {duration(int(r.took[root]))}"
-    outcome += f"; the work that it started finished after {duration(took)}" if len(chain) > 1 else ""
+    outcome += (
+        f"; the work that it started finished after {duration(took)}" if len(chain) > 1 else ""
+    )
     trace = r.text("span.trace", root)
     searchable = f" Trace id: {trace}" if len(trace) >= MIN_ID_LENGTH else ""
     return Violation(
@@ -86,13 +98,19 @@ def _working(span: Share, children: Sequence[Share], root: Share) -> list[list[i
     waits = sorted((child.start, child.end) for child in children if child.start < span.end)
     starts = [span.start, *(end for _, end in waits)]
     ends = [*(start for start, _ in waits), span.end]
-    between = [[start - root.start, end - root.start] for start, end in zip(starts, ends, strict=True) if start < end]
+    between = [
+        [start - root.start, end - root.start]
+        for start, end in zip(starts, ends, strict=True)
+        if start < end
+    ]
     return sorted(sorted(between, key=lambda pair: pair[0] - pair[1])[:MAX_INTERVALS])
 
 
 def _label(r: Requests, span: int, root: int) -> str:
     """A span's label, without the long thread name that the first line already has."""
-    same_thread = span != root and not r.text("span.service", span) and r.process(span) == r.process(root)
+    same_thread = (
+        span != root and not r.text("span.service", span) and r.process(span) == r.process(root)
+    )
     return r.text("span.name", span) if same_thread else r.name(span)
 
 

@@ -1,8 +1,8 @@
 """Three-valued answers for many cases at once: arrays of NO, MAYBE and YES.
 
-This is Kleene's logic with the order NO < MAYBE < YES. *And* is the minimum, *or* is the maximum, and a majority
-answers like its median voter. A rule is therefore written once, and it is undecided exactly where something that the
-recording lacks could decide it.
+This is Kleene's logic with the order NO < MAYBE < YES. *And* is the minimum, *or* is the maximum,
+and a majority answers like its median voter. A rule is therefore written once, and it is undecided
+exactly where something that the recording lacks could decide it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,9 @@ def equal(first: Int64, second: Int64) -> Answers:
 
 
 def unless(doubt: Any, answers: Answers) -> Answers:
-    """Turns NO into MAYBE where `doubt` is true, because what was not recorded may still have happened."""
+    """Turns NO into MAYBE where `doubt` is true, because what was not recorded may still have
+    happened.
+    """
     return np.where(doubt, np.maximum(answers, MAYBE), answers)
 
 
@@ -38,11 +40,18 @@ def quorum(votes: Answers, needed: int) -> Answers:
     """Whether at least `needed` voters say yes. `votes` has shape (cases, voters)."""
     if needed > votes.shape[1]:
         return np.full(len(votes), NO)
-    return np.sort(votes, axis=1)[:, votes.shape[1] - needed] if needed > 0 else np.full(len(votes), YES)
+    return (
+        np.sort(votes, axis=1)[:, votes.shape[1] - needed]
+        if needed > 0
+        else np.full(len(votes), YES)
+    )
 
 
 def majority(votes: Answers, unnamed: int = 0) -> Answers:
-    """Whether more than half of the voters say yes. `unnamed` counts further voters of whom nothing is known."""
+    """Whether more than half of the voters say yes.
+
+    `unnamed` counts further voters of whom nothing is known.
+    """
     if unnamed:
         votes = np.hstack([votes, np.full((len(votes), unnamed), MAYBE)])
     return quorum(votes, votes.shape[1] // 2 + 1) if votes.shape[1] else np.full(len(votes), MAYBE)

@@ -1,15 +1,20 @@
-"""The policy under which a log is whole unless something shows otherwise. `gaps` compares it with the other one.
+"""The policy under which a log is whole unless something shows otherwise.
 
-A log that may end early, as after a kill, casts doubt only on what could have followed its last line. So a rule
-says which part of a log it relies on:
+`gaps` compares it with the other one.
 
-========================================================== ===========================================================
+A log that may end early, as after a kill, casts doubt only on what could have followed its last
+line. So a rule says which part of a log it relies on:
+
+==========================================================
+===========================================================
 the rule relies on                                         it asks for
-========================================================== ===========================================================
+==========================================================
+===========================================================
 what a process did before one of its own events            `AssumedWhole.intact`, `records` or `records_receipts`
 what a process did before an event of another process      those, and `AssumedWhole.reaches`
 what a process never did                                   `AssumedWhole.processes`
-========================================================== ===========================================================
+==========================================================
+===========================================================
 """
 
 from __future__ import annotations
@@ -60,10 +65,13 @@ class Events(Protocol):
 
 
 class AssumedWhole:
-    """The bold policy: a log is whole unless something shows that it is not. Get it as `Timeline.assumed_whole`.
+    """The bold policy: a log is whole unless something shows that it is not.
 
-    It decides more, because few recordings declare their coverage. But it cannot see a log that was cut at either end
-    without notice, so a rule that uses it needs other evidence against that, such as `Timeline.starts_with`.
+    Get it as `Timeline.assumed_whole`.
+
+    It decides more, because few recordings declare their coverage. But it cannot see a log that was
+    cut at either end without notice, so a rule that uses it needs other evidence against that, such
+    as `Timeline.starts_with`.
 
     Every array has one entry for each of `Timeline.names`.
     """
@@ -76,7 +84,9 @@ class AssumedWhole:
 
     @cached_property
     def intact(self) -> Bool:
-        """Processes that have events, and of which nothing shows that an event before their last one is missing."""
+        """Processes that have events, and of which nothing shows that an event before their last
+        one is missing.
+        """
         timeline = self.timeline
         suspect = are_among(timeline.names, self.gaps.late_starts) | self.lost_sends
         return timeline.shows(timeline.first) & ~suspect
@@ -89,17 +99,23 @@ class AssumedWhole:
     @cached_property
     def may_end_early(self) -> Bool:
         """Processes whose last events may be missing although later events of others are there."""
-        return are_among(self.timeline.names, self.gaps.early_ends) | (self.gaps.cut_file is not None)
+        return are_among(self.timeline.names, self.gaps.early_ends) | (
+            self.gaps.cut_file is not None
+        )
 
     def reaches(self, process: Int64, at: Int64) -> Bool:
-        """Whether each process's log does not end before an event, so that nothing after its last line came earlier."""
+        """Whether each process's log does not end before an event, so that nothing after its last
+        line came earlier.
+        """
         process, at = np.broadcast_arrays(process, at)
         reaches: Bool = ~self.may_end_early[process]
         reaches[~reaches] = self.goes_past(process[~reaches], at[~reaches])
         return reaches
 
     def goes_past(self, process: Int64, at: Int64) -> Bool:
-        """Whether each process's last line is known not to precede an event, by messages or by one clock."""
+        """Whether each process's last line is known not to precede an event, by messages or by one
+        clock.
+        """
         process, at = np.broadcast_arrays(process, at)
         timeline = self.timeline
         last = self.last[process]
@@ -108,7 +124,9 @@ class AssumedWhole:
         if elsewhere.any():
             event = at[elsewhere]
             last_line = last[elsewhere]
-            is_later = self.execution.happens_before.precedes(timeline.rows[event], timeline.rows[last_line])
+            is_later = self.execution.happens_before.precedes(
+                timeline.rows[event], timeline.rows[last_line]
+            )
             if len(timeline.time_rank):
                 is_later |= timeline.time_rank[event] < timeline.time_rank[last_line]
             goes_past[elsewhere] = is_later
@@ -132,18 +150,22 @@ class AssumedWhole:
 
     @cached_property
     def sent_after_end(self) -> Bool:
-        """By position, the receives whose send is missing because it followed the last line of its sender's log.
+        """By position, the receives whose send is missing because it followed the last line of its
+        sender's log.
 
         That takes a log that may end early and has no room for the send anywhere else.
         """
         timeline = self.timeline
         trace = self.execution.trace
         after_end = np.zeros(len(timeline.rows), np.bool_)
-        if trace.outline or not self.may_end_early.any():  # In a part of a run, the send may be in an earlier part.
+        # In a part of a run, the send may be in an earlier part.
+        if trace.outline or not self.may_end_early.any():
             return after_end
         at = np.flatnonzero(self._orphans)
         sender = timeline.peer[at]
-        may_follow = self.may_end_early[sender] & (self.last[sender] >= 0) & ~self.goes_past(sender, at)
+        may_follow = (
+            self.may_end_early[sender] & (self.last[sender] >= 0) & ~self.goes_past(sender, at)
+        )
         has_no_room = self._is_numbered_from_start[sender] | self._follows_all_matched(at)
         after_end[at[may_follow & has_no_room]] = True
         return after_end
@@ -158,11 +180,15 @@ class AssumedWhole:
         return counts_all & (self.last >= 0) & trace.numbered
 
     def _follows_all_matched(self, at: Int64) -> Bool:
-        """Whether each receive has earlier ones from the same sender whose sends are recorded, and no later ones."""
+        """Whether each receive has earlier ones from the same sender whose sends are recorded, and
+        no later ones.
+        """
         timeline = self.timeline
         matched = np.flatnonzero(self.execution.messages.send_of[timeline.rows] >= 0)
         receives = np.append(at, matched)
-        channels, channel = factorize(pair_codes(timeline.peer[receives], timeline.process[receives]))
+        channels, channel = factorize(
+            pair_codes(timeline.peer[receives], timeline.process[receives])
+        )
         last_matched = np.full(len(channels), -1)
         np.maximum.at(last_matched, channel[len(at) :], matched)
         latest = last_matched[channel[: len(at)]]
@@ -170,17 +196,22 @@ class AssumedWhole:
 
     @cached_property
     def lost_sends(self) -> Bool:
-        """Processes that lack a send before their last line but record others of that name, so they may lack more."""
+        """Processes that lack a send before their last line but record others of that name, so they
+        may lack more.
+        """
         timeline = self.timeline
         name = timeline.texts("name")
         lost = self._orphans & ~self.sent_after_end
         sent = timeline.kind(Kind.SEND)
         sender = timeline.peer[lost]
-        records_others = isin(pair_codes(sender, name[lost]), pair_codes(timeline.process[sent], name[sent]))
+        records_others = isin(
+            pair_codes(sender, name[lost]), pair_codes(timeline.process[sent], name[sent])
+        )
         return isin(np.arange(len(timeline.names)), sender[records_others])
 
     def records(self, events: Bool) -> Bool:
-        """Processes that are `intact` and have one of these events, which shows that they record that sort.
+        """Processes that are `intact` and have one of these events, which shows that they record
+        that sort.
 
         A process that is declared to leave out nothing counts if any process has one.
         """
@@ -190,14 +221,19 @@ class AssumedWhole:
         return self.intact & shows
 
     def records_receipts(self, message: str, response: str = "") -> Bool:
-        """Processes that appear to record every receipt of messages with this name, up to their last line."""
-        return self.intact & (self.receipts_unrecorded_from(message, response) > len(self.timeline.rows))
+        """Processes that appear to record every receipt of messages with this name, up to their
+        last line.
+        """
+        return self.intact & (
+            self.receipts_unrecorded_from(message, response) > len(self.timeline.rows)
+        )
 
     def receipts_unrecorded_from(self, message: str, response: str = "") -> Int64:
-        """The position from which each process may have received such messages without recording them.
+        """The position from which each process may have received such messages without recording
+        them.
 
-        It lies beyond the end of the timeline if the process records some receipts, if no such message was sent to it,
-        or if it never sends the `response` that a receipt would cause.
+        It lies beyond the end of the timeline if the process records some receipts, if no such
+        message was sent to it, or if it never sends the `response` that a receipt would cause.
         """
         timeline = self.timeline
         processes = np.arange(len(self.timeline.names))
@@ -213,22 +249,32 @@ class AssumedWhole:
             return positions
         unrecorded = ~isin(processes, process[received])
         responses = timeline.named(response)
-        if self.sections.any(responses) and not self.sections.any(responses & receives & (peer < 0)):
-            unrecorded &= isin(processes, np.append(process[responses & sends], peer[responses & receives]))
-        # A send that is not recorded, or that names no receiver, may have gone to anyone at any time.
+        if self.sections.any(responses) and not self.sections.any(
+            responses & receives & (peer < 0)
+        ):
+            unrecorded &= isin(
+                processes, np.append(process[responses & sends], peer[responses & receives])
+            )
+        # A send that is not recorded, or that names no receiver, may have gone to anyone at any
+        # time.
         senders = unique(process[sent])
         receivers = unique(peer[sent])
         send_at = np.flatnonzero(sent)
         receive_at = np.flatnonzero(received)
         unclear_sends = send_at[(peer[send_at] < 0) | ~self.processes[process[send_at]]]
         unclear_receives = receive_at[~isin(peer[receive_at], senders)]
-        open_ends = self.last[self.may_end_early & (self.last >= 0)]  # Such a send may follow any of these.
+        # Such a send may follow any of these.
+        open_ends = self.last[self.may_end_early & (self.last >= 0)]
         unclear = np.concatenate([unclear_sends, unclear_receives, open_ends])
         if not self.sections.any(send_at) or self.sections.any(unclear):
             return np.where(unrecorded, 0, positions)
-        for receiver in receivers[unrecorded[receivers] & (receivers < len(self.execution.trace.processes))]:
+        for receiver in receivers[
+            unrecorded[receivers] & (receivers < len(self.execution.trace.processes))
+        ]:
             to_receiver = np.flatnonzero(sent & (peer == receiver))
             first_sends = to_receiver[np.unique(process[to_receiver], return_index=True)[1]]
-            earlier = self.execution.happens_before.frontiers(timeline.rows[first_sends])[:, receiver].min()
+            earlier = self.execution.happens_before.frontiers(timeline.rows[first_sends])[
+                :, receiver
+            ].min()
             positions[receiver] = self.execution.program_order.starts[receiver] + earlier
         return positions

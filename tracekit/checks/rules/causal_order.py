@@ -1,7 +1,8 @@
-r"""Causal delivery: a process delivers a message only after those that were sent in its causal past.
+r"""Causal delivery: a process delivers a message only after those that were sent in its causal
+past.
 
-Birman, Schiper & Stephenson 1991, "Lightweight Causal and Atomic Group Multicast". Here a asks a question, and b sends
-a reply that reaches c first::
+Birman, Schiper & Stephenson 1991, "Lightweight Causal and Atomic Group Multicast". Here a asks a
+question, and b sends a reply that reaches c first::
 
     a   question ------------------------.
            \                              \
@@ -9,8 +10,8 @@ a reply that reaches c first::
                           \                 \
     c                      deliver reply --- deliver question
 
-What a message follows is a prefix of each sender's messages. So it is enough to know, for each receiver and each such
-prefix, the last delivery in it.
+What a message follows is a prefix of each sender's messages. So it is enough to know, for each
+receiver and each such prefix, the last delivery in it.
 """
 
 from __future__ import annotations
@@ -30,7 +31,9 @@ NEVER = 1 << 62
 
 @immutable
 class Deliveries(Facts):
-    """Messages at one of their receivers. `at` is the row of the delivery, or -1 if none is recorded.
+    """Messages at one of their receivers.
+
+    `at` is the row of the delivery, or -1 if none is recorded.
 
     Attributes
     ----------
@@ -45,20 +48,27 @@ class Deliveries(Facts):
 
 
 def find_awaited(order: HappensBefore, deliveries: Deliveries, due: Deliveries) -> Int64:
-    """For each delivery, an entry of `due` that it should have waited for, or -1. O(d p log d) for p senders.
+    """For each delivery, an entry of `due` that it should have waited for, or -1.
 
-    That is a message for the same receiver, which was sent causally earlier but has a later position.
+    O(d p log d) for p senders.
+
+    That is a message for the same receiver, which was sent causally earlier but has a later
+    position.
     """
     awaited = np.full(len(deliveries), -1)
     process = order.trace.process
     index = order.program.index
-    due_by_receiver = dict(_groups(due.receiver, order_by(due.receiver, process[due.send], index[due.send])))
+    due_by_receiver = dict(
+        _groups(due.receiver, order_by(due.receiver, process[due.send], index[due.send]))
+    )
     for receiver, own in _groups(deliveries.receiver, order_by(deliveries.receiver)):
         expected = due_by_receiver.get(receiver, own[:0])
         sends = deliveries.send[own]
         known = order.frontiers(sends)
         known[np.arange(len(own)), process[sends]] -= 1  # A message does not wait for itself.
-        for sender, messages in _groups(process[due.send[expected]].astype(np.int64), np.arange(len(expected))):
+        for sender, messages in _groups(
+            process[due.send[expected]].astype(np.int64), np.arange(len(expected))
+        ):
             messages = expected[messages]
             earlier = np.searchsorted(index[due.send[messages]], known[:, sender])
             last = messages[_running_argmax(due.position[messages])][earlier - 1]

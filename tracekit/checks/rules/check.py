@@ -23,18 +23,25 @@ class Check:
     ----------
     name: ``family.property``.
     run: the function that decides it. ``docs/reference/checks/FAMILY.md`` explains what it means.
-    applies: whether the run has any of the property's events. If not, the check is not applicable and does not run.
-    columns: the columns that the check cannot do without. If one is missing, the verdict is unknown and says so.
-    measured: the check is shown but does not affect the outcome, unless a claim or `--check` names it.
-    declared: whether the run declares the bound or guarantee that a measured check judges, which makes it required.
+    applies: whether the run has any of the property's events. If not, the check is not applicable
+        and does not run.
+    columns: the columns that the check cannot do without. If one is missing, the verdict is unknown
+        and says so.
+    measured: the check is shown but does not affect the outcome, unless a claim or `--check` names
+        it.
+    declared: whether the run declares the bound or guarantee that a measured check judges, which
+        makes it required.
     search: the check is NP-hard, so it runs only if it is required, and within the budget.
-    asked: for a check of something that the user supplies (``--never EXPR``), whether it was supplied. The check is
-        required if so, and does not run otherwise.
-    why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
-        string, which leaves the usual sentence.
-    only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
-    on_request: most systems break the rule by design, so it runs only if it is required, or with ``--all``.
-    superseded: whether a more specific check covers the run. This one then runs only if it is named or claimed.
+    asked: for a check of something that the user supplies (``--never EXPR``), whether it was
+        supplied. The check is required if so, and does not run otherwise.
+    why_not: says why the check has nothing to examine, for a user who asked for it by name. It may
+        return an empty string, which leaves the usual sentence.
+    only_measures: whether the check has no verdict in a run, because the bound that it judges is
+        not declared.
+    on_request: most systems break the rule by design, so it runs only if it is required, or with
+        ``--all``.
+    superseded: whether a more specific check covers the run. This one then runs only if it is named
+        or claimed.
     """
 
     name: str
@@ -46,7 +53,9 @@ class Check:
     search: bool = False
     asked: Callable[[Options], bool] | None = None
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
-    only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
+    only_measures: Callable[[Execution], bool] = field(
+        default=lambda execution: False, kw_only=True
+    )
     on_request: bool = field(default=False, kw_only=True)
     superseded: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
 
@@ -67,13 +76,17 @@ class Check:
 
     @property
     def reference(self) -> str:
-        """The paper that the check follows: the first sentence of its page's Reference, which fits on a line."""
+        """The paper that the check follows: the first sentence of its page's Reference, which fits
+        on a line.
+        """
         text = " ".join(self.page.get("Reference", "").split())
         return re.split(r"(?<!et al)\. ", text)[0].rstrip(".")
 
     @property
     def _page(self) -> Page:
-        return pages(self.family).get(self.name) or Page((inspect.getdoc(self.run) or "").partition("\n")[0], {})
+        return pages(self.family).get(self.name) or Page(
+            (inspect.getdoc(self.run) or "").partition("\n")[0], {}
+        )
 
 
 REGISTERED: dict[str, Check] = {}

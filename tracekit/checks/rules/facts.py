@@ -27,7 +27,8 @@ class Facts:
 
     Attributes
     ----------
-    at: int64, shape (n,): the position of the event that shows each fact; see `tracekit.checks.rules.timeline`.
+    at: int64, shape (n,): the position of the event that shows each fact; see
+        `tracekit.checks.rules.timeline`.
     """
 
     at: Int64
@@ -55,7 +56,10 @@ class Facts:
         return self[order_by(self.codes(*names))]
 
     def per(self, *names: str) -> Groups[Self]:
-        """The facts grouped by these columns. Each group keeps the order of its facts. O(n log n)."""
+        """The facts grouped by these columns.
+
+        Each group keeps the order of its facts. O(n log n).
+        """
         order, begins = self._sort_order(*names)
         return Groups(self[order], np.append(begins, len(order)))
 
@@ -71,19 +75,26 @@ class Facts:
         return order, np.flatnonzero(np.append(True, np.diff(codes[order]) != 0)[: len(order)])
 
     def codes(self, *names: str) -> Int64:
-        """One code per fact, equal where the facts agree in these columns. O(n), or O(n log n) for wide values."""
+        """One code per fact, equal where the facts agree in these columns.
+
+        O(n), or O(n log n) for wide values.
+        """
         return _codes([[self.columns[name] for name in names]])[0]
 
     def among(self, other: Facts, *names: str, **renamed: str) -> Bool:
-        """Which facts agree in these columns with some fact of `other`. See `join` for `renamed`. O(n log n)."""
+        """Which facts agree in these columns with some fact of `other`.
+
+        See `join` for `renamed`. O(n log n).
+        """
         mine, others = _codes(_keys(self, other, names, renamed))
         return isin(mine, others)
 
     def join(self, other: Facts, *names: str, **renamed: str) -> tuple[Int64, Int64]:
-        """The row numbers of every pair of facts, one from each relation, that agree in these columns.
+        """The row numbers of every pair of facts, one from each relation, that agree in these
+        columns.
 
-        `renamed` matches columns whose names differ, as ``mine="theirs"``. Pairs are sorted by this relation's row,
-        then by the other's. O(n log n + pairs).
+        `renamed` matches columns whose names differ, as ``mine="theirs"``. Pairs are sorted by this
+        relation's row, then by the other's. O(n log n + pairs).
         """
         mine, others = _codes(_keys(self, other, names, renamed))
         order = order_by(others)
@@ -129,12 +140,16 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
         return np.repeat(np.arange(len(self)), np.diff(self.bounds))
 
     def differ(self, *names: str) -> Bool:
-        """Shape (groups,): whether a group has two different known values in any of these columns."""
+        """Shape (groups,): whether a group has two different known values in any of these
+        columns.
+        """
         differs = np.zeros(len(self), np.bool_)
         if len(differs):
             for values in (self.facts.columns[name] for name in names):
                 high = np.maximum.reduceat(values, self.bounds[:-1])
-                low = np.minimum.reduceat(np.where(values >= 0, values, high[self.of]), self.bounds[:-1])
+                low = np.minimum.reduceat(
+                    np.where(values >= 0, values, high[self.of]), self.bounds[:-1]
+                )
                 differs |= (low < high) & (high >= 0)
         return differs
 
@@ -150,7 +165,10 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
 
 
 def first_difference(facts: FactsT, *names: str) -> tuple[str, FactsT]:
-    """Finds the first of these columns in which known values differ. Returns its name and two facts that differ."""
+    """Finds the first of these columns in which known values differ.
+
+    Returns its name and two facts that differ.
+    """
     for name in names:
         values = facts.columns[name]
         known = np.flatnonzero(values >= 0)
@@ -161,20 +179,27 @@ def first_difference(facts: FactsT, *names: str) -> tuple[str, FactsT]:
 
 
 def expand_ranges(low: Int64, high: Int64) -> tuple[Int64, Int64]:
-    """Expands each range [low, high). Returns, for every number in them, the index of its range and the number."""
+    """Expands each range [low, high). Returns, for every number in them, the index of its range and
+    the number.
+    """
     counts = np.maximum(high - low, 0)
     within = np.arange(int(counts.sum())) - np.repeat(np.cumsum(counts) - counts, counts)
     return np.repeat(np.arange(len(counts)), counts), np.repeat(low, counts) + within
 
 
-def _keys(mine: Facts, other: Facts, names: Sequence[str], renamed: Mapping[str, str]) -> list[list[Int64]]:
+def _keys(
+    mine: Facts, other: Facts, names: Sequence[str], renamed: Mapping[str, str]
+) -> list[list[Int64]]:
     ours = [*names, *renamed]
     theirs = [*names, *renamed.values()]
     return [[mine.columns[name] for name in ours], [other.columns[name] for name in theirs]]
 
 
 def _codes(tables: Sequence[Sequence[Int64]]) -> list[Int64]:
-    """One code per row of each table. Equal rows get equal codes across tables, and codes sort like the rows."""
+    """One code per row of each table.
+
+    Equal rows get equal codes across tables, and codes sort like the rows.
+    """
     lengths = [len(columns[0]) for columns in tables]
     codes = combine_codes(*map(np.concatenate, zip(*tables, strict=True)))
     return np.split(codes, np.cumsum(lengths)[:-1])

@@ -1,4 +1,7 @@
-"""Which of a domain's fields a recording has. For missing events, see `tracekit.checks.rules.gaps`."""
+"""Which of a domain's fields a recording has.
+
+For missing events, see `tracekit.checks.rules.gaps`.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +24,21 @@ def domain_occurs(execution: Execution, domain: str) -> bool:
 
 
 def is_recorded(execution: Execution, name: str) -> bool:
-    """Whether any row has a value in a domain's column, of the type that the vocabulary gives it."""
+    """Whether any row has a value in a domain's column, of the type that the vocabulary gives
+    it.
+    """
     column = execution.trace.whole.columns.get(name)
-    return column is not None and bool(column.present.any()) and fits(column, domain_fields()[name].type)
+    return (
+        column is not None
+        and bool(column.present.any())
+        and fits(column, domain_fields()[name].type)
+    )
 
 
 def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
-    """One reason for each of these fields that no event has, or whose type differs from the vocabulary's."""
+    """One reason for each of these fields that no event has, or whose type differs from the
+    vocabulary's.
+    """
     absent = [name for name in names if not is_recorded(execution, name)]
     return tuple(Statement(Why.FIELD_MISSING, _why_missing(execution, name)) for name in absent)
 
@@ -41,7 +52,9 @@ def _why_missing(execution: Execution, name: str) -> str:
 
 
 def _spelling_hint(name: str, columns: Iterable[str]) -> str:
-    """A hint such as `` (raft.lastIndex is)`` if a column differs from the name only in case and separators."""
+    """A hint such as `` (raft.lastIndex is)`` if a column differs from the name only in case and
+    separators.
+    """
     normalized = _normalize(name)
     near = [column for column in columns if column != name and _normalize(column) == normalized]
     return f" (did you mean {near[0]}?)" if near else ""

@@ -1,20 +1,26 @@
 """What a recording lacks, and when the absence of an event proves that it did not happen.
 
-`Gaps` states the facts: skipped rows, gaps in `seq`, a file that may be cut, logs that start late or end early, and
-absent processes. No check reads `run.coverage`, `run.partial` or `trace.complete` itself.
+`Gaps` states the facts: skipped rows, gaps in `seq`, a file that may be cut, logs that start late
+or end early, and absent processes. No check reads `run.coverage`, `run.partial` or `trace.complete`
+itself.
 
-A log that was cut usually looks just like one that was not, so a check must choose between two policies:
+A log that was cut usually looks just like one that was not, so a check must choose between two
+policies:
 
-=============== ================================================= ==================================================
+=============== =================================================
+==================================================
 policy          a log counts as whole                             the price
-=============== ================================================= ==================================================
+=============== =================================================
+==================================================
 `DeclaredWhole` only if the run declares its start and its end,   Without the declaration, a violation that rests on
                 and nothing shows a gap                           an absent event is UNKNOWN.
 `AssumedWhole`  unless the run or the recording shows otherwise   The rule must rule out a cut log by its own
                                                                   evidence, or it raises false alarms.
-=============== ================================================= ==================================================
+=============== =================================================
+==================================================
 
-`Timeline.records` uses the first. The second is in `assumed_whole`, and has to be asked for by that name.
+`Timeline.records` uses the first. The second is in `assumed_whole`, and has to be asked for by that
+name.
 """
 
 from __future__ import annotations
@@ -50,24 +56,42 @@ def _missing(sentence: str, **facts: Any) -> Statement:
 
 
 def without_gaps(trace: Trace) -> Trace:
-    """The trace without its cut ends and declared gaps. Use it on a part that is known to lack nothing."""
+    """The trace without its cut ends and declared gaps.
+
+    Use it on a part that is known to lack nothing.
+    """
     outline = trace.outline and replace(trace.outline, missing={})
     skipped = trace.set_aside.without_losses
-    return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline, set_aside=skipped)
+    return replace(
+        trace,
+        complete=True,
+        run=replace(trace.run, coverage={}),
+        outline=outline,
+        set_aside=skipped,
+    )
 
 
 def with_coverage_renamed(trace: Trace, renamed: Iterable[tuple[str, str]]) -> Trace:
-    """The trace with the declared coverage of each process under its new names. `renamed` has pairs (old, new)."""
+    """The trace with the declared coverage of each process under its new names.
+
+    `renamed` has pairs (old, new).
+    """
     coverage = trace.run.coverage
     if not coverage:
         return trace
     return replace(
-        trace, run=replace(trace.run, coverage={new: coverage[old] for old, new in renamed if old in coverage})
+        trace,
+        run=replace(
+            trace.run, coverage={new: coverage[old] for old, new in renamed if old in coverage}
+        ),
     )
 
 
 def whole_run(execution: Execution) -> Execution:
-    """The execution itself, or that of the run's sample if it is a part. Ask it what the run records at all."""
+    """The execution itself, or that of the run's sample if it is a part.
+
+    Ask it what the run records at all.
+    """
     return execution if execution.trace.outline is None else execution.derive(_of_sample)
 
 
@@ -81,7 +105,8 @@ class Gaps:
     Attributes
     ----------
     marked_complete: whether the file has its end marker, or the user said that it is complete.
-    late_starts, early_ends: processes whose first or last events are declared missing, in the order of declaration.
+    late_starts, early_ends: processes whose first or last events are declared missing, in the order
+        of declaration.
     declared_starts, declared_ends: processes whose first or last events are declared recorded.
     declared_whole: processes of which both are declared recorded.
     declared_all: processes that are declared to leave out no sort of event, as ``--complete`` does.
@@ -93,9 +118,15 @@ class Gaps:
         self.trace = execution.trace
         coverage = self.trace.run.coverage
         self.marked_complete = self.trace.complete
-        self.late_starts = tuple(name for name, ends in coverage.items() if not ends.get("start", True))
-        self.early_ends = tuple(name for name, ends in coverage.items() if not ends.get("end", True))
-        self.declared_starts = frozenset(name for name, ends in coverage.items() if ends.get("start"))
+        self.late_starts = tuple(
+            name for name, ends in coverage.items() if not ends.get("start", True)
+        )
+        self.early_ends = tuple(
+            name for name, ends in coverage.items() if not ends.get("end", True)
+        )
+        self.declared_starts = frozenset(
+            name for name, ends in coverage.items() if ends.get("start")
+        )
         self.declared_ends = frozenset(name for name, ends in coverage.items() if ends.get("end"))
         self.declared_whole = self.declared_starts & self.declared_ends
         self.declared_all = frozenset(name for name, ends in coverage.items() if ends.get("all"))
@@ -104,13 +135,19 @@ class Gaps:
     # Skipped rows
 
     def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
-        """Describes the skipped rows, and the skipped values of the fields for which `matters` is true."""
+        """Describes the skipped rows, and the skipped values of the fields for which `matters` is
+        true.
+        """
         sentence = self.trace.set_aside.describe_relevant(matters)
         return Statement(Why.INPUT_SKIPPED, sentence) if sentence else self._not_understood(matters)
 
     def _not_understood(self, matters: Callable[[str], bool]) -> Statement | None:
         every = (shape for account in self.trace.accounts for shape in account.shapes)
-        shapes = [shape for shape in every if any(field == ANY_FIELD or matters(field) for field in shape.fields)]
+        shapes = [
+            shape
+            for shape in every
+            if any(field == ANY_FIELD or matters(field) for field in shape.fields)
+        ]
         if not shapes:
             return None
         total = sum(shape.count for shape in shapes)
@@ -125,12 +162,18 @@ class Gaps:
 
     @cached_property
     def rows_after_gap(self) -> Int64:
-        """The rows whose `seq` jumps, in ascending order. The events just before them are not recorded."""
+        """The rows whose `seq` jumps, in ascending order.
+
+        The events just before them are not recorded.
+        """
         return self.execution.program_order.gaps(self.trace)
 
     @cached_property
     def in_transport(self) -> Statement | None:
-        """Describes the lines that the log says it has lost. They are a gap in the `seq` of any process."""
+        """Describes the lines that the log says it has lost.
+
+        They are a gap in the `seq` of any process.
+        """
         sentence = self.trace.set_aside.describe_losses()
         return _missing(sentence) if sentence else None
 
@@ -142,18 +185,25 @@ class Gaps:
         if not len(rows):
             return self._in_other_parts(processes) or self.in_transport
         more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
-        return _missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
+        return _missing(
+            f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)"
+        )
 
     def _in_other_parts(self, processes: NDArray[np.integer[Any]] | None) -> Statement | None:
         trace = self.trace
         names = list(trace.outline.missing if trace.outline else ())
         if names and processes is not None:
             names = [name for name in names if trace.process_code(name) in processes]
-        return _missing(f"some events of {names[0]} are not recorded (gaps in seq)") if names else None
+        return (
+            _missing(f"some events of {names[0]} are not recorded (gaps in seq)") if names else None
+        )
 
     @cached_property
     def missing_row_count(self) -> int | None:
-        """How many events were skipped or left out of `seq`. None if fields were skipped, which no count describes."""
+        """How many events were skipped or left out of `seq`.
+
+        None if fields were skipped, which no count describes.
+        """
         trace = self.trace
         program = self.execution.program_order
         if any(entry.field is not None for entry in trace.set_aside.first):
@@ -171,20 +221,26 @@ class Gaps:
 
     @cached_property
     def cut_file(self) -> Statement | None:
-        """Why a process's last events may be missing although later events of other processes are there.
+        """Why a process's last events may be missing although later events of other processes are
+        there.
 
-        Any file without an end marker may be truncated. That is harmless if it was written as things happened, because
-        no recorded event depends on a lost one. It is not harmless for concatenated logs, which show in two ways: a
-        receive comes before its send, or the rows of each process are contiguous although they did not take turns.
+        Any file without an end marker may be truncated. That is harmless if it was written as
+        things happened, because no recorded event depends on a lost one. It is not harmless for
+        concatenated logs, which show in two ways: a receive comes before its send, or the rows of
+        each process are contiguous although they did not take turns.
         """
         if self.marked_complete:
             return None
         messages = self.execution.messages
         outline = self.trace.outline
         sections = self.execution.derive(sections_of)
-        received_early = sections.any(messages.receives[messages.send_of[messages.receives] > messages.receives])
+        received_early = sections.any(
+            messages.receives[messages.send_of[messages.receives] > messages.receives]
+        )
         if received_early or (
-            outline.concatenated if outline else self._is_contiguous and not self._in_order_of_events
+            outline.concatenated
+            if outline
+            else self._is_contiguous and not self._in_order_of_events
         ):
             return _missing("the file is not marked complete, and its lines are not in event order")
         return None
@@ -195,11 +251,16 @@ class Gaps:
         process = self.trace.process
         sections = self.execution.derive(sections_of)
         stretches = sections.count(np.flatnonzero(np.diff(process, prepend=-1)))
-        return bool(sections.agree((stretches == sections.count_distinct(process)) & (stretches > 1)))
+        return bool(
+            sections.agree((stretches == sections.count_distinct(process)) & (stretches > 1))
+        )
 
     @property
     def _in_order_of_events(self) -> bool:
-        """Whether one file's `index` has no gap, or else its times never go back. A lost end then comes last of all."""
+        """Whether one file's `index` has no gap, or else its times never go back.
+
+        A lost end then comes last of all.
+        """
         if len(self.trace.accounts) > 1:
             return False
         sections = self.execution.derive(sections_of)
@@ -215,12 +276,16 @@ class Gaps:
 
     @cached_property
     def absent_processes(self) -> frozenset[str]:
-        """Processes that the run names and that have no event, unless their coverage says that they were idle."""
+        """Processes that the run names and that have no event, unless their coverage says that they
+        were idle.
+        """
         trace = self.trace.whole
         coverage = self.trace.run.coverage
         order = self.execution.program_order if trace is self.trace else ProgramOrder.of(trace)
         eventless = np.flatnonzero(np.diff(order.starts) == 0)
-        named = {trace.processes[code] for code in eventless} | set(coverage).difference(trace.processes)
+        named = {trace.processes[code] for code in eventless} | set(coverage).difference(
+            trace.processes
+        )
         idle = set(coverage) - self.partial
         return frozenset(named - idle - {NEMESIS})
 
@@ -233,7 +298,8 @@ class Gaps:
 
     @property
     def lost_send(self) -> Statement | None:
-        """Describes a receive without a send, if other sends of that name are recorded: the sign of a missing log.
+        """Describes a receive without a send, if other sends of that name are recorded: the sign of
+        a missing log.
 
         Requests from clients that record nothing do not count.
         """
@@ -242,19 +308,26 @@ class Gaps:
         ids = trace.get("message")
         if names is None or ids is None:
             return None
-        rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
+        rows = np.flatnonzero(
+            trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0)
+        )
         rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
         return (
-            _missing(f"the send of the message received at {trace.event(int(rows[0]))} is not recorded")
+            _missing(
+                f"the send of the message received at {trace.event(int(rows[0]))} is not recorded"
+            )
             if len(rows)
             else None
         )
 
     @cached_property
     def lost_line(self) -> Statement | None:
-        """Describes a send that is missing from the middle of a log. Whatever lost that line may have lost others.
+        """Describes a send that is missing from the middle of a log.
 
-        The sender is not declared whole, and its earlier and later messages of that name do have their sends.
+        Whatever lost that line may have lost others.
+
+        The sender is not declared whole, and its earlier and later messages of that name do have
+        their sends.
         """
         trace = self.trace
         messages = self.execution.messages
@@ -269,8 +342,12 @@ class Gaps:
         channel = pair_codes(sender, trace.process.astype(np.int64))
         matched = np.flatnonzero(messages.send_of >= 0)
         name = np.zeros(len(trace), np.int64) if names is None else names.values.astype(np.int64)
-        orphans = messages.orphans[~isin(sender[messages.orphans], [*map(trace.process_code, self.declared_whole)])]
-        orphans = orphans[isin(pair_codes(sender, name)[orphans], pair_codes(sender, name)[matched])]
+        orphans = messages.orphans[
+            ~isin(sender[messages.orphans], [*map(trace.process_code, self.declared_whole)])
+        ]
+        orphans = orphans[
+            isin(pair_codes(sender, name)[orphans], pair_codes(sender, name)[matched])
+        ]
         channels, of = np.unique(channel[np.append(orphans, matched)], return_inverse=True)
         first = np.full(len(channels), len(trace))
         last = np.full(len(channels), -1)
@@ -280,19 +357,26 @@ class Gaps:
         lost = orphans[(first[own] < position[orphans]) & (position[orphans] < last[own])]
         if not len(lost):
             return None
-        return _missing(f"lines are missing, such as the send of the message received at {trace.event(int(lost[0]))}")
+        return _missing(
+            "lines are missing, such as the send of the message received at "
+            f"{trace.event(int(lost[0]))}"
+        )
 
     @property
     def could_hide_a_line(self) -> bool:
-        """Whether a line could be missing unnoticed, because the events are neither numbered nor declared whole."""
-        return not self.trace.numbered and not self.declared_whole >= set(self.trace.processes) - {NEMESIS}
+        """Whether a line could be missing unnoticed, because the events are neither numbered nor
+        declared whole.
+        """
+        return not self.trace.numbered and not self.declared_whole >= set(self.trace.processes) - {
+            NEMESIS
+        }
 
 
 class DeclaredWhole:
     """The safe policy. Get it with ``execution.derive(DeclaredWhole)``.
 
-    The absence of an event is evidence only at a process that is declared recorded from start to end, that has no gap
-    in between, and that records other events of the same sort.
+    The absence of an event is evidence only at a process that is declared recorded from start to
+    end, that has no gap in between, and that records other events of the same sort.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -303,16 +387,25 @@ class DeclaredWhole:
 
     @cached_property
     def nothing_skipped(self) -> Bool:
-        """Shape (processes,): which are declared whole, in a complete file of which no row was skipped."""
-        intact = self.gaps.marked_complete and not self.gaps.skipped(lambda field: False) and not self.gaps.in_transport
+        """Shape (processes,): which are declared whole, in a complete file of which no row was
+        skipped.
+        """
+        intact = (
+            self.gaps.marked_complete
+            and not self.gaps.skipped(lambda field: False)
+            and not self.gaps.in_transport
+        )
         return are_among(self.trace.processes, self.gaps.declared_whole) & intact
 
     def why_incomplete(self, process: int) -> Statement | None:
         """Why any event of the process with this code may be missing; None if its log is whole."""
         return self._file_gap or self._log_gap(process)
 
-    def may_be_missing(self, kind: Kind, process: Int64, name: Int64) -> tuple[Bool, Statement | None]:
-        """Which of some unrecorded events may have happened anyway, and the reason for the first one that may have.
+    def may_be_missing(
+        self, kind: Kind, process: Int64, name: Int64
+    ) -> tuple[Bool, Statement | None]:
+        """Which of some unrecorded events may have happened anyway, and the reason for the first
+        one that may have.
 
         process: where each event would be, or `ANY_PROCESS`.
         name: the code of each event's name, or -1 if it has none.
@@ -324,13 +417,22 @@ class DeclaredWhole:
         return possible, reasons[pair_of[possible.argmax()]] if len(possible) else None
 
     def why_missing(self, kind: Kind, process: int, name: int) -> Statement | None:
-        """Why one unrecorded event may have happened anyway; None if it cannot have. See `may_be_missing`."""
+        """Why one unrecorded event may have happened anyway; None if it cannot have.
+
+        See `may_be_missing`.
+        """
         if process == ANY_PROCESS:
-            codes = [code for code, process_name in enumerate(self.trace.processes) if process_name != NEMESIS]
+            codes = [
+                code
+                for code, process_name in enumerate(self.trace.processes)
+                if process_name != NEMESIS
+            ]
             return next(filter(None, (self.why_missing(kind, code, name) for code in codes)), None)
         key = process, kind, name
         if key not in self._reasons:
-            self._reasons[key] = self.why_incomplete(process) or self._unrecorded_sort(process, kind, name)
+            self._reasons[key] = self.why_incomplete(process) or self._unrecorded_sort(
+                process, kind, name
+            )
         return self._reasons[key]
 
     @cached_property
@@ -341,7 +443,9 @@ class DeclaredWhole:
     def _log_gap(self, process: int) -> Statement | None:
         run = whole_run(self.execution)
         outline = self.trace.outline
-        rows = run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
+        rows = (
+            run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
+        )
         if not len(rows):
             return _missing("the other process has no recorded events")
         name = self.trace.processes[process]
@@ -350,7 +454,9 @@ class DeclaredWhole:
             return _missing(f"the start or end of {name} may not be recorded ({hint})")
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):
-            return _missing(f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)")
+            return _missing(
+                f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)"
+            )
         if outline and name in outline.missing:
             return _missing(f"some events of {name} are not recorded (gaps in seq)")
         recorded = outline.events.get(name, np.inf) if outline else np.arange(len(rows)) + 1
@@ -371,18 +477,25 @@ class DeclaredWhole:
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
             return None
         whole = trace.whole
-        if whole is not trace and (whole.named(names.text(name)) & whole.is_kind(kind))[whole.process == process].any():
+        if (
+            whole is not trace
+            and (whole.named(names.text(name)) & whole.is_kind(kind))[
+                whole.process == process
+            ].any()
+        ):
             return None
         return _missing(f"{who} records no {kind.label} of {names.text(name)}")
 
 
-# The assumed-whole policy for the run as a whole, for checks that cannot tell which process matters.
+# The assumed-whole policy for the run as a whole, for checks that cannot tell which process
+# matters.
 
 
 def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement | None:
     """Any sign that events are missing, or None.
 
-    unreadable: what the caller could not read. It is reported unless whole processes or their order are missing.
+    unreadable: what the caller could not read. It is reported unless whole processes or their order
+        are missing.
     """
     gaps = execution.derive(Gaps)
     unordered = execution.happens_before.unordered
@@ -397,23 +510,29 @@ def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement
 
 
 def gap_or_open_end(execution: Execution) -> Statement | None:
-    """Why some event may be missing, even after the last recorded one; None if the file is complete and has no gap."""
+    """Why some event may be missing, even after the last recorded one; None if the file is complete
+    and has no gap.
+    """
     gaps = execution.derive(Gaps)
     if gaps.in_transport:
         return gaps.in_transport
     if skipped := execution.trace.set_aside.count:
         return Statement(
-            Why.INPUT_SKIPPED, f"{skipped:,} {'row or field was' if skipped == 1 else 'rows or fields were'} skipped"
+            Why.INPUT_SKIPPED,
+            f"{skipped:,} {'row or field was' if skipped == 1 else 'rows or fields were'} skipped",
         )
     if gaps.marked_complete and gaps.partial:
-        return _missing(f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded")
+        return _missing(
+            f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded"
+        )
     return gaps.unmarked_file or gaps.in_seq()
 
 
 def earlier_receipts(execution: Execution) -> Statement | None:
     """Why a message may have been received before its first recorded receipt.
 
-    None if every receipt appears to be recorded, or if the channels are declared to deliver each message once.
+    None if every receipt appears to be recorded, or if the channels are declared to deliver each
+    message once.
     """
     gaps = execution.derive(Gaps)
     nameless = whole_run(execution).messages.nameless[1]
@@ -422,7 +541,9 @@ def earlier_receipts(execution: Execution) -> Statement | None:
     if skipped := gaps.skipped(lambda field: field in ("message", "seq")):
         return skipped
     if len(nameless):
-        return Statement(Why.FIELD_MISSING, f"{count(len(nameless), 'receive')} without a message id")
+        return Statement(
+            Why.FIELD_MISSING, f"{count(len(nameless), 'receive')} without a message id"
+        )
     if gaps.late_starts:
         return _missing(f"the start of {', '.join(sorted(gaps.late_starts)[:3])} is not recorded")
     return gaps.in_seq()

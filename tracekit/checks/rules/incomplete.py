@@ -1,7 +1,10 @@
-"""Finds the events that lack a field which they must have. Such an event keeps a check that reads it from passing.
+"""Finds the events that lack a field which they must have.
 
-A rule cannot compare what is not recorded, so it passes over these events. `account_for_events` is applied to the
-result of every rule, which therefore need not report them. The vocabulary says which fields each event must have.
+Such an event keeps a check that reads it from passing.
+
+A rule cannot compare what is not recorded, so it passes over these events. `account_for_events` is
+applied to the result of every rule, which therefore need not report them. The vocabulary says which
+fields each event must have.
 """
 
 from __future__ import annotations
@@ -59,7 +62,9 @@ def _is_read(field: str, globs: tuple[str, ...]) -> bool:
 
 def account_for_events(execution: Execution, scope: Scope, result: CheckResult) -> CheckResult:
     """Adds a reason for each field that an event in the scope lacks. Violations stand."""
-    reasons = [reason for reason in why_incomplete(execution, scope) if reason not in result.reasons]
+    reasons = [
+        reason for reason in why_incomplete(execution, scope) if reason not in result.reasons
+    ]
     if not reasons:
         return result
     # Events without their fields are the true reason why nothing was examined.
@@ -70,7 +75,8 @@ def account_for_events(execution: Execution, scope: Scope, result: CheckResult) 
 def why_incomplete(execution: Execution, scope: Scope) -> tuple[Statement, ...]:
     """For each field that some event in the scope lacks, a reason that names the first such event.
 
-    A part of a large run also asks the run's sample, since its cut may have left the event out for lack of that field.
+    A part of a large run also asks the run's sample, since its cut may have left the event out for
+    lack of that field.
     """
     reasons: dict[str, Statement] = {}
     for run in dict.fromkeys((whole_run(execution), execution)):
@@ -102,7 +108,9 @@ def describe_missing(execution: Execution, field: str, row: int) -> Statement:
     problem = "negative" if column is not None and column.at(row) is not None else "missing"
     where = f" ({source})" if source else ""
     # Other events have the field, so this kind of log does record it.
-    return Statement(Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}", excusable=False)
+    return Statement(
+        Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}", excusable=False
+    )
 
 
 class IncompleteEvents:
@@ -114,14 +122,22 @@ class IncompleteEvents:
         self._of_scope: dict[Scope, list[tuple[str, Int64]]] = {}
 
     def of_scope(self, scope: Scope) -> list[tuple[str, Int64]]:
-        """Each field of a scope that some events lack, with their rows. Many checks share a scope."""
+        """Each field of a scope that some events lack, with their rows.
+
+        Many checks share a scope.
+        """
         if scope not in self._of_scope:
-            fields = [(field, self.lacking(expected, field)) for expected, field in scope.expectations()]
+            fields = [
+                (field, self.lacking(expected, field)) for expected, field in scope.expectations()
+            ]
             self._of_scope[scope] = [(field, rows) for field, rows in fields if len(rows)]
         return self._of_scope[scope]
 
     def lacking(self, expected: Expected, field: str) -> Int64:
-        """The rows of the events that must have a field and do not, in ascending order. O(n), once."""
+        """The rows of the events that must have a field and do not, in ascending order.
+
+        O(n), once.
+        """
         if (expected, field) not in self._lacking:
             self._lacking[expected, field] = self._find(expected, field)
         return self._lacking[expected, field]
@@ -145,7 +161,10 @@ class IncompleteEvents:
 
 
 def _has(trace: Trace, field: str) -> Bool:
-    """Which events have a value. Rules take a negative number in a domain's field for a missing one."""
+    """Which events have a value.
+
+    Rules take a negative number in a domain's field for a missing one.
+    """
     column = trace.columns.get(field)
     if column is None:
         return np.zeros(len(trace), np.bool_)
@@ -160,7 +179,9 @@ def _select(trace: Trace, expected: Expected) -> Bool:
     """The events that an expectation is about."""
     selected = trace.is_kind(*expected.kinds) if expected.kinds else np.ones(len(trace), np.bool_)
     if expected.events:
-        names = [name for name in trace.names if any(fnmatchcase(name, glob) for glob in expected.events)]
+        names = [
+            name for name in trace.names if any(fnmatchcase(name, glob) for glob in expected.events)
+        ]
         selected &= trace.named(*names)
     if expected.having:
         selected &= _has_any(trace, expected.having)
@@ -176,7 +197,9 @@ def _has_any(trace: Trace, fields: Sequence[str]) -> Bool:
     has_one = np.zeros(len(trace), np.bool_)
     for field in trace.columns.keys() & fields:
         column = trace.columns[field]
-        has_one |= np.diff(column.offsets) > 0 if isinstance(column, ListColumn) else _has(trace, field)
+        has_one |= (
+            np.diff(column.offsets) > 0 if isinstance(column, ListColumn) else _has(trace, field)
+        )
     return has_one
 
 

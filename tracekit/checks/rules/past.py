@@ -1,7 +1,7 @@
 r"""What a process could have known at an event: the events in its past.
 
-Take a candidate c that asks a and b for their votes. Time runs to the right, and the numbers are the order in which one
-recorder saw the events (the column `index`)::
+Take a candidate c that asks a and b for their votes. Time runs to the right, and the numbers are
+the order in which one recorder saw the events (the column `index`)::
 
     a         1 ask ---- 2 vote
              /                 \
@@ -9,13 +9,13 @@ recorder saw the events (the column `index`)::
              \
     b         3 ask ---- 4 vote (never arrives)
 
-Both votes were cast before c took the lead at 6, but only one reached c. The past of 6 is 0, 1, 2, 5 and 6 itself.
-Asked who voted before it, `Past.who_did` answers YES for a and NO for b.
+Both votes were cast before c took the lead at 6, but only one reached c. The past of 6 is 0, 1, 2,
+5 and 6 itself. Asked who voted before it, `Past.who_did` answers YES for a and NO for b.
 
-Now suppose that no process records receiving a vote, so 5 is gone. Happens-before would leave only 0 in the past of 6
-and blame c for leading without votes. `Past` notices that the responses are missing and falls back on the recorder's
-order, which gives YES for both a and b. If there is no `index` either, both are NO, and `Past.assuming_whole` turns
-that into MAYBE.
+Now suppose that no process records receiving a vote, so 5 is gone. Happens-before would leave only
+0 in the past of 6 and blame c for leading without votes. `Past` notices that the responses are
+missing and falls back on the recorder's order, which gives YES for both a and b. If there is no
+`index` either, both are NO, and `Past.assuming_whole` turns that into MAYBE.
 """
 
 from __future__ import annotations
@@ -35,26 +35,30 @@ from tracekit.trace.schema import Kind
 
 
 class Past:
-    """Decides which events precede which: by happens-before if the messages are recorded, else by `index`.
+    """Decides which events precede which: by happens-before if the messages are recorded, else by
+    `index`.
 
-    NO only means that the recording shows no such order. Weaken it wherever a log may be cut, either with
-    ``unless(~timeline.records(...), answers)`` or with `assuming_whole`.
+    NO only means that the recording shows no such order. Weaken it wherever a log may be cut,
+    either with ``unless(~timeline.records(...), answers)`` or with `assuming_whole`.
 
     Parameters
     ----------
     timeline: the events.
     members: the processes whose receipts matter.
     responses: for each request, the name of the message from which its sender learns something.
-    messages_only: never use the recorder's order, because the rule is about what messages told a process.
+    messages_only: never use the recorder's order, because the rule is about what messages told a
+        process.
     requests_unrecorded: the requests were evidently sent, although none is recorded.
 
     Attributes
     ----------
     by_messages: whether happens-before decides. Otherwise the column `index` does.
     whole: whether no missing message could add to the order.
-    unrecorded_responses: responses that someone must have received, but of which no receipt is recorded.
-    receipts_unrecorded_from: shape (names,): the position from which a process may have received any of the responses
-        without recording it. From there on the recorder's order decides its past, if there is one.
+    unrecorded_responses: responses that someone must have received, but of which no receipt is
+        recorded.
+    receipts_unrecorded_from: shape (names,): the position from which a process may have received
+        any of the responses without recording it. From there on the recorder's order decides its
+        past, if there is one.
     why_no_order: why no order is known at all, or None.
     """
 
@@ -71,16 +75,25 @@ class Past:
         sections = timeline.sections
         receives = timeline.rows[timeline.kind(Kind.RECEIVE) & isin(timeline.process, members)]
         matched = messages.send_of[receives] >= 0
-        unrecorded = tuple(name for request, name in responses.items() if self._is_unrecorded(request, name))
-        unclear = np.concatenate([receives[~matched], messages.uncertain, timeline.execution.happens_before.unordered])
+        unrecorded = tuple(
+            name for request, name in responses.items() if self._is_unrecorded(request, name)
+        )
+        unclear = np.concatenate(
+            [receives[~matched], messages.uncertain, timeline.execution.happens_before.unordered]
+        )
         any_matched = sections.any(receives[matched])
         sound = any_matched and not requests_unrecorded and not sections.any(unclear)
-        # The whole run may record the receipts that a part lacks. The recorder's order would then show too much.
+        # The whole run may record the receipts that a part lacks. The recorder's order would then
+        # show too much.
         self._has_index = timeline.one_recorder
         if timeline.by_column and timeline.trace.whole.is_kind(Kind.RECEIVE).any():
             self._has_index = False
         self.by_messages = messages_only or (sound and not unrecorded) or not self._has_index
-        alone = self.by_messages and not any_matched and sections.agree(timeline.count_by_section(members) <= 1)
+        alone = (
+            self.by_messages
+            and not any_matched
+            and sections.agree(timeline.count_by_section(members) <= 1)
+        )
         self.whole = sound or alone or not self.by_messages
         self._from_cut_ends = np.empty(0, np.int64)
         if not self.whole and any_matched and not requests_unrecorded:
@@ -88,18 +101,28 @@ class Past:
         self.unrecorded_responses = unrecorded if self.by_messages and not alone else ()
         limit = np.where(timeline.assumed_whole.intact, len(timeline.rows) + 1, 0)
         self.receipts_unrecorded_from = np.minimum.reduce(
-            [limit, *(timeline.assumed_whole.receipts_unrecorded_from(name) for name in responses.values())]
+            [
+                limit,
+                *(
+                    timeline.assumed_whole.receipts_unrecorded_from(name)
+                    for name in responses.values()
+                ),
+            ]
         )
         self.why_no_order: Statement | None = None
         if not self.whole and requests_unrecorded:
             sentence = f"{next(iter(responses))} is not recorded, nor is a total order (index)"
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
         elif not self.whole and not any_matched:
-            sentence = "no message could be matched (message), and no total order (index) is recorded"
+            sentence = (
+                "no message could be matched (message), and no total order (index) is recorded"
+            )
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
 
     def _only_from_cut_ends(self, unclear: Int64) -> Int64:
-        """The positions of the unclear rows, if all are receives whose sends followed the end of a log; else none."""
+        """The positions of the unclear rows, if all are receives whose sends followed the end of a
+        log; else none.
+        """
         timeline = self.timeline
         at = timeline.positions[unclear]
         if timeline.sections.any(at[~timeline.assumed_whole.sent_after_end[at]]):
@@ -109,14 +132,17 @@ class Past:
     def is_whole(self, at: Int64) -> Bool:
         """Whether no missing message could add to the past of each event.
 
-        A message that was sent after the last line of a log matters only to the events that follow its receipt.
+        A message that was sent after the last line of a log matters only to the events that follow
+        its receipt.
         """
         timeline = self.timeline
         receives = self._from_cut_ends
         if self.whole or not len(receives):
             return np.full(len(at), self.whole)
         firsts = receives[np.unique(timeline.process[receives], return_index=True)[1]]
-        follows = timeline.execution.happens_before.precedes(timeline.rows[firsts], timeline.rows[at][:, None])
+        follows = timeline.execution.happens_before.precedes(
+            timeline.rows[firsts], timeline.rows[at][:, None]
+        )
         is_whole: Bool = ~follows.any(axis=1) & ~isin(at, firsts)
         return is_whole
 
@@ -134,11 +160,17 @@ class Past:
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions about the order. Happens-before needs none."""
-        return () if self.by_messages else (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
+        return (
+            ()
+            if self.by_messages
+            else (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
+        )
 
     @property
     def responses_clause(self) -> str:
-        """A clause to append to the reason for an undecided case; empty if responses are recorded."""
+        """A clause to append to the reason for an undecided case; empty if responses are
+        recorded.
+        """
         names = ", ".join(self.unrecorded_responses)
         return f"; nor are receipts of responses ({names})" if self.unrecorded_responses else ""
 
@@ -149,13 +181,16 @@ class Past:
     def until(self, at: Int64) -> Int64:
         """Shape (cases, processes): where the past of each event ends at each process.
 
-        Each entry is the position after that process's last event in the past. An event is in its own past.
+        Each entry is the position after that process's last event in the past. An event is in its
+        own past.
         """
         timeline = self.timeline
         starts = self.timeline.execution.program_order.starts
         until = np.empty((len(at), len(starts) - 1), np.int64)
         indexed = self._by_index(at)
-        until[~indexed] = starts[:-1] + timeline.execution.happens_before.frontiers(timeline.rows[at[~indexed]])
+        until[~indexed] = starts[:-1] + timeline.execution.happens_before.frontiers(
+            timeline.rows[at[~indexed]]
+        )
         for process, (start, end) in enumerate(pairwise(starts) if indexed.any() else ()):
             length = np.searchsorted(self._index[start:end], self._index[at[indexed]], side="right")
             until[indexed, process] = start + length
@@ -178,24 +213,32 @@ class Past:
         return included
 
     def precedes(self, first: Int64, second: Int64) -> Bool:
-        """Whether each event of `first` is in the past of its counterpart in `second`, or is the same event."""
+        """Whether each event of `first` is in the past of its counterpart in `second`, or is the
+        same event.
+        """
         rows = self.timeline.rows
         indexed = self._by_index(second)
-        before: Bool = self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & ~indexed
+        before: Bool = (
+            self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & ~indexed
+        )
         before |= first == second
         if indexed.any():
             before[indexed] |= self._index[first[indexed]] <= self._index[second[indexed]]
         return before
 
     def did(self, cases: Facts, facts: Facts, *on: str, **renamed: str) -> Answers:
-        """Whether each case has a fact in its past that agrees with it in these columns (see `Facts.join`)."""
+        """Whether each case has a fact in its past that agrees with it in these columns (see
+        `Facts.join`).
+        """
         answers = np.full(len(cases), NO)
         case, fact = cases.join(facts, *on, **renamed)
         answers[case[self.precedes(facts.at[fact], cases.at[case])]] = YES
         return answers
 
     def who_did(self, cases: Facts, facts: Facts, who: str, *on: str, **renamed: str) -> Answers:
-        """Like `did`, but with shape (cases, names): one answer for each process in the facts' column `who`."""
+        """Like `did`, but with shape (cases, names): one answer for each process in the facts'
+        column `who`.
+        """
         answers = np.full((len(cases), len(self.timeline.names)), NO)
         case, fact = cases.join(facts, *on, **renamed)
         before = self.precedes(facts.at[fact], cases.at[case])
@@ -203,10 +246,12 @@ class Past:
         return answers
 
     def assuming_whole(self, answers: Answers, at: Int64) -> Answers:
-        """Turns NO into MAYBE where messages are visibly missing. `at` gives the event of each answer.
+        """Turns NO into MAYBE where messages are visibly missing.
 
-        This is the assumed-whole policy of `tracekit.checks.rules.gaps`: it does not notice a log that was cut
-        silently.
+        `at` gives the event of each answer.
+
+        This is the assumed-whole policy of `tracekit.checks.rules.gaps`: it does not notice a log
+        that was cut silently.
         """
         missed = self._may_lack_receipts(at) & ~self._by_index(at)
         return unless(missed | ~self.is_whole(at) | bool(self.unrecorded_responses), answers)

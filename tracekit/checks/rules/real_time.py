@@ -15,17 +15,17 @@ from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.trace.guesses import Guess
 
 BY_MESSAGES = (
-    "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped as received before "
-    "they were sent)"
+    "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped "
+    "as received before they were sent)"
 )
 
 
 class RealTime:
     """The real-time order of some events.
 
-    Messages decide first. Where they say nothing, a single recorder's order decides, or else the simulator's clock, or
-    else the processes' clocks as far as `compare_clocks` allows. `Past` answers a different question: what a process
-    could know.
+    Messages decide first. Where they say nothing, a single recorder's order decides, or else the
+    simulator's clock, or else the processes' clocks as far as `compare_clocks` allows. `Past`
+    answers a different question: what a process could know.
 
     Parameters
     ----------
@@ -45,8 +45,12 @@ class RealTime:
 
     def __init__(self, timeline: Timeline, at: Int64, in_file_order: bool = False) -> None:
         self.timeline = timeline
-        self.clock = next((name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at)), "")
-        readable = timeline.present(self.clock) if self.clock else np.zeros(len(timeline.rows), np.bool_)
+        self.clock = next(
+            (name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at)), ""
+        )
+        readable = (
+            timeline.present(self.clock) if self.clock else np.zeros(len(timeline.rows), np.bool_)
+        )
         reading = timeline.numbers(self.clock)
         self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
         self.reading: Int64 = np.where(self.known, reading, 0)
@@ -58,7 +62,9 @@ class RealTime:
             execution = timeline.execution
             everybody = np.arange(len(timeline.trace.processes))
             asked_ns = execution.options.skew_ns
-            clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
+            clocks = compare_clocks(
+                timeline.trace, everybody, asked_ns, lambda: execution.happens_before
+            )
             self.skew = clocks.skew
             self.assumed = clocks.basis is Basis.ASSUMED and not asked_ns
             # Messages in other parts may contradict the offsets that those of one part allow.
@@ -84,7 +90,10 @@ class RealTime:
             self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
 
     def before(self, first: Int64, second: Int64) -> Bool:
-        """Whether each event in `first` certainly came before its partner in `second`. O(1) per pair."""
+        """Whether each event in `first` certainly came before its partner in `second`.
+
+        O(1) per pair.
+        """
         rows = self.timeline.rows
         process = self.timeline.process
         precedes = self.timeline.execution.happens_before.precedes
@@ -98,7 +107,9 @@ class RealTime:
         return causal | (timed & ~precedes(rows[second], rows[first]))
 
     def _ahead(self, first: Int64, second: Int64) -> tuple[Int64, Bool]:
-        """The most by which each second process's clock is ahead of the first's, and whether anything bounds that."""
+        """The most by which each second process's clock is ahead of the first's, and whether
+        anything bounds that.
+        """
         if self._offsets is None:
             gap = self.skew[first, second]
             bounded = gap < UNDECLARED
@@ -108,32 +119,46 @@ class RealTime:
         return np.where(bounded, gap, 0), bounded
 
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
-        """The times of some events and the largest skew between them; None if they cannot be compared."""
+        """The times of some events and the largest skew between them; None if they cannot be
+        compared.
+        """
         among = unique(self.timeline.process[at.ravel()])
         skew = 0 if self.total else self.skew.largest(among)
         return None if self._time is None or skew >= UNDECLARED else (self._time[at], skew)
 
     def passed(self, since: Int64, until: Int64, at: Int64) -> Answers:
-        """Whether an instant had passed at each event in `at`. Each instant lies between two events, or is one.
+        """Whether an instant had passed at each event in `at`.
 
-        since: an event at which it had not yet passed. until: one at which it had, or -1 if none is known.
+        Each instant lies between two events, or is one.
+
+        since: an event at which it had not yet passed. until: one at which it had, or -1 if none is
+            known.
         """
         come = (until >= 0) & ((until == at) | self.before(until, at))
         return np.where(come, YES, np.where((since == at) | self.before(at, since), NO, MAYBE))
 
     def excuse(self, *pairs: tuple[int, int]) -> dict[str, int]:
-        """The smallest skew that could reverse one of some pairs of events, as a fact for a violation.
+        """The smallest skew that could reverse one of some pairs of events, as a fact for a
+        violation.
 
         It is empty unless their order rests on the assumption of one shared clock.
         """
         first, second = np.array(pairs, np.int64).reshape(-1, 2).T
         rows = self.timeline.rows
         gaps = self.reading[second] - self.reading[first]
-        gaps = gaps[~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)]
-        return {"excused_by_skew_ns": int(gaps.min())} if self.assumed and not self.total and len(gaps) else {}
+        gaps = gaps[
+            ~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)
+        ]
+        return (
+            {"excused_by_skew_ns": int(gaps.min())}
+            if self.assumed and not self.total and len(gaps)
+            else {}
+        )
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
-        """Whether each time on the clock of a process had been reached at the corresponding event."""
+        """Whether each time on the clock of a process had been reached at the corresponding
+        event.
+        """
         there = self.reading[at]
         here = self.timeline.process[at]
         ahead, capped = self._ahead(process, here)
@@ -146,7 +171,9 @@ class RealTime:
         """Indices that sort events roughly by real time. The order is a heuristic, not evidence."""
         rows = self.timeline.rows[at]
         lamport = self.timeline.execution.happens_before.lamport(rows)
-        return np.lexsort((rows, lamport) if self._time is None else (rows, lamport, self._time[at]))
+        return np.lexsort(
+            (rows, lamport) if self._time is None else (rows, lamport, self._time[at])
+        )
 
 
 def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
@@ -154,12 +181,17 @@ def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
     if column is None or column.texts is not None or column.values.dtype != np.int64 or not len(at):
         return False
     reading = timeline.numbers(name)[at]
-    return bool((timeline.present(name)[at] & (reading > -MAX_READING) & (reading < MAX_READING)).all())
+    return bool(
+        (timeline.present(name)[at] & (reading > -MAX_READING) & (reading < MAX_READING)).all()
+    )
 
 
 def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:
     if clocks.basis is Basis.REFUTED:
-        return "happens-before only, because some messages are stamped as received before they were sent"
+        return (
+            "happens-before only, because some messages are stamped as received before they were "
+            "sent"
+        )
     one_process = len(processes) < 2 and clocks.skew.common < UNDECLARED
     if one_process or (clocks.basis is Basis.ASSUMED and not asked):
         return "one shared clock (assumed)"

@@ -1,4 +1,6 @@
-"""A view of a trace in file order, for checks that scan every event of a long recording and need no sorting."""
+"""A view of a trace in file order, for checks that scan every event of a long recording and need no
+sorting.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,10 @@ Codes = NDArray[np.int32]
 
 @transient
 class RowView:
-    """A family's view of a trace in which an event's position is its row. For program order, use `Timeline`."""
+    """A family's view of a trace in which an event's position is its row.
+
+    For program order, use `Timeline`.
+    """
 
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
@@ -30,7 +35,9 @@ class RowView:
 
     @cached_property
     def peer(self) -> Codes:
-        """The process at the other end of each message; -1 if not recorded, -2 if it is not in the trace."""
+        """The process at the other end of each message; -1 if not recorded, -2 if it is not in the
+        trace.
+        """
         column = self.trace.get("peer")
         unknown = np.broadcast_to(np.int32(-1), len(self.trace))  # A view that takes no memory.
         return unknown if column is None else self.trace.process_codes(column)
@@ -55,7 +62,9 @@ class RowView:
         """What an event did, in a few words. A family may add what matters to it."""
         return self.execution.text(row)
 
-    def violation(self, anomaly: str, summary: str, events: Iterable[int], facts: Mapping[str, Any]) -> Violation:
+    def violation(
+        self, anomaly: str, summary: str, events: Iterable[int], facts: Mapping[str, Any]
+    ) -> Violation:
         """Builds a violation from the rows of its events. The rule was broken at the last one."""
         shown = [(row, self.text(row)) for row in events if row >= 0]
         return witness.violation(self.execution, anomaly, summary, shown, facts=facts)

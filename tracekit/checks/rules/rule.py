@@ -1,8 +1,8 @@
 """Turns a rule into a check. The rule only says which cases break it and how to describe one.
 
-A rule is a function from its family's view of a trace (usually a `Timeline`) to a `Finding`. This file handles what all
-rules share: missing fields, events that lack one, skipped rows, gaps in `seq`, undecided cases, and how many violations
-to describe.
+A rule is a function from its family's view of a trace (usually a `Timeline`) to a `Finding`. This
+file handles what all rules share: missing fields, events that lack one, skipped rows, gaps in
+`seq`, undecided cases, and how many violations to describe.
 """
 
 from __future__ import annotations
@@ -34,7 +34,10 @@ MAX_NAMED = 20
 
 
 class View(Protocol):
-    """What a family of checks reads from a trace, usually a `Timeline`. It is built once for all the family's rules."""
+    """What a family of checks reads from a trace, usually a `Timeline`.
+
+    It is built once for all the family's rules.
+    """
 
     execution: Execution
 
@@ -61,7 +64,8 @@ class Finding:
     examined: how many cases were decided.
     broken: the cases that break the rule, root causes first.
     describe: turns one broken case into a violation.
-    certain: the broken cases that no missing event could explain, because recorded values contradict each other.
+    certain: the broken cases that no missing event could explain, because recorded values
+        contradict each other.
     undecided: the positions of the cases that the recording does not decide.
     why: what is missing at the undecided cases.
     reasons: why the check as a whole cannot hold.
@@ -69,8 +73,10 @@ class Finding:
     unit: what one case is called, if that differs from the rule's usual unit.
     by_unit: how many cases of each sort were examined, if there are several sorts.
     uncompared: why nothing was compared, if other parts of the run have other processes.
-    locate: the positions of some broken cases. If there are too many to describe, it lets the earliest be chosen.
-    rests_on, method, facts, remark, remarkable, certificate, broken_assumptions, suspected: see `CheckResult`.
+    locate: the positions of some broken cases. If there are too many to describe, it lets the
+        earliest be chosen.
+    rests_on, method, facts, remark, remarkable, certificate, broken_assumptions, suspected: see
+        `CheckResult`.
     """
 
     examined: int
@@ -123,7 +129,9 @@ def every(
 
     examined = (len(cases) if examined is None else examined) - len(undecided)
     locate = cases.at.take
-    return Finding(examined, broken.tolist(), describe, proven, undecided, why, locate=locate, **more)
+    return Finding(
+        examined, broken.tolist(), describe, proven, undecided, why, locate=locate, **more
+    )
 
 
 def never(
@@ -135,7 +143,8 @@ def never(
 ) -> Finding:
     """The rule that none of these cases may occur.
 
-    `explained` marks the cases that something unrecorded may explain, and `why` says what. For `more`, see `every`.
+    `explained` marks the cases that something unrecorded may explain, and `why` says what. For
+    `more`, see `every`.
     """
     return every(cases, unless(explained, np.full(len(cases), NO)), describe, why, **more)
 
@@ -150,14 +159,16 @@ def one(
     among: tuple[Int64, str] | None = None,
     **more: Any,
 ) -> Finding:
-    """The rule that facts which agree in some columns also agree in others, as in "a term has one leader".
+    """The rule that facts which agree in some columns also agree in others, as in "a term has one
+    leader".
 
     Parameters
     ----------
     values: the columns in which the facts of a group must agree.
     per: the columns that define the groups.
     describe: builds the violation from the facts of one group.
-    certain: which facts are fully stated by their own event, so that two of them can conflict on their own.
+    certain: which facts are fully stated by their own event, so that two of them can conflict on
+        their own.
     examined: how many cases there were. The default is the number of groups.
     among: for a rule that processes must agree, the `process` and `subject` of `compared`.
     more: see `Finding`.
@@ -171,38 +182,56 @@ def one(
         stated = of[certain].per(*per)
         return stated.where(stated.differ(*values))
 
-    finding = Finding(len(groups) if examined is None else examined, broken, describe, proven, **more)
+    finding = Finding(
+        len(groups) if examined is None else examined, broken, describe, proven, **more
+    )
     return compared(finding, groups, *among) if among else finding
 
 
 def compared(finding: Finding, groups: Groups[Any], process: Int64, subject: str) -> Finding:
-    """The finding of a rule that processes must agree. It examined nothing unless some group has two facts.
+    """The finding of a rule that processes must agree.
 
-    process: who states each fact. If several do and never about the same thing, the rule is undecided.
+    It examined nothing unless some group has two facts.
+
+    process: who states each fact. If several do and never about the same thing, the rule is
+        undecided.
     subject: what a group is about, such as ``index``.
     """
     if len(groups) < len(process):
         return finding
-    apart = Statement(Why.NOTHING_EXAMINED, f"no two processes record the same {subject}, so nothing was compared")
+    apart = Statement(
+        Why.NOTHING_EXAMINED, f"no two processes record the same {subject}, so nothing was compared"
+    )
     if len(unique(process)) > 1:
         return replace(finding, examined=0, reasons=(*finding.reasons, apart))
     return replace(finding, examined=0, uncompared=apart if len(process) else None)
 
 
 def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
-    """Combines several findings into one, in order. `unit` names a case of any of them; for `more`, see `Finding`."""
-    undecided = [reason for finding in findings for reason in _describe_undecided(view, finding, unit)]
+    """Combines several findings into one, in order.
+
+    `unit` names a case of any of them; for `more`, see `Finding`.
+    """
+    undecided = [
+        reason for finding in findings for reason in _describe_undecided(view, finding, unit)
+    ]
 
     def locate(pairs: Sequence[tuple[Finding, Any]]) -> Int64:
         groups = (list(group) for _, group in groupby(pairs, key=lambda pair: id(pair[0])))
-        return np.concatenate([_positions(group[0][0], [case for _, case in group]) for group in groups])
+        return np.concatenate(
+            [_positions(group[0][0], [case for _, case in group]) for group in groups]
+        )
 
     return Finding(
         more.pop("examined", sum(finding.examined for finding in findings)),
         [(finding, case) for finding in findings for case in finding.broken],
         lambda pair: pair[0].describe(pair[1]),
         lambda: [(finding, case) for finding in findings for case in finding.certain()],
-        reasons=(*more.pop("reasons", ()), *(reason for finding in findings for reason in finding.reasons), *undecided),
+        reasons=(
+            *more.pop("reasons", ()),
+            *(reason for finding in findings for reason in finding.reasons),
+            *undecided,
+        ),
         locate=locate,
         **more,
     )
@@ -236,26 +265,35 @@ def rule(
     view: builds the family's view of a trace, once for all its rules.
     unit: what one case is called, such as ``election``.
     needs: the fields without which there are no cases, or only undecided ones.
-    applies: whether the run has any of the rule's events. By default, any event or field of the domain counts.
+    applies: whether the run has any of the rule's events. By default, any event or field of the
+        domain counts.
     domain: the prefix of the rule's events and fields, if it differs from the family's name.
     fields: the fields that the rule reads, if they are not the domain's.
-    allows_for_missing: the rule accounts for missing events itself, so every broken case is a violation.
+    allows_for_missing: the rule accounts for missing events itself, so every broken case is a
+        violation.
     measured, columns, on_request, superseded: see `Check`.
-    declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
+    declared: whether the run declares the bound or guarantee that a measured check judges. If not,
+        it only measures.
     declaration: the setting that declares it.
     decides: whether a measured check that needs no declaration is required in this run.
-    reads, selects: an event that lacks a field keeps the rule from passing. These narrow that to some fields besides
-        `needs`, and to events with some names. By default, all events count, and all `fields` or all of the domain's.
-    if_nothing_examined: what to tell a user who asked for the check, if its events occur but give it no case.
+    reads, selects: an event that lacks a field keeps the rule from passing. These narrow that to
+        some fields besides `needs`, and to events with some names. By default, all events count,
+        and all `fields` or all of the domain's.
+    if_nothing_examined: what to tell a user who asked for the check, if its events occur but give
+        it no case.
     """
     prefix = domain or name.partition(".")[0]
     all_fields = fields or (f"{prefix}.*",)
     scope = Scope(prefix, (*needs, *(all_fields if reads is None else reads)), tuple(selects))
 
     def matters(field: str) -> bool:
-        return field in fields if fields else field.startswith(f"{prefix}.") or field in ORDER_FIELDS
+        return (
+            field in fields if fields else field.startswith(f"{prefix}.") or field in ORDER_FIELDS
+        )
 
-    def register(function: Callable[[ViewT], Finding]) -> Callable[[Execution, Options], CheckResult]:
+    def register(
+        function: Callable[[ViewT], Finding],
+    ) -> Callable[[Execution, Options], CheckResult]:
         @wraps(function)
         def judge(execution: Execution, options: Options) -> CheckResult:
             family = execution.derive(view)
@@ -263,7 +301,9 @@ def rule(
             if declared is not None and not declared(execution):
                 remark = finding.remark
                 remarkable = finding.remarkable
-                return CheckResult(applicable=False, facts=finding.facts, remark=remark, remarkable=remarkable)
+                return CheckResult(
+                    applicable=False, facts=finding.facts, remark=remark, remarkable=remarkable
+                )
             explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
             result = _result(family, finding, explained, finding.unit or unit, needs, method)
             return account_for_events(execution, scope, result)
@@ -273,7 +313,10 @@ def rule(
 
         def why_not(execution: Execution) -> str:
             if declaration and occurs(execution) and only_measures(execution):
-                return f"the run does not declare what this check verifies; set {declaration} in tracekit.toml"
+                return (
+                    "the run does not declare what this check verifies; "
+                    f"set {declaration} in tracekit.toml"
+                )
             return if_nothing_examined if if_nothing_examined and occurs(execution) else ""
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
@@ -293,15 +336,24 @@ def rule(
 
 
 def _allow_for_gaps(
-    execution: Execution, finding: Finding, matters: Callable[[str], bool], domain: str, allows_for_missing: bool
+    execution: Execution,
+    finding: Finding,
+    matters: Callable[[str], bool],
+    domain: str,
+    allows_for_missing: bool,
 ) -> Finding:
     """Downgrades the violations that skipped or unrecorded events may explain."""
     gaps = execution.derive(Gaps)
     skipped = gaps.skipped(matters)
     if not len(finding.broken):
-        doubts = (skipped and skipped.reworded(f"{skipped}, which may belong to {domain}"), finding.doubt)
+        doubts = (
+            skipped and skipped.reworded(f"{skipped}, which may belong to {domain}"),
+            finding.doubt,
+        )
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
-    missing = None if allows_for_missing else skipped or finding.doubt or gaps.in_seq() or gaps.lost_line
+    missing = (
+        None if allows_for_missing else skipped or finding.doubt or gaps.in_seq() or gaps.lost_line
+    )
     if not missing or finding.describe is None:
         return finding
     certain = finding.certain()
@@ -317,17 +369,23 @@ def _result(
 ) -> CheckResult:
     unreadable = view.unreadable(*needs)
     # Values that cannot be read are the true reason why nothing was examined.
-    reasons = (*(r for r in explained.reasons if not (unreadable and code_of(r) is Why.NOTHING_EXAMINED)), *unreadable)
+    reasons = (
+        *(r for r in explained.reasons if not (unreadable and code_of(r) is Why.NOTHING_EXAMINED)),
+        *unreadable,
+    )
     decided = (finding.examined or len(finding.broken)) and not len(_undecided(view, finding))
     if not decided and not reasons:
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
     if finding.uncompared and (outline := view.execution.trace.outline) and outline.by_column:
         reasons = (*reasons, finding.uncompared)
-    violations = [finding.describe(case) for case in _earliest(view, explained)] if finding.describe else []
+    violations = (
+        [finding.describe(case) for case in _earliest(view, explained)] if finding.describe else []
+    )
     if violations and not view.execution.derive(Gaps).could_hide_a_line:
         violations = [replace(violation, unless="") for violation in violations]
     return CheckResult(
-        examined=finding.by_unit or ({plural(unit): finding.examined} if finding.examined or reasons else {}),
+        examined=finding.by_unit
+        or ({plural(unit): finding.examined} if finding.examined or reasons else {}),
         violations=tuple(violations),
         violations_total=len(explained.broken),
         reasons=reasons,
@@ -368,7 +426,9 @@ def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statem
         return ()
     cases = f"{len(undecided)} of {count(finding.examined + len(undecided), unit)}"
     why = finding.why or Statement(Why.EVENTS_MISSING, "")
-    return (why.reworded(f"{cases} cannot be checked (first: {view.event(int(undecided[0]))}): {why}"),)
+    return (
+        why.reworded(f"{cases} cannot be checked (first: {view.event(int(undecided[0]))}): {why}"),
+    )
 
 
 def _undecided(view: View, finding: Finding) -> Int64:

@@ -1,12 +1,14 @@
-"""Independent runs that lie one after another in one trace, so that a rule can judge them all in one pass.
+"""Independent runs that lie one after another in one trace, so that a rule can judge them all in
+one pass.
 
-Each run is a *section*. Sections share no process and no message, so what a rule derives for one process is the same as
-if its section stood alone. Two things need care:
+Each run is a *section*. Sections share no process and no message, so what a rule derives for one
+process is the same as if its section stood alone. Two things need care:
 
-- Facts of different processes are joined only within a section. Add the section to the columns of the join.
-- A question about the whole run, such as whether it records any response, goes through `Sections.any` or
-  `Sections.agree`. If the sections answer differently, these raise `SectionsDiffer`, and the caller starts over with
-  those that are alike.
+- Facts of different processes are joined only within a section. Add the section to the columns of
+  the join.
+- A question about the whole run, such as whether it records any response, goes through
+  `Sections.any` or `Sections.agree`. If the sections answer differently, these raise
+  `SectionsDiffer`, and the caller starts over with those that are alike.
 
 An ordinary trace is one section.
 """
@@ -25,7 +27,10 @@ from tracekit.execution import Execution
 
 
 class SectionsDiffer(Exception):
-    """The sections cannot be judged together. `answers` has each one's answer to the question that showed it."""
+    """The sections cannot be judged together.
+
+    `answers` has each one's answer to the question that showed it.
+    """
 
     def __init__(self, answers: NDArray[Any]) -> None:
         super().__init__("the sections differ")
@@ -40,10 +45,12 @@ def name_in_section(section: int, name: str) -> str:
 class Sections:
     """Where the sections of a trace lie. Get them with ``execution.derive(sections_of)``.
 
-    Rows and processes are both sorted by section, so every method takes rows and a timeline's positions alike.
+    Rows and processes are both sorted by section, so every method takes rows and a timeline's
+    positions alike.
 
     bounds: shape (sections + 1,): where each section begins, followed by the length of the trace.
-    work: how many events are judged in all, here and in other traces. It decides whether compiling kernels pays.
+    work: how many events are judged in all, here and in other traces. It decides whether compiling
+        kernels pays.
     """
 
     def __init__(self, bounds: Int64, work: int) -> None:
@@ -88,10 +95,15 @@ class Sections:
 
     def slices(self, at: Int64) -> list[slice]:
         """Each section's share of some events that are sorted by section."""
-        return [slice(begin, end) for begin, end in pairwise([0, *np.cumsum(self.count(at)).tolist()])]
+        return [
+            slice(begin, end) for begin, end in pairwise([0, *np.cumsum(self.count(at)).tolist()])
+        ]
 
     def count_distinct(self, values: NDArray[Any], among: Int64 | slice = slice(None)) -> Int64:
-        """How many distinct values each section has. `values` has one for each of the events `among`."""
+        """How many distinct values each section has.
+
+        `values` has one for each of the events `among`.
+        """
         if len(self) == 1:
             return np.array([len(unique(values))])
         at = np.arange(self.bounds[-1])[among]
@@ -99,7 +111,10 @@ class Sections:
         return self.count(at[firsts])
 
     def lowest(self, at: Int64, values: Int64) -> Int64:
-        """Which of these events has the lowest value in each section; -1 if it has none. The first one wins a tie."""
+        """Which of these events has the lowest value in each section; -1 if it has none.
+
+        The first one wins a tie.
+        """
         if len(self) == 1:
             return at[[np.argmin(values)]] if len(at) else np.full(1, -1)
         at = at[order_by(values)]
@@ -123,10 +138,16 @@ class Sections:
         return answers[0].item()
 
     def any(self, events: NDArray[Any]) -> bool:
-        """Whether the run has one of these events; see `having`. Raises `SectionsDiffer` if only some sections do."""
+        """Whether the run has one of these events; see `having`.
+
+        Raises `SectionsDiffer` if only some sections do.
+        """
         return bool(self.agree(self.having(events)))
 
 
 def sections_of(execution: Execution) -> Sections:
-    """One section. Whoever lays several runs into a trace replaces this result, with `Execution.assuming`."""
+    """One section.
+
+    Whoever lays several runs into a trace replaces this result, with `Execution.assuming`.
+    """
     return Sections(np.array([0, len(execution.trace)]), len(execution.trace))

@@ -30,9 +30,17 @@ class Table:
         self.values: dict[str, str] = {}
 
     def add(
-        self, at: int | np.integer[Any], row: str, column: str, text: object, wrong: bool = True, value: object = None
+        self,
+        at: int | np.integer[Any],
+        row: str,
+        column: str,
+        text: object,
+        wrong: bool = True,
+        value: object = None,
     ) -> None:
-        """Adds what the event `at` says to a cell. With ``wrong=False`` the event does not mark the cell.
+        """Adds what the event `at` says to a cell.
+
+        With ``wrong=False`` the event does not mark the cell.
 
         value: the value that the text is about. Texts about the same value get the same color.
         """
@@ -48,18 +56,26 @@ class Table:
         if wrong and (not cell["wrong"] or at == self.positions[-1]):
             cell |= {"event": self.timeline.event(at), "wrong": True}
 
-    def picture(self, title: str, columns: Iterable[str] = (), note: str = "") -> Mapping[str, Any] | None:
+    def picture(
+        self, title: str, columns: Iterable[str] = (), note: str = ""
+    ) -> Mapping[str, Any] | None:
         """The table as plain JSON for `Violation.moment`, or None if it is empty.
 
-        `columns` come first, and the others follow in the order in which they were filled. Marked rows and columns are
-        always kept. `note` tells a newcomer how to read the table.
+        `columns` come first, and the others follow in the order in which they were filled. Marked
+        rows and columns are always kept. `note` tells a newcomer how to read the table.
         """
         used = dict.fromkeys(column for cells in self.rows.values() for column in cells)
         kept = [column for column in dict.fromkeys((*columns, *used)) if column in used]
-        marked = {column for cells in self.rows.values() for column, cell in cells.items() if cell["wrong"]}
+        marked = {
+            column
+            for cells in self.rows.values()
+            for column, cell in cells.items()
+            if cell["wrong"]
+        }
         kept = _limit(kept, marked)
         rows = _limit(
-            list(self.rows), {name for name, cells in self.rows.items() if any(c["wrong"] for c in cells.values())}
+            list(self.rows),
+            {name for name, cells in self.rows.items() if any(c["wrong"] for c in cells.values())},
         )
         if not kept:
             return None

@@ -1,7 +1,8 @@
-"""A trace as a timeline: one process after another, each in program order, with the state after every event.
+"""A trace as a timeline: one process after another, each in program order, with the state after
+every event.
 
-An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A value that an event
-does not record is unchanged since the previous event of its process.
+An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A
+value that an event does not record is unchanged since the previous event of its process.
 """
 
 from __future__ import annotations
@@ -78,30 +79,44 @@ class Timeline:
 
     @property
     def of_run(self) -> Self:
-        """This view itself, or the same view of the run's sample, which has every sort of event at every process."""
+        """This view itself, or the same view of the run's sample, which has every sort of event at
+        every process.
+        """
         return self if self.trace.outline is None else whole_run(self.execution).derive(type(self))
 
     @property
     def by_column(self) -> bool:
-        """Whether other parts have events of the same period. Their messages may order events that seem concurrent."""
+        """Whether other parts have events of the same period.
+
+        Their messages may order events that seem concurrent.
+        """
         return self.trace.outline is not None and self.trace.outline.by_column
 
     def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
-        """Shape (names,): the processes that a function of a view chooses here, or in the run's sample."""
+        """Shape (names,): the processes that a function of a view chooses here, or in the run's
+        sample.
+        """
         whole = self.of_run
         if whole is self:
             return processes(self)
-        return processes(self) | self.among({whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()})
+        return processes(self) | self.among(
+            {whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()}
+        )
 
     def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
         """Like `AssumedWhole.records`, but events in other parts of the run count too."""
         shown = self.in_run(lambda view: view.shows(events(view)))
-        return self.assumed_whole.intact & (shown | (self.among(self.gaps.declared_all) & shown.any()))
+        return self.assumed_whole.intact & (
+            shown | (self.among(self.gaps.declared_all) & shown.any())
+        )
 
     # Columns
 
     def integer_type(self, column: str) -> type[Any]:
-        """The type in which `numbers` and `texts` return a column. A family may save memory with a narrower one."""
+        """The type in which `numbers` and `texts` return a column.
+
+        A family may save memory with a narrower one.
+        """
         return np.int64
 
     def numbers(self, column: str) -> Int64:
@@ -112,10 +127,13 @@ class Timeline:
             return np.full(len(self.rows), -1, kind)
         return data.gather(self.rows, kind)
 
-    def texts(self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)) -> Int64:
+    def texts(
+        self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)
+    ) -> Int64:
         """A column of strings as codes; -1 where absent.
 
-        code: maps a string to its code. By default the codes are arbitrary, but equal for equal strings.
+        code: maps a string to its code. By default the codes are arbitrary, but equal for equal
+            strings.
         at: the positions to read.
         """
         data = self.trace.get(column)
@@ -129,7 +147,8 @@ class Timeline:
     def values(self, column: str, code: Callable[[str], int] | None = None) -> Int64:
         """A column of strings or numbers as codes, equal for equal values; -1 where absent.
 
-        code: maps a value, as a string, to its code. Pass it when several columns must share their codes.
+        code: maps a value, as a string, to its code. Pass it when several columns must share their
+            codes.
         """
         data = self.trace.get(column)
         if data is None or data.texts is not None:
@@ -156,7 +175,9 @@ class Timeline:
         """Which events have one of these names."""
         column = self.trace.get("name")
         codes = [] if column is None or column.texts is None else map(column.code, names)
-        return isin(self.execution.derive(_names_by_position), [code for code in codes if code >= 0])
+        return isin(
+            self.execution.derive(_names_by_position), [code for code in codes if code >= 0]
+        )
 
     def kind(self, *kinds: Kind) -> Bool:
         """Which events have one of these kinds."""
@@ -168,18 +189,26 @@ class Timeline:
 
     @cached_property
     def one_recorder(self) -> bool:
-        """Whether the column `index` is a total order of all events that agrees with each process's own order."""
+        """Whether the column `index` is a total order of all events that agrees with each process's
+        own order.
+        """
         data = self.trace.get("index")
         if data is None or data.texts is not None or not self._everywhere("index"):
             return False
         index = self.numbers("index")
         if self.sections.any(~self.first & (index <= self.before(index))):
             return False
-        return bool(self.sections.agree(self.sections.count_distinct(index) == np.diff(self.sections.bounds)))
+        return bool(
+            self.sections.agree(
+                self.sections.count_distinct(index) == np.diff(self.sections.bounds)
+            )
+        )
 
     @cached_property
     def time_rank(self) -> Int64:
-        """Each event's rank in real time, if one recorder or the simulator's clock saw them all; otherwise empty."""
+        """Each event's rank in real time, if one recorder or the simulator's clock saw them all;
+        otherwise empty.
+        """
         column = "index" if self.one_recorder else "true_time_ns"
         data = self.trace.get(column)
         if data is None or data.texts is not None or not self._everywhere(column):
@@ -226,7 +255,9 @@ class Timeline:
 
     @cached_property
     def peer(self) -> Int64:
-        """The process at the other end of each message, as recorded or else as matched; -1 if unknown."""
+        """The process at the other end of each message, as recorded or else as matched; -1 if
+        unknown.
+        """
         peer = self.texts("peer", lambda name: self.codes.get(name, -1))
         if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
             return peer
@@ -249,11 +280,16 @@ class Timeline:
         return [text for text in data.texts.to_pylist() if text]
 
     def listed(self, column: str) -> tuple[Int64, Int64]:
-        """Flattens a column of lists of names. Returns each listed process and the position of its event."""
+        """Flattens a column of lists of names.
+
+        Returns each listed process and the position of its event.
+        """
         lists = self.trace.lists(column)
         if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None:
             return np.empty(0, np.int64), np.empty(0, np.int64)
-        codes = np.array([*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64)
+        codes = np.array(
+            [*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64
+        )
         process = codes[lists.items.values]
         at = np.repeat(self.positions, np.diff(lists.offsets))
         return process[process >= 0], at[process >= 0]
@@ -261,8 +297,9 @@ class Timeline:
     def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
         """Codes the sets of processes in columns of lists of names. O(listed names).
 
-        Returns a code for each position (-1 where the first column is absent) and, for each code, the processes in each
-        column. Sets are compared by the sum of a pseudorandom number per name.
+        Returns a code for each position (-1 where the first column is absent) and, for each code,
+        the processes in each column. Sets are compared by the sum of a pseudorandom number per
+        name.
         """
         lists = [self.trace.lists(column) for column in columns]
         codes = np.full(len(self.rows), -1)
@@ -272,7 +309,10 @@ class Timeline:
         keys = np.stack([_set_hashes(column, self.rows[at]) for column in lists])
         _, example, code = np.unique(keys, axis=1, return_index=True, return_inverse=True)
         codes[at] = code.reshape(-1)
-        named = [[column.at(int(row)) if column else () for column in lists] for row in self.rows[at[example]]]
+        named = [
+            [column.at(int(row)) if column else () for column in lists]
+            for row in self.rows[at[example]]
+        ]
         return codes, [tuple(self.group(names or ()) for names in one) for one in named]
 
     def group(self, names: Iterable[str | None]) -> tuple[int, ...]:
@@ -302,7 +342,9 @@ class Timeline:
         if len(self.sections) > 1:  # Many processes with few events each are not worth a loop.
             distinct, rank = factorize(values)
             floor = self.process * len(distinct)
-            return distinct[np.maximum.accumulate(floor + rank) - floor].astype(values.dtype, copy=False)
+            return distinct[np.maximum.accumulate(floor + rank) - floor].astype(
+                values.dtype, copy=False
+            )
         maxima = np.empty_like(values)
         for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
             maxima[start:end] = np.maximum.accumulate(values[start:end])
@@ -313,12 +355,15 @@ class Timeline:
         other = np.flatnonzero(values[self.begin[at] : at] != values[at])
         return int(self.begin[at] + (other[-1] + 1 if len(other) else 0))
 
-    # What each process records. Only there does the absence of an event prove that it did not happen.
+    # What each process records. Only there does the absence of an event prove that it did not
+    # happen.
 
     def records(self, events: Bool) -> Bool:
-        """Shape (names,): processes that record every event of this sort, so that an absent one did not happen.
+        """Shape (names,): processes that record every event of this sort, so that an absent one did
+        not happen.
 
-        These have at least one of `events`, and their logs are declared whole (see `tracekit.checks.rules.gaps`).
+        These have at least one of `events`, and their logs are declared whole (see
+        `tracekit.checks.rules.gaps`).
         """
         recorded = self.assumed_whole.records(events)
         policy = self.execution.derive(DeclaredWhole)
@@ -328,7 +373,10 @@ class Timeline:
 
     @cached_property
     def assumed_whole(self) -> AssumedWhole:
-        """The policy that trusts a log unless something shows a gap. On its own it is not safe against cut logs."""
+        """The policy that trusts a log unless something shows a gap.
+
+        On its own it is not safe against cut logs.
+        """
         return AssumedWhole(self)
 
     @property
@@ -345,41 +393,66 @@ class Timeline:
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
 
     def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
-        """A reason if every command is spelled like its index, so that no two commands at an index can differ."""
+        """A reason if every command is spelled like its index, so that no two commands at an index
+        can differ.
+        """
         commands = self.trace.get(command)
         indices = self.trace.get(index)
         if commands is None or indices is None or indices.texts is not None:
             return ()
         rows = np.flatnonzero(commands.present & indices.present)
         firsts = self.sections.lowest(rows, rows)
-        begins_alike = [row >= 0 and str(commands.at(row)) == str(indices.at(row)) for row in firsts.tolist()]
+        begins_alike = [
+            row >= 0 and str(commands.at(row)) == str(indices.at(row)) for row in firsts.tolist()
+        ]
         if not self.sections.agree((self.sections.count(rows) >= 2) & np.array(begins_alike)):
             return ()
-        command_texts, index_texts = (column.take(rows).to_arrow().cast("string") for column in (commands, indices))
-        differs = call_function("not_equal", [command_texts, index_texts]).to_numpy(zero_copy_only=False)
+        command_texts, index_texts = (
+            column.take(rows).to_arrow().cast("string") for column in (commands, indices)
+        )
+        differs = call_function("not_equal", [command_texts, index_texts]).to_numpy(
+            zero_copy_only=False
+        )
         if self.sections.any(rows[differs]):
             return ()
-        return (Statement(Why.NOTHING_EXAMINED, f"{command} always equals {index}, so no two commands can differ"),)
+        return (
+            Statement(
+                Why.NOTHING_EXAMINED,
+                f"{command} always equals {index}, so no two commands can differ",
+            ),
+        )
 
     def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
-        """A reason if some of these events lack a column that others have, so that they cannot be grouped."""
+        """A reason if some of these events lack a column that others have, so that they cannot be
+        grouped.
+        """
         present = self.present(column)
         lacking = np.flatnonzero(events & ~present)
         anywhere = self.trace.whole.columns.get(column)
-        if not len(lacking) or not (present.any() or (anywhere is not None and anywhere.present.any())):
+        if not len(lacking) or not (
+            present.any() or (anywhere is not None and anywhere.present.any())
+        ):
             return ()
-        return (Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),)
+        return (
+            Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),
+        )
 
     def starts_with(self, *names: str) -> Bool:
-        """Shape (names,): processes whose first event of the domain is one of these, such as ``raft.init``.
+        """Shape (names,): processes whose first event of the domain is one of these, such as
+        ``raft.init``.
 
-        A start event elsewhere in the log proves nothing, because a log that begins late may contain a later restart.
+        A start event elsewhere in the log proves nothing, because a log that begins late may
+        contain a later restart.
         """
         if self.by_column:
             whole = whole_run(self.execution).derive(Timeline)
-            return self.among({whole.names[code] for code in np.flatnonzero(whole.starts_with(*names)).tolist()})
+            return self.among(
+                {whole.names[code] for code in np.flatnonzero(whole.starts_with(*names)).tolist()}
+            )
         domains = tuple(f"{name.partition('.')[0]}." for name in names)
-        at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
+        at = np.flatnonzero(
+            self.named(*(name for name in self.trace.names if name.startswith(domains)))
+        )
         first = at[np.unique(self.process[at], return_index=True)[1]]
         return isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
 
@@ -388,12 +461,18 @@ class Timeline:
         """Why a fault may have lasted until the end; None if all are known to be repaired."""
         faults = np.flatnonzero(self.kind(Kind.FAULT))[-1:]
         if len(faults) and not self.named("fault.heal")[faults[0]]:
-            sentence = f"the last fault, {self.event(faults[0])}, is not known to be repaired (no fault.heal after it)"
+            sentence = (
+                f"the last fault, {self.event(faults[0])}, is not known to be repaired (no "
+                "fault.heal after it)"
+            )
             return Statement(Why.NOT_SETTLED, sentence)
         return None
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Why the values of these fields cannot be used, so that the check cannot hold. A family overrides this."""
+        """Why the values of these fields cannot be used, so that the check cannot hold.
+
+        A family overrides this.
+        """
         return ()
 
     # Descriptions
@@ -433,24 +512,35 @@ class Timeline:
         draw: Callable[[Sequence[int], Mapping[str, Any]], Mapping[str, Any] | None] | None = None,
         missing: str = "",
     ) -> Violation:
-        """Builds a violation from the position and description of each event. The rule was broken at the last one.
+        """Builds a violation from the position and description of each event.
 
-        rivals: the positions of events that contradict each other, if the rule does not say which one is wrong.
+        The rule was broken at the last one.
+
+        rivals: the positions of events that contradict each other, if the rule does not say which
+            one is wrong.
         draw: replaces `picture`, for a family whose picture needs more than its timeline.
-        missing: what a single missing line would have to record to explain the violation, if one could.
+        missing: what a single missing line would have to record to explain the violation, if one
+            could.
         """
         events = list(events)
         positions = {self.event(at): int(at) for at, _ in events}
         rows = [(int(self.rows[at]), text) for at, text in events]
         summary, damage = (with_subjects(text, self.codes) for text in (summary, damage))
-        violation = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
-        picture = (draw or self.picture)([positions[event.event] for event in violation.events], facts)
+        violation = witness.violation(
+            self.execution, anomaly, summary, rows, facts=facts, damage=damage
+        )
+        picture = (draw or self.picture)(
+            [positions[event.event] for event in violation.events], facts
+        )
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
         unless = f"One missing line would explain this: {missing}." if missing else ""
         return replace(violation, moment=picture, rivals=others, unless=unless)
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """The data for the family's picture of a violation (`Violation.moment`), or None if it has no picture.
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
+        """The data for the family's picture of a violation (`Violation.moment`), or None if it has
+        no picture.
 
         positions: the violation's events, in the order of its steps.
         facts: the violation's facts.
@@ -459,10 +549,12 @@ class Timeline:
 
 
 def splitmix64(count: int) -> Int64:
-    """Shape (count,): fixed pseudorandom numbers. Two different subsets have the same sum with probability 2^-64.
+    """Shape (count,): fixed pseudorandom numbers.
 
-    This is SplitMix64 (Steele, Lea & Flood, OOPSLA 2014). Importing numpy.random would take longer than checking a
-    small trace.
+    Two different subsets have the same sum with probability 2^-64.
+
+    This is SplitMix64 (Steele, Lea & Flood, OOPSLA 2014). Importing numpy.random would take longer
+    than checking a small trace.
     """
     mixed = np.arange(1, count + 1, dtype=np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     mixed = (mixed ^ (mixed >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
@@ -473,8 +565,15 @@ def splitmix64(count: int) -> Int64:
 
 def _set_hashes(lists: ListColumn | None, rows: Int64) -> Int64:
     """A hash of each row's list of names that ignores their order."""
-    if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None or not len(lists.items):
+    if (
+        lists is None
+        or not isinstance(lists.items, Column)
+        or lists.items.texts is None
+        or not len(lists.items)
+    ):
         return np.zeros(len(rows), np.int64)
     with np.errstate(over="ignore"):
-        sums = np.concatenate([[0], np.cumsum(splitmix64(len(lists.items.texts) + 1)[lists.items.values])])
+        sums = np.concatenate(
+            [[0], np.cumsum(splitmix64(len(lists.items.texts) + 1)[lists.items.values])]
+        )
         return np.asarray(sums[lists.offsets[rows + 1]] - sums[lists.offsets[rows]], np.int64)

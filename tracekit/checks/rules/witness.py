@@ -26,13 +26,15 @@ def violation(
     ties: Iterable[tuple[int, int, str]] | None = None,
     moment: Mapping[str, Any] | None = None,
 ) -> Violation:
-    """Builds a violation from the row and description of each event. The rule was broken at the last one.
+    """Builds a violation from the row and description of each event.
+
+    The rule was broken at the last one.
 
     Parameters
     ----------
     facts: numbers and names. NumPy values are converted.
-    ties: (row, row, reason) for each edge, if the edges are not those of happens-before. The events then keep the order
-        in which they are given.
+    ties: (row, row, reason) for each edge, if the edges are not those of happens-before. The events
+        then keep the order in which they are given.
     moment: the data for the family's picture; see `Violation`.
     """
     texts = {int(row): text for row, text in reversed(events)}
@@ -62,7 +64,9 @@ def _to_json(value: Any) -> Any:
 
 
 def clock_at(trace: Trace, rows: Int64) -> Int64:
-    """The times of some rows by the best clock that all of them have; 0 for all if there is none."""
+    """The times of some rows by the best clock that all of them have; 0 for all if there is
+    none.
+    """
     for name in ("true_time_ns", "index", "time_ns"):
         column = trace.get(name)
         if column is not None and column.texts is None and bool(column.has(rows).all()):
@@ -71,7 +75,10 @@ def clock_at(trace: Trace, rows: Int64) -> Int64:
 
 
 def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
-    """Sorts rows so that they respect happens-before. A recorder's order or a global clock orders concurrent ones."""
+    """Sorts rows so that they respect happens-before.
+
+    A recorder's order or a global clock orders concurrent ones.
+    """
     at = np.asarray(rows, np.int64)
     for name in ("index", "true_time_ns"):
         column = execution.trace.get(name)
@@ -84,11 +91,15 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
 
 
 def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:
-    """Links each event to the nearest earlier one that happens before it, and each receive to its send."""
+    """Links each event to the nearest earlier one that happens before it, and each receive to its
+    send.
+    """
     links = []
     order = execution.happens_before
     for i, row in enumerate(rows):
-        nearest = next((earlier for earlier in reversed(rows[:i]) if bool(order.precedes(earlier, row))), None)
+        nearest = next(
+            (earlier for earlier in reversed(rows[:i]) if bool(order.precedes(earlier, row))), None
+        )
         sends = [send for send in order.senders(row).tolist() if send in rows]
         if nearest is not None and nearest not in sends:
             links.append(execution.edge(nearest, row, _message_chain(execution, nearest, row)))
@@ -102,5 +113,13 @@ def _message_chain(execution: Execution, first: int, second: int) -> Statement |
         return None
     order = execution.happens_before
     path = order.path(first, second).tolist()
-    messages = [order.messages.name(row) for send, row in pairwise(path) if order.messages.send_of[row] == send]
-    return Statement(Link.MESSAGE, f"messages {', '.join(messages)}") if 1 < len(messages) <= 3 else None
+    messages = [
+        order.messages.name(row)
+        for send, row in pairwise(path)
+        if order.messages.send_of[row] == send
+    ]
+    return (
+        Statement(Link.MESSAGE, f"messages {', '.join(messages)}")
+        if 1 < len(messages) <= 3
+        else None
+    )

@@ -1,4 +1,6 @@
-"""The conserved quantity of a system: what messages and recorded states hold of it, and its total."""
+"""The conserved quantity of a system: what messages and recorded states hold of it, and its
+total.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,8 @@ class Amounts:
 
     Attributes
     ----------
-    carried, is_carried: by message of the computation, its amount and whether either end records one.
+    carried, is_carried: by message of the computation, its amount and whether either end records
+        one.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -30,11 +33,16 @@ class Amounts:
         stated = s.present("snapshot.value")
         messages = s.computation
         self.is_carried = stated[messages.at] | stated[messages.end]
-        self.carried = np.where(stated[messages.at], value[messages.at], value[messages.end]) * self.is_carried
+        self.carried = (
+            np.where(stated[messages.at], value[messages.at], value[messages.end]) * self.is_carried
+        )
 
     @cached_property
     def recorded(self) -> tuple[Int64, Bool]:
-        """Shape (n,): what each recorded state holds, and whether that is known. A channel holds what it lists."""
+        """Shape (n,): what each recorded state holds, and whether that is known.
+
+        A channel holds what it lists.
+        """
         s = self.s
         value = s.numbers("snapshot.value").copy()
         stated = s.present("snapshot.value").copy()
@@ -51,7 +59,10 @@ class Amounts:
 
     @cached_property
     def source(self) -> Int64:
-        """Shape (n,): the event that gives the amount of each state. A process may leave that to a collector."""
+        """Shape (n,): the event that gives the amount of each state.
+
+        A process may leave that to a collector.
+        """
         s = self.s
         alike = s.reports[s.present("snapshot.value")[s.reports.at]].per("snapshot", "sender")
         reports = alike.where(np.diff(alike.bounds) == 1).facts
@@ -63,7 +74,9 @@ class Amounts:
 
     @cached_property
     def never_negative(self) -> bool:
-        """Whether no amount is negative, so that a part that is not logged can only add to a sum."""
+        """Whether no amount is negative, so that a part that is not logged can only add to a
+        sum.
+        """
         return bool((self.s.numbers("snapshot.value")[self.s.present("snapshot.value")] >= 0).all())
 
     def why_no_total(self) -> Iterator[Statement]:
@@ -71,7 +84,10 @@ class Amounts:
         process = self.unexplained
         if process is not None:
             name = self.s.names[process]
-            why = f"the balances of {name} do not follow from what it sends and receives (snapshot.balance)"
+            why = (
+                f"the balances of {name} do not follow from what it sends and receives "
+                "(snapshot.balance)"
+            )
             yield Statement(Why.CONTRADICTORY, f"{why}, so the total is not known (snapshot.total)")
         if len(self.totals) > 1:
             totals = listed([f"{total:,}" for total in self.totals[:3]])
@@ -79,7 +95,10 @@ class Amounts:
 
     @cached_property
     def totals(self) -> Int64:
-        """The declared totals, or else the one that the balances give. More than one is a contradiction."""
+        """The declared totals, or else the one that the balances give.
+
+        More than one is a contradiction.
+        """
         s = self.s
         declared: Int64 = unique(s.numbers("snapshot.total")[s.present("snapshot.total")])
         if len(declared) or self._initial is None:
@@ -89,7 +108,9 @@ class Amounts:
 
     @property
     def unexplained(self) -> int | None:
-        """A process whose balances do not follow from its messages, if that leaves the total unknown."""
+        """A process whose balances do not follow from its messages, if that leaves the total
+        unknown.
+        """
         if len(self.totals) or self._initial is None:
             return None
         process = self._initial[0]
@@ -97,7 +118,9 @@ class Amounts:
 
     @cached_property
     def _initial(self) -> tuple[Int64, Int64] | None:
-        """Each process with each initial balance that its events imply; None unless all members have one."""
+        """Each process with each initial balance that its events imply; None unless all members
+        have one.
+        """
         s = self.s
         messages = self.s.computation
         stated = s.present("snapshot.balance")
@@ -118,5 +141,7 @@ class Amounts:
         gained -= (gained - change)[s.begin]
         # A line may show the balance after its event, or before it.
         readings = (s.numbers("snapshot.balance") - gained + early for early in (0, change))
-        pairs = min((np.unique(np.stack([s.process, r])[:, stated], axis=1) for r in readings), key=np.size)
+        pairs = min(
+            (np.unique(np.stack([s.process, r])[:, stated], axis=1) for r in readings), key=np.size
+        )
         return pairs[0], pairs[1]

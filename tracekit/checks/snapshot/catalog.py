@@ -1,4 +1,6 @@
-"""Lists the snapshots of a run, and splits the verdicts of the checks into one verdict for each snapshot."""
+"""Lists the snapshots of a run, and splits the verdicts of the checks into one verdict for each
+snapshot.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,8 @@ JUDGES: dict[str, Callable[[Recorded], Finding]] = {
 
 
 class Catalog:
-    """Every snapshot that the run mentions, including those that `Recorded` leaves out of its tables.
+    """Every snapshot that the run mentions, including those that `Recorded` leaves out of its
+    tables.
 
     Attributes
     ----------
@@ -65,12 +68,21 @@ class Catalog:
         return own if row < 0 else own[isin(own.at, self.r.parts_of(row))]
 
     def find(self, violation: Violation) -> int | None:
-        """Finds the snapshot that a violation is about. Its last event decides among those that share an id."""
-        numbers = [number for number, name in enumerate(self.names) if name == violation.facts.get("snapshot")]
+        """Finds the snapshot that a violation is about.
+
+        Its last event decides among those that share an id.
+        """
+        numbers = [
+            number
+            for number, name in enumerate(self.names)
+            if name == violation.facts.get("snapshot")
+        ]
         if len(numbers) == 1:
             return numbers[0]
         for number in numbers:
-            if any(self.s.event(at) == violation.culprit for at in self.r.parts_of(self.row[number])):
+            if any(
+                self.s.event(at) == violation.culprit for at in self.r.parts_of(self.row[number])
+            ):
                 return number
         return None
 
@@ -80,14 +92,19 @@ class Catalog:
 
 
 class Verdicts:
-    """The verdict of each snapshot. One holds only if every check that covers it examined it and has no doubt left.
+    """The verdict of each snapshot.
+
+    One holds only if every check that covers it examined it and has no doubt left.
 
     Parameters
     ----------
-    is_input_doubted: whether the input might not earn a pass. Nothing has asked that about a violated check.
+    is_input_doubted: whether the input might not earn a pass. Nothing has asked that about a
+        violated check.
     """
 
-    def __init__(self, catalog: Catalog, checks: Sequence[CheckResult], is_input_doubted: bool) -> None:
+    def __init__(
+        self, catalog: Catalog, checks: Sequence[CheckResult], is_input_doubted: bool
+    ) -> None:
         self.catalog = catalog
         self.is_violated = np.full(len(catalog), False)
         self._is_covered = np.full(len(catalog), False)
@@ -119,18 +136,28 @@ class Verdicts:
         covered = self._find_covered(check)
         self._is_covered |= covered
         unfinished = covered & ~self._find_finished(check)
-        self._doubts.append((unfinished, "It is unfinished, or some of its states are missing or repeated."))
+        self._doubts.append(
+            (unfinished, "It is unfinished, or some of its states are missing or repeated.")
+        )
         if check.reasons or check.verdict is Verdict.UNKNOWN:
             reason = next(iter(check.reasons), "nothing was examined")
-            self._doubts.append((covered, f"{check.check} confirms no snapshot while this is open: {reason}"))
+            self._doubts.append(
+                (covered, f"{check.check} confirms no snapshot while this is open: {reason}")
+            )
         if check.verdict is not Verdict.VIOLATED:
             return
         self._add_violations(check, covered)
         if is_input_doubted:
-            self._doubts.append((covered, "No violation was found in it, but some input was skipped or guessed."))
-        has_total = len(self.catalog.s.execution.derive(Amounts).totals) or "conserved total" in check.facts
+            self._doubts.append(
+                (covered, "No violation was found in it, but some input was skipped or guessed.")
+            )
+        has_total = (
+            len(self.catalog.s.execution.derive(Amounts).totals) or "conserved total" in check.facts
+        )
         if check.examined.get("totals") and not has_total:
-            self._doubts.append((covered, "The snapshots disagree, and no total is declared (snapshot.total)."))
+            self._doubts.append(
+                (covered, "The snapshots disagree, and no total is declared (snapshot.total).")
+            )
 
     def _find_covered(self, check: CheckResult) -> Bool:
         if check.check == RESULTS:
@@ -143,7 +170,9 @@ class Verdicts:
         if check.check == RESULTS:
             return catalog.spread(catalog.r.has_all_states)
         channels = catalog.s.channels(unique(catalog.id))
-        return isin(catalog.id, channels.snapshot) & ~isin(catalog.id, catalog.s.unfinished(channels))
+        return isin(catalog.id, channels.snapshot) & ~isin(
+            catalog.id, catalog.s.unfinished(channels)
+        )
 
     def _add_violations(self, check: CheckResult, covered: Bool) -> None:
         """Applies the rules again, because a result describes only its first violations."""
@@ -153,24 +182,40 @@ class Verdicts:
             if number is not None:
                 self.is_violated[number] = True
         finding = JUDGES[check.check](catalog.r)
-        proven = finding.broken if len(finding.broken) == check.violations_total else finding.certain()
+        proven = (
+            finding.broken if len(finding.broken) == check.violations_total else finding.certain()
+        )
         if len(proven) != check.violations_total:
-            self._doubts.append((covered, "The result does not say which other snapshots are violated."))
+            self._doubts.append(
+                (covered, "The result does not say which other snapshots are violated.")
+            )
             return
         numbers = self._locate(check, finding, proven)
         self.is_violated[numbers[numbers >= 0]] = True
         self._broken.append((finding, proven, numbers))
         suspected = isin(np.arange(len(catalog)), self._locate(check, finding, finding.broken))
-        self._doubts.append((suspected, "It seems to break a rule, but events that are not recorded may explain it."))
+        self._doubts.append(
+            (
+                suspected,
+                "It seems to break a rule, but events that are not recorded may explain it.",
+            )
+        )
         if check.check != RESULTS:
-            self._doubts.append((covered & catalog.spread(catalog.r.is_reused), "Another snapshot has the same id."))
+            self._doubts.append(
+                (covered & catalog.spread(catalog.r.is_reused), "Another snapshot has the same id.")
+            )
 
     def _locate(self, check: CheckResult, finding: Finding, cases: Sequence[Any]) -> Int64:
-        """Returns the snapshot of each broken case, or -1 if the run does not otherwise mention it."""
+        """Returns the snapshot of each broken case, or -1 if the run does not otherwise mention
+        it.
+        """
         catalog = self.catalog
         number_of_id = {id: number for number, id in enumerate(catalog.id.tolist())}
         if check.check != RESULTS:
-            return np.array([number_of_id.get(rule.describe.snapshot_of(case), -1) for rule, case in cases], np.int64)
+            return np.array(
+                [number_of_id.get(rule.describe.snapshot_of(case), -1) for rule, case in cases],
+                np.int64,
+            )
         assert finding.locate is not None
         positions = finding.locate(cases)
         id_at = catalog.s.coded("snapshot.id")

@@ -1,6 +1,7 @@
 """Snapshots with markers. A channel leads from a process p to a process q.
 
-Read this beside Chandy & Lamport 1985, "Distributed snapshots: determining global states of distributed systems".
+Read this beside Chandy & Lamport 1985, "Distributed snapshots: determining global states of
+distributed systems".
 """
 
 from __future__ import annotations
@@ -12,7 +13,11 @@ import numpy as np
 
 from tracekit.base.arrays import order_by
 from tracekit.checks.rules.rule import Finding, rule
-from tracekit.checks.snapshot.channel_states import compare_channel_states, compare_channel_sums, with_listed_messages
+from tracekit.checks.snapshot.channel_states import (
+    compare_channel_states,
+    compare_channel_sums,
+    with_listed_messages,
+)
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
@@ -34,7 +39,9 @@ def has_markers(execution: Execution) -> bool:
     reads=("snapshot.*", "message", "peer"),
 )
 def chandy_lamport(s: Snapshots) -> Finding:
-    """Snapshots with markers follow the algorithm's rules, and record a state the system can have been in."""
+    """Snapshots with markers follow the algorithm's rules, and record a state the system can have
+    been in.
+    """
     return judge_markers(s)
 
 
@@ -53,8 +60,9 @@ def judge_markers(s: Snapshots) -> Finding:
 
 
 def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """Section 3: p sends one marker along each channel, after p records its state and before p sends further messages
-    along the channel."""
+    """Section 3: p sends one marker along each channel, after p records its state and before p
+    sends further messages along the channel.
+    """
     state = c.sender_recorded
     marker = c.marker_sent
     further = c.further_sent
@@ -62,7 +70,8 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "marker-before-recording",
-        "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. It must record its state first.",
+        "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. "
+        "It must record its state first.",
         "sender_recorded marker_sent",
         marker < state,
         absent="sender_recorded",
@@ -71,7 +80,8 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "marker-not-sent",
-        "{p} recorded its state for snapshot {s} but sent no marker to {q}. It must send one along every channel.",
+        "{p} recorded its state for snapshot {s} but sent no marker to {q}. "
+        "It must send one along every channel.",
         "sender_recorded further_sent",
         (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
         absent="marker_sent",
@@ -80,15 +90,18 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "message-before-marker",
-        "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must "
-        "go first, because {q} treats earlier messages as sent before the snapshot.",
+        "{p} recorded its state for snapshot {s} and sent another message to {q} before the "
+        "marker. The marker must go first, because {q} treats earlier messages as sent before the "
+        "snapshot.",
         "sender_recorded marker_sent further_sent",
         (state < marker) & (marker < UNRECORDED) & (further < marker),
     )
 
 
 def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """Section 3: if q has not recorded its state when it receives a marker, q records it then, before it goes on."""
+    """Section 3: if q has not recorded its state when it receives a marker, q records it then,
+    before it goes on.
+    """
     c = c[order_by(c.marker_received)].first("snapshot", "receiver")
     state = c.receiver_recorded
     marker = c.marker_received
@@ -97,8 +110,8 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "recorded-late",
-        "{q} received a marker of snapshot {s} and handled other messages before it recorded its state. A process "
-        "must record its state on the first marker.",
+        "{q} received a marker of snapshot {s} and handled other messages before it recorded its "
+        "state. A process must record its state on the first marker.",
         "marker_received receiver_recorded went_on",
         (marker < further) & (further < state),
         absent="receiver_recorded",
@@ -108,7 +121,8 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "never-recorded",
-        "{q} received a marker of snapshot {s} but never recorded its state. A process must do so on the first marker.",
+        "{q} received a marker of snapshot {s} but never recorded its state. "
+        "A process must do so on the first marker.",
         "marker_received",
         (marker < state) & (state == further) & s.ended,
         absent="receiver_recorded",
@@ -123,8 +137,8 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         later,
         "marker-lost",
-        "{q} received a message from {p}, but not the marker of snapshot {s} that {p} had sent before it. The "
-        "algorithm needs reliable channels.",
+        "{q} received a message from {p}, but not the marker of snapshot {s} that {p} had sent "
+        "before it. The algorithm needs reliable channels.",
         "marker_sent went_on",
         (c.marker_received == UNRECORDED) & (later.went_on < UNRECORDED),
         absent="marker_received",
@@ -134,8 +148,8 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "message-lost",
-        "{q} received the marker of snapshot {s} from {p}, but not {messages}, which {p} had sent before it. The "
-        "algorithm needs reliable channels.",
+        "{q} received the marker of snapshot {s} from {p}, but not {messages}, "
+        "which {p} had sent before it. The algorithm needs reliable channels.",
         "sent marker_sent marker_received",
         s.unreceived_before(c, c.marker_sent),
         by_loss=True,
@@ -144,8 +158,8 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "marker-overtook-message",
-        "{q} received the marker of snapshot {s} before {messages}, which {p} had sent earlier. The algorithm needs "
-        "FIFO channels.",
+        "{q} received the marker of snapshot {s} before {messages}, which {p} had sent earlier. "
+        "The algorithm needs FIFO channels.",
         "sent marker_sent received marker_received",
         s.traffic.late(c, c.marker_sent, c.marker_received),
     )
@@ -153,25 +167,28 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "message-overtook-marker",
-        "{q} received {messages} before the marker of snapshot {s}, which {p} had sent earlier. The algorithm needs "
-        "FIFO channels.",
+        "{q} received {messages} before the marker of snapshot {s}, which {p} had sent earlier. "
+        "The algorithm needs FIFO channels.",
         "marker_sent sent marker_received received",
         s.traffic.early(c, c.marker_sent, c.marker_received),
     )
 
 
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """Section 3: on the marker, q records the state of the channel. It is empty if q records its own state on this
-    marker, else it is what q has received along the channel since then."""
+    """Section 3: on the marker, q records the state of the channel. It is empty if q records its
+    own state on this marker, else it is what q has received along the channel since then.
+    """
     if not s.logs_each_channel:
         return
     marker = c.marker_received
-    state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)  # A collector logs it last.
+    # A collector logs it last.
+    state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)
     yield forbid(
         s,
         c,
         "channel-not-recorded",
-        "{q} received the marker of snapshot {s} from {p} but never recorded the state of that channel.",
+        "{q} received the marker of snapshot {s} from {p} but never recorded the state of that "
+        "channel.",
         "marker_received",
         (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
         absent="channel_recorded",
@@ -180,14 +197,15 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "channel-closed-early",
-        "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. Every message that arrives "
-        "before the marker belongs to the channel's state.",
+        "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. "
+        "Every message that arrives before the marker belongs to the channel's state.",
         "marker_received channel_recorded",
         state < marker,
         absent="marker_received",
     )
     c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
-    if s.trace.run.is_described and not len(s.computation):  # The application's messages were left out on purpose.
+    # The application's messages were left out on purpose.
+    if s.trace.run.is_described and not len(s.computation):
         c = c[c.marker_received < c.receiver_recorded]
     yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])
     c = with_listed_messages(s, c)
@@ -195,8 +213,8 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "first-channel-not-empty",
-        "{q} recorded {messages} in the channel from {p} for snapshot {s}. This channel must be empty, because {q} "
-        "recorded its own state on the marker from {p}.",
+        "{q} recorded {messages} in the channel from {p} for snapshot {s}. "
+        "This channel must be empty, because {q} recorded its own state on the marker from {p}.",
         "marker_received receiver_recorded channel_recorded",
         (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0),
         names=s.names_in(c),
@@ -206,6 +224,8 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         s.received_between(c, c.receiver_recorded, c.marker_received),
-        "The channel's state consists of the messages that arrive after {q} records its state and before the marker.",
-        "{q} recorded the messages of the channel from {p} for snapshot {s} in a different order than they arrived.",
+        "The channel's state consists of the messages that arrive after {q} records its state and "
+        "before the marker.",
+        "{q} recorded the messages of the channel from {p} for snapshot {s} in a different order "
+        "than they arrived.",
     )

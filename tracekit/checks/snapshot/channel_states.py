@@ -24,7 +24,9 @@ def with_listed_messages(s: Snapshots, c: Channels) -> Channels:
 
 
 def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """A channel state that gives only an amount has the sum of what arrived between the recording and the marker."""
+    """A channel state that gives only an amount has the sum of what arrived between the recording
+    and the marker.
+    """
     amounts = s.execution.derive(Amounts)
     value, stated = amounts.recorded
     c = c[stated[c.channel_recorded] & amounts.is_carried.all()]
@@ -40,8 +42,8 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
             s,
             c,
             anomaly,
-            "{q} recorded {recorded} in the channel from {p} for snapshot {s}, but {arrived} arrived between the "
-            "recording of its state and the marker.",
+            "{q} recorded {recorded} in the channel from {p} for snapshot {s}, "
+            "but {arrived} arrived between the recording of its state and the marker.",
             "receiver_recorded marker_received channel_recorded",
             broken,
             doubt=doubt,
@@ -69,7 +71,9 @@ def compare_channel_states(
     of = np.append(channel, np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded)))
     code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
     alike = factorize(of * (len(code) + 1) + code)[1]
-    missed = np.bincount(alike[was_there], minlength=len(code)) - np.bincount(alike[~was_there], minlength=len(code))
+    missed = np.bincount(alike[was_there], minlength=len(code)) - np.bincount(
+        alike[~was_there], minlength=len(code)
+    )
     lacking = was_there & (missed[alike] > 0)
     added = ~was_there & (missed[alike] < 0)
 
@@ -94,14 +98,16 @@ def compare_channel_states(
         (of[lacking], message[lacking[: len(message)]]),
         doubt=unclear,
         by_loss=True,
-        why=Statement(Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"),
+        why=Statement(
+            Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"
+        ),
     )
     yield forbid(
         s,
         c,
         "phantom-message-in-channel",
-        f"{{q}} recorded {{messages}} in the channel from {{p}} for snapshot {{s}}, but {{they_were}} not in that "
-        f"channel. {which}",
+        "{q} recorded {messages} in the channel from {p} for snapshot {s}, "
+        f"but {{they_were}} not in that channel. {which}",
         shown,
         some(added),
         certain=False,

@@ -24,8 +24,9 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 NO_EVIDENCE = (
-    "the recorded states show neither a cut nor a total; log message ids (message), the states' vector clocks "
-    "(vclock), or amounts (snapshot.value and snapshot.total)"
+    "the recorded states show neither a cut nor a total; "
+    "log message ids (message), the states' vector clocks (vclock), "
+    "or amounts (snapshot.value and snapshot.total)"
 )
 
 
@@ -39,7 +40,9 @@ NO_EVIDENCE = (
     if_nothing_examined=NO_EVIDENCE,
 )
 def consistent(r: Recorded) -> Finding:
-    """The recorded states of each snapshot form a consistent cut, and add up to the total with their channels."""
+    """The recorded states of each snapshot form a consistent cut, and add up to the total with
+    their channels.
+    """
     return judge_results(r)
 
 
@@ -65,7 +68,9 @@ def judge_results(r: Recorded) -> Finding:
         *findings,
         _recorded_once(r),
         examined=examined,
-        by_unit={"snapshots": examined, "cuts": cut_count, "totals": total_count} if examined else {},
+        by_unit={"snapshots": examined, "cuts": cut_count, "totals": total_count}
+        if examined
+        else {},
         reasons=(*unread, *_why_incomplete(r, examined)),
         facts={"unfinished": len(r.id) - complete, **(totals.facts if totals else {})},
         remark=f"{count(examined, 'snapshot')}, {listed(judged)}" if examined and judged else "",
@@ -82,7 +87,9 @@ def _has_evidence(r: Recorded) -> bool:
 
 
 def _recorded_once(r: Recorded) -> Finding:
-    """A process does not give two different amounts for one snapshot, unless it has started again in between."""
+    """A process does not give two different amounts for one snapshot, unless it has started again
+    in between.
+    """
     s = r.s
     value, stated = r.execution.derive(Amounts).recorded
     states = r.states[isin(r.states.snapshot, r.ambiguous)]
@@ -107,12 +114,18 @@ def _recorded_once(r: Recorded) -> Finding:
 def _why_ambiguous(r: Recorded) -> Iterator[Statement]:
     for id in r.ambiguous[:1]:
         name = snapshot_name(r.s, id)
-        sentence = f"some states of snapshot {name} are logged more often than others; give each snapshot its own id"
+        sentence = (
+            f"some states of snapshot {name} are logged more often than others; "
+            "give each snapshot its own id"
+        )
         yield Statement(Why.AMBIGUOUS, sentence)
 
 
 def _why_incomplete(r: Recorded, examined: int) -> Iterator[Statement]:
-    """Reports a state that is missing. Once a snapshot was examined, the log may end while later ones are taken."""
+    """Reports a state that is missing.
+
+    Once a snapshot was examined, the log may end while later ones are taken.
+    """
     is_logged = r.state_at < UNRECORDED
     is_missing = ~is_logged & r.members
     if examined and not r.s.ended:

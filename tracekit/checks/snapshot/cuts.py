@@ -1,4 +1,6 @@
-"""Whether the recorded states of a snapshot form a consistent cut, by message ids or by their vector clocks."""
+"""Whether the recorded states of a snapshot form a consistent cut, by message ids or by their
+vector clocks.
+"""
 
 from __future__ import annotations
 
@@ -20,25 +22,31 @@ from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
 
 LIKE_A_MARKER = "(?i)marker|snapshot|checkpoint"
-"""The names of messages that probably belong to the algorithm, although they do not begin with ``snapshot.``."""
+"""The names of messages that probably belong to the algorithm, although they do not begin with
+``snapshot.``."""
 MIN_HABIT = 3
 """Fewer states than this that are ahead of others do not suggest that clocks count markers."""
 MAY_BE_TRIGGER = Statement(
     Why.AMBIGUOUS,
-    "the state may not include the message that crosses the cut; name markers snapshot.marker, give each snapshot its "
-    "own id, and set snapshot.before_receive if a receipt triggers the recording",
+    "the state may not include the message that crosses the cut; name markers snapshot.marker, "
+    "give each snapshot its own id, and set snapshot.before_receive if a receipt triggers the "
+    "recording",
 )
 MAY_COUNT_MARKERS = Statement(
     Why.AMBIGUOUS,
-    "its vector clock is ahead of another state, but clocks may count markers too; give messages ids (message)",
+    "its vector clock is ahead of another state, but clocks may count markers too; "
+    "give messages ids (message)",
 )
-CLOCKS_SKIP_MARKERS = Statement(Assumed.CONVENTION, "the states' vector clocks do not count markers (assumed)")
+CLOCKS_SKIP_MARKERS = Statement(
+    Assumed.CONVENTION, "the states' vector clocks do not count markers (assumed)"
+)
 
 
 def judge_cuts(r: Recorded) -> Finding | None:
     """Judges the cuts by the best evidence that the log has; None if it has none.
 
-    Ids are best, because clocks may count markers. But the states must then be logged at the moment of recording.
+    Ids are best, because clocks may count markers. But the states must then be logged at the moment
+    of recording.
     """
     s = r.s
     messages = r.s.computation
@@ -52,7 +60,9 @@ def judge_cuts(r: Recorded) -> Finding | None:
 
 
 def are_logged_last(s: Snapshots, states: Int64) -> bool:
-    """Whether no process sends or receives after its first state, as when it prints all of them at its exit."""
+    """Whether no process sends or receives after its first state, as when it prints all of them at
+    its exit.
+    """
     first_state = np.full(len(s.names), UNRECORDED)
     np.minimum.at(first_state, s.process[states], states)
     steps = np.append(s.computation.at, s.computation.end)
@@ -91,15 +101,21 @@ def _by_ids(r: Recorded) -> Finding:
         return Finding(0, reasons=reasons)
     c = s.channels(r.id)
     number = np.repeat(np.arange(len(r.id)), len(s.channel_ends[0]))
-    placed = np.where(s.is_reported(r.state_at.ravel()).reshape(r.state_at.shape), UNRECORDED, r.state_at)
-    c = replace(c, sender_recorded=placed[number, c.sender], receiver_recorded=placed[number, c.receiver])
+    placed = np.where(
+        s.is_reported(r.state_at.ravel()).reshape(r.state_at.shape), UNRECORDED, r.state_at
+    )
+    c = replace(
+        c, sender_recorded=placed[number, c.sender], receiver_recorded=placed[number, c.receiver]
+    )
     has_both = np.maximum(c.sender_recorded, c.receiver_recorded) < UNRECORDED
     c = c[has_both]
     number = number[has_both]
 
     channel, message = s.traffic.early(c, *s.cut(c))
     # A state under a reused id may be a later report of the first one.
-    is_unclear = possible_triggers(s)[s.computation.received[message]] | r.is_reused[number[channel]]
+    is_unclear = (
+        possible_triggers(s)[s.computation.received[message]] | r.is_reused[number[channel]]
+    )
     is_proven = isin(np.arange(len(c)), channel[~is_unclear])
     shown = ~is_unclear | ~is_proven[channel]
     finding = forbid_crossings(s, c, (channel[shown], message[shown]), ~is_proven, MAY_BE_TRIGGER)
@@ -115,12 +131,19 @@ def _why_unplaced(r: Recorded) -> list[Statement]:
     if len(reported):
         name = s.names[reported.sender[0]]
         snapshot = s.value("snapshot.id", reported.at[0])
-        sentence = f"{name} does not log when it recorded its state for snapshot {snapshot} (snapshot.record)"
+        sentence = (
+            f"{name} does not log when it recorded its state for snapshot {snapshot} "
+            "(snapshot.record)"
+        )
         reasons.append(Statement(Why.EVENTS_MISSING, sentence))
     receives = messages.receiver[messages.received < UNRECORDED]
     silent = messages.receiver[(messages.receiver >= 0) & ~isin(messages.receiver, receives)]
     if len(silent):
-        reasons.append(Statement(Why.EVENTS_MISSING, f"{s.names[silent[0]]} logs none of the messages sent to it"))
+        reasons.append(
+            Statement(
+                Why.EVENTS_MISSING, f"{s.names[silent[0]]} logs none of the messages sent to it"
+            )
+        )
     return reasons
 
 
@@ -145,13 +168,15 @@ def _by_vectors(r: Recorded) -> Finding:
     may_count_markers = _may_count_markers(s, len(unique(cases.at)), int(has_vector.sum()))
     receipt = _last_receipt(s, cases.at)
     is_witness = receipt < UNRECORDED
-    is_witness[is_witness] = _component(s, receipt[is_witness], cases.sender[is_witness]) > own[is_witness]
+    is_witness[is_witness] = (
+        _component(s, receipt[is_witness], cases.sender[is_witness]) > own[is_witness]
+    )
 
     def describe(i: int) -> Violation:
         sentence = (
-            "In snapshot {s}, the state of {q} depends on an event that the state of {p} lacks. The vector clock of "
-            f"{{q}} has {seen[i]:,} for {{p}}, but that of {{p}} has only {own[i]:,}. "
-            "The system cannot have been in such a state."
+            "In snapshot {s}, the state of {q} depends on an event that the state of {p} lacks. "
+            f"The vector clock of {{q}} has {seen[i]:,} for {{p}}, but that of {{p}} has only "
+            f"{own[i]:,}. The system cannot have been in such a state."
         )
         shown = np.array([known_at[i], receipt[i] if is_witness[i] else UNRECORDED, cases.at[i]])
         return describe_violation(s, "inconsistent-cut", cases[[i]], "channel", sentence, shown)
@@ -163,23 +188,30 @@ def _by_vectors(r: Recorded) -> Finding:
         may_count_markers & ~is_witness,
         MAY_COUNT_MARKERS,
         certain=np.full(len(cases), True),
-        reasons=tuple(Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped),
+        reasons=tuple(
+            Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped
+        ),
         rests_on=(CLOCKS_SKIP_MARKERS,) if len(cases) and not may_count_markers else (),
         method="vector clocks",
     )
 
 
 def _may_count_markers(s: Snapshots, ahead: int, states: int) -> bool:
-    """Whether clocks may count markers, so that only a message of the computation proves a violation.
+    """Whether clocks may count markers, so that only a message of the computation proves a
+    violation.
 
-    They may if they stamp other events too. Counting markers also puts all states but the initiators' ahead of another.
+    They may if they stamp other events too. Counting markers also puts all states but the
+    initiators' ahead of another.
     """
     stamps_events = (own_components(s.trace)[s.rows] > 0)[~s.named(RECORD)].any()
     return bool(stamps_events) or ahead >= max(MIN_HABIT, states / 2)
 
 
 def _has_vector(s: Snapshots, states: Int64) -> Bool:
-    """Which of these states have a vector clock. That of a collector's report is the collector's."""
+    """Which of these states have a vector clock.
+
+    That of a collector's report is the collector's.
+    """
     clocks = s.trace.lists("vclock")
     if clocks is None or not isinstance(clocks.items, Column):
         return np.zeros(states.shape, np.bool_)
@@ -200,7 +232,11 @@ def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
 
 
 def _last_receipt(s: Snapshots, states: Int64) -> Int64:
-    """The last receipt of the computation that each state includes and that has a vector clock, or `UNRECORDED`."""
-    receipts = np.flatnonzero(s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~possible_triggers(s))
+    """The last receipt of the computation that each state includes and that has a vector clock, or
+    `UNRECORDED`.
+    """
+    receipts = np.flatnonzero(
+        s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~possible_triggers(s)
+    )
     last = np.append(receipts, -1)[np.searchsorted(receipts, s.end_of_state(states)) - 1]
     return np.where(last >= s.begin[states], last, UNRECORDED)

@@ -1,4 +1,6 @@
-"""The global state that a snapshot records, whatever the algorithm: its consistency, its total and its certificate."""
+"""The global state that a snapshot records, whatever the algorithm: its consistency, its total and
+its certificate.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +19,22 @@ from tracekit.checks.rules.rule import Finding, every, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
-from tracekit.checks.snapshot.violations import Describer, Subject, describe_violation, forbid, snapshot_name
+from tracekit.checks.snapshot.violations import (
+    Describer,
+    Subject,
+    describe_violation,
+    forbid,
+    snapshot_name,
+)
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
-CHANNELS_UNCHECKED = Statement(Assumed.COVERAGE, "channel states are not logged, so they were not checked")
+CHANNELS_UNCHECKED = Statement(
+    Assumed.COVERAGE, "channel states are not logged, so they were not checked"
+)
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
@@ -39,14 +49,19 @@ ONCE = {
     ),
     "channel_recorded": (
         "channel-recorded-twice",
-        "{q} recorded the channel from {p} {times} times for snapshot {s}. It must do so only once.",
+        (
+            "{q} recorded the channel from {p} {times} times for snapshot {s}. "
+            "It must do so only once."
+        ),
     ),
 }
 """What happens only once per snapshot, with the anomaly and the summary for a repeat."""
 
 
 def once(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """In each snapshot, a process records its state once, and each channel has one marker and one recorded state."""
+    """In each snapshot, a process records its state once, and each channel has one marker and one
+    recorded state.
+    """
     return (_once(s, c, sort) for sort in ONCE)
 
 
@@ -58,27 +73,37 @@ def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
     several = alike.where(np.diff(alike.bounds) > 1)
 
     def describe(notes: Notes) -> Violation:
-        return describe_violation(s, anomaly, notes, subject, sentence, notes.at[:3], times=len(notes))
+        return describe_violation(
+            s, anomaly, notes, subject, sentence, notes.at[:3], times=len(notes)
+        )
 
-    return Finding(len(alike), several, Describer(describe, lambda notes: notes.snapshot[0]), lambda: several)
+    return Finding(
+        len(alike), several, Describer(describe, lambda notes: notes.snapshot[0]), lambda: several
+    )
 
 
 def consistent(s: Snapshots, c: Channels) -> Finding:
-    """No recorded state includes the receipt of a message whose send is missing from the sender's state."""
+    """No recorded state includes the receipt of a message whose send is missing from the sender's
+    state.
+    """
     c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     return forbid_crossings(s, c, s.traffic.early(c, *s.cut(c)))
 
 
 def forbid_crossings(
-    s: Snapshots, c: Channels, crossings: Pairs, doubt: Bool | bool = False, why: Statement | None = None
+    s: Snapshots,
+    c: Channels,
+    crossings: Pairs,
+    doubt: Bool | bool = False,
+    why: Statement | None = None,
 ) -> Finding:
     """The violations of messages that cross a cut backward. For `doubt` and `why`, see `forbid`."""
     return forbid(
         s,
         c,
         "inconsistent-cut",
-        "In snapshot {s}, the state of {q} includes the receipt of {messages}, but the state of {p} lacks the send. "
-        "The system cannot have been in such a state.",
+        "In snapshot {s}, the state of {q} includes the receipt of {messages}, "
+        "but the state of {p} lacks the send. The system cannot have been in such a state.",
         "sender_recorded sent received receiver_recorded",
         crossings,
         doubt=doubt,
@@ -112,7 +137,9 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     if not s.logs_each_channel:
         adds_up |= (held < totals.max(initial=0)) | (not amounts.never_negative)
     why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
-    return every(cases, unless(strangers, answer(adds_up)), Describer(describe, cases.snapshot.take), why)
+    return every(
+        cases, unless(strangers, answer(adds_up)), Describer(describe, cases.snapshot.take), why
+    )
 
 
 def wrong_total(held: int, total: int) -> str:
@@ -121,7 +148,9 @@ def wrong_total(held: int, total: int) -> str:
 
 
 def _parts(c: Channels) -> Int64:
-    """The positions of the recorded states of these channels, and of the processes at their ends."""
+    """The positions of the recorded states of these channels, and of the processes at their
+    ends.
+    """
     at = unique(np.concatenate([c.sender_recorded, c.receiver_recorded, c.channel_recorded]))
     return at[at < UNRECORDED]
 
@@ -129,7 +158,8 @@ def _parts(c: Channels) -> Int64:
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
     """Combines the findings of an algorithm's rules with those about the global state.
 
-    One inconsistent cut is always described, because it shows the harm. After that, causes precede their effects.
+    One inconsistent cut is always described, because it shows the harm. After that, causes precede
+    their effects.
     """
     if s.cyclic:
         return Finding(0)
@@ -137,7 +167,10 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     whole = c[~isin(c.snapshot, s.unfinished(c))]
     complete = len(unique(whole.snapshot))
     in_flight = int(s.sizes(whole.channel_recorded).clip(0).sum()) if s.logs_each_channel else 0
-    facts = {"unfinished": len(unique(c.snapshot)) - complete, "messages recorded in channels": in_flight}
+    facts = {
+        "unfinished": len(unique(c.snapshot)) - complete,
+        "messages recorded in channels": in_flight,
+    }
     facts |= {"conserved total": int(totals[0])} if len(totals) == 1 else {}
     remarks = [count(complete, "complete snapshot")]
     if s.logs_each_channel and "snapshot.messages" in s.trace:
@@ -180,19 +213,25 @@ def _assumptions(s: Snapshots) -> Iterator[Statement]:
 def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[Statement]:
     """Why the snapshots cannot be judged in full."""
     if not len(whole):
-        code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED  # Another part may have one.
+        # Another part may have one.
+        code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED
         lacking = "or of a channel" if s.logs_each_channel else "or a marker"
-        yield Statement(code, f"no snapshot is complete: each lacks the state of a process {lacking}")
+        yield Statement(
+            code, f"no snapshot is complete: each lacks the state of a process {lacking}"
+        )
     amounts = s.execution.derive(Amounts)
     states = c.channel_recorded[c.channel_recorded < UNRECORDED]
     totals = amounts.totals
     stated = amounts.recorded[1]
-    summed = stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
+    summed = (
+        stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
+    )
     silent = int(((s.sizes(states) < 0) & ~summed).sum())
     yield from amounts.why_no_total()
     if silent:
         yield Statement(
-            Why.FIELD_MISSING, f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)"
+            Why.FIELD_MISSING,
+            f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)",
         )
     if len(totals) and s.logs_each_channel and not stated[_parts(whole)].all():
         yield SHARES_MISSING
@@ -202,7 +241,11 @@ def _crashes(s: Snapshots) -> tuple[Statement, ...]:
     crashed = unique(s.process[s.kind(Kind.CRASH, Kind.RESTART)])
     names = [s.names[p] for p in crashed[s.members[crashed]]]
     return (
-        (Statement(Assumed.FAULTS, f"{listed(names)} crashed, which the algorithm does not tolerate."),)
+        (
+            Statement(
+                Assumed.FAULTS, f"{listed(names)} crashed, which the algorithm does not tolerate."
+            ),
+        )
         if names
         else ()
     )
@@ -211,9 +254,9 @@ def _crashes(s: Snapshots) -> tuple[Statement, ...]:
 def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
     """For the first complete snapshots, an order of events that passes through the recorded state.
 
-    It covers the computation from the state in which the algorithm began to the one in which it ended: first the events
-    in the recorded state, then the others. Because the cut is consistent, they can have happened in that order (Chandy
-    & Lamport 1985, section 4, theorem 1).
+    It covers the computation from the state in which the algorithm began to the one in which it
+    ended: first the events in the recorded state, then the others. Because the cut is consistent,
+    they can have happened in that order (Chandy & Lamport 1985, section 4, theorem 1).
     """
     proofs: list[dict[str, Any]] = []
     left = MAX_CERTIFICATE_EVENTS
@@ -242,7 +285,9 @@ def _linearize(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tup
     begin = s.begin[states]
     process = s.process[states]
     first = states[[np.argmin(order.lamport(s.rows[states]))]]
-    begun, ended = (Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels)))
+    begun, ended = (
+        Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels))
+    )
     number, at = expand_ranges(np.minimum(begin + begun, ends), begin + ended)
     own = s.own[at] | (s.trace.kind[s.rows[at]] == Kind.FAULT)
     number = number[~own]

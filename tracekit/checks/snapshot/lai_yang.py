@@ -1,7 +1,8 @@
 """Snapshots with colored messages. Read this beside Lai & Yang 1987, "On distributed snapshots".
 
-A channel leads from a process p to a process q. A process is white until it records its state, and red afterward.
-Snapshots and colors are numbered: a message is red for every snapshot up to its color.
+A channel leads from a process p to a process q. A process is white until it records its state, and
+red afterward. Snapshots and colors are numbered: a message is red for every snapshot up to its
+color.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ from tracekit.execution import Execution
 
 def has_colors(execution: Execution) -> bool:
     """Whether the run takes snapshots with colored messages."""
-    return bool(execution.trace.names & {RECORD, CHANNEL_STATE}) and "snapshot.color" in execution.trace
+    return (
+        bool(execution.trace.names & {RECORD, CHANNEL_STATE})
+        and "snapshot.color" in execution.trace
+    )
 
 
 @rule(
@@ -37,7 +41,9 @@ def has_colors(execution: Execution) -> bool:
     reads=("snapshot.*", "message", "peer"),
 )
 def lai_yang(s: Snapshots) -> Finding:
-    """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""
+    """Snapshots with colored messages follow the algorithm's rules, and record a state the system
+    can have been in.
+    """
     return judge_colors(s)
 
 
@@ -45,7 +51,10 @@ def judge_colors(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken without markers."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
-        why = Statement(Why.FIELD_MISSING, "colors are snapshot numbers, but snapshot.id is not a positive integer")
+        why = Statement(
+            Why.FIELD_MISSING,
+            "colors are snapshot numbers, but snapshot.id is not a positive integer",
+        )
         return Finding(0, reasons=(why,))
     c = s.channels(difference(snapshots, s.marked))
     rules = *once(s, c), *colors(s), *channel_states(s, c)
@@ -55,21 +64,26 @@ def judge_colors(s: Snapshots) -> Finding:
 def _not_recorded(s: Snapshots) -> Iterator[Statement]:
     if (s.colors < 0).any():
         yield Statement(
-            Why.FIELD_MISSING, f"{count(int((s.colors < 0).sum()), 'message')} without a color (snapshot.color)"
+            Why.FIELD_MISSING,
+            f"{count(int((s.colors < 0).sum()), 'message')} without a color (snapshot.color)",
         )
     yield from s.why_presumed()
 
 
 @immutable
 class Colored(Notes):
-    """Messages with the wrong color for a snapshot, and where their sender and receiver recorded their states."""
+    """Messages with the wrong color for a snapshot, and where their sender and receiver recorded
+    their states.
+    """
 
     sender_recorded: Int64
     receiver_recorded: Int64
 
 
 def colors(s: Snapshots) -> Iterator[Finding]:
-    """A message has the color of its sender, and a process turns red before it takes a red message."""
+    """A message has the color of its sender, and a process turns red before it takes a red
+    message.
+    """
     states = s.notes["sender_recorded"]
     sent = s.computation
     color = s.colors
@@ -85,10 +99,14 @@ def colors(s: Snapshots) -> Iterator[Finding]:
         sender = np.where(earlier & (sender == 0), color, sender)
         receiver = np.where(earlier | deferred[s.rows[sent.end]], color, receiver)
 
-    def rule(anomaly: str, broken: Bool, snapshot: Int64, sentence: str, shown: str, absent: str = "") -> Finding:
+    def rule(
+        anomaly: str, broken: Bool, snapshot: Int64, sentence: str, shown: str, absent: str = ""
+    ) -> Finding:
         number = np.flatnonzero(broken & (color >= 0) & (sent.sender >= 0) & (sent.receiver >= 0))
         notes = Notes(sent.at[number], snapshot[number], sent.sender[number], sent.receiver[number])
-        recorded = (s.first_position(notes, end) for end in ("sender_recorded", "receiver_recorded"))
+        recorded = (
+            s.first_position(notes, end) for end in ("sender_recorded", "receiver_recorded")
+        )
         c = Colored(notes.at, notes.snapshot, notes.sender, notes.receiver, *recorded)
         return forbid(s, c, anomaly, sentence, shown, (np.arange(len(c)), number), absent=absent)
 
@@ -96,16 +114,16 @@ def colors(s: Snapshots) -> Iterator[Finding]:
         "white-after-recording",
         color < sender,
         sender,
-        "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot {s}. After that it must "
-        "send only red messages.",
+        "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot "
+        "{s}. After that it must send only red messages.",
         "sender_recorded sent",
     )
     yield rule(
         "red-before-recording",
         color > sender,
         color,
-        "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. Until then it must send "
-        "only white messages.",
+        "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. "
+        "Until then it must send only white messages.",
         "sender_recorded sent",
         absent="sender_recorded",
     )
@@ -113,8 +131,8 @@ def colors(s: Snapshots) -> Iterator[Finding]:
         "red-message-taken-white",
         color > receiver,
         color,
-        "{q} processed the red {messages} from {p} before it recorded its state for snapshot {s}. A process must "
-        "record its state before it processes a red message.",
+        "{q} processed the red {messages} from {p} before it recorded its state for snapshot {s}. "
+        "A process must record its state before it processes a red message.",
         "sent receiver_recorded received",
         absent="receiver_recorded",
     )
@@ -140,6 +158,6 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
-        "The channel's state consists of the messages that {p} sent before recording its state and {q} had not "
-        "received before recording its own.",
+        "The channel's state consists of the messages that {p} sent before recording its state "
+        "and {q} had not received before recording its own.",
     )

@@ -1,4 +1,6 @@
-"""The ledger of a snapshot: what it recorded for each process and channel, beside the messages that cross its cut."""
+"""The ledger of a snapshot: what it recorded for each process and channel, beside the messages that
+cross its cut.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +26,9 @@ MAX_EXPLAINED = 20
 """The most surplus messages of a channel that are looked up in the run."""
 MISSING = "is missing: it was in flight, but the channel's state leaves it out"
 LOST = "is missing: it was sent before the cut and never received"
-IN_BOTH_STATES = "is counted twice: the receiver's state has it, but the sender's state has not sent it"
+IN_BOTH_STATES = (
+    "is counted twice: the receiver's state has it, but the sender's state has not sent it"
+)
 ALREADY_RECEIVED = "is counted twice: in the channel and in the receiver's state"
 NOT_YET_SENT = "is counted twice: in the channel and in the sender's state"
 LISTED_AGAIN = "is counted twice: the channel's state lists it again"
@@ -33,7 +37,10 @@ NEVER_SENT = "is in the channel's state, but no send on this channel is recorded
 
 @immutable_value
 class Entry:
-    """A process or a message with its amount, or None if that is not logged. `flaw` says how it is miscounted."""
+    """A process or a message with its amount, or None if that is not logged.
+
+    `flaw` says how it is miscounted.
+    """
 
     name: str
     amount: int | None
@@ -48,7 +55,8 @@ class Channel:
     ----------
     sender: None if the state is that of all channels to the receiver.
     is_logged, amount: whether the log has its state, and the amount that the state gives.
-    is_listed: whether the state lists its messages. If not, `messages` has those that cross the cut.
+    is_listed: whether the state lists its messages. If not, `messages` has those that cross the
+        cut.
     flawed: the messages that the snapshot miscounts.
     """
 
@@ -90,12 +98,16 @@ class Ledgers:
         self.s = s = catalog.s
         self.sums = Sums(self.r)
         self.has_algorithm = any(check.check != RESULTS for check in checks)
-        by_clocks = any(check.method == "vector clocks" for check in checks) and len(s.computation) > 0
+        by_clocks = (
+            any(check.method == "vector clocks" for check in checks) and len(s.computation) > 0
+        )
         is_printed_at_exit = by_clocks and are_logged_last(s, s.notes["sender_recorded"].at)
         self._is_placed = ~s.present("snapshot.process") & (not is_printed_at_exit)
 
     def find_cut(self, states: Parts) -> Int64:
-        """Shape (names,): the first event that each process's state excludes, or `UNRECORDED` if that is unknown."""
+        """Shape (names,): the first event that each process's state excludes, or `UNRECORDED` if
+        that is unknown.
+        """
         placed = states[self._is_placed[states.at]].by("at").first("sender")
         cut = np.full(len(self.s.names), UNRECORDED)
         cut[placed.sender] = self.s.end_of_state(placed.at)
@@ -132,7 +144,10 @@ class Ledgers:
         for sender, receiver in zip(self.r.sender.tolist(), self.r.receiver.tolist(), strict=True):
             in_flight = self._keep_channel(forward, sender, receiver)
             early = self._keep_channel(backward, sender, receiver)
-            has_cut = sender not in (EVERY_SENDER, receiver) and max(cut[sender], cut[receiver]) < UNRECORDED
+            has_cut = (
+                sender not in (EVERY_SENDER, receiver)
+                and max(cut[sender], cut[receiver]) < UNRECORDED
+            )
             positions = logged.at[(logged.sender == sender) & (logged.receiver == receiver)]
             for at in positions.tolist() or [UNRECORDED]:
                 channel = self._read_channel(sender, receiver, at, in_flight)
@@ -144,10 +159,14 @@ class Ledgers:
                 yield replace(channel, flawed=tuple(flawed))
 
     def _find_crossings(self, cut: Int64) -> tuple[Int64, Int64]:
-        """Returns the messages that are in flight at a cut, and those that it has as received but not sent."""
+        """Returns the messages that are in flight at a cut, and those that it has as received but
+        not sent.
+        """
         s = self.s
         sender, receiver = s.channel_ends
-        c = Notes(sender, sender, sender, receiver)[np.maximum(cut[sender], cut[receiver]) < UNRECORDED]
+        c = Notes(sender, sender, sender, receiver)[
+            np.maximum(cut[sender], cut[receiver]) < UNRECORDED
+        ]
         late = s.traffic.late(c, cut[c.sender], cut[c.receiver])[1]
         unreceived = s.unreceived_before(c, cut[c.sender])[1]
         early = s.traffic.early(c, cut[c.sender], cut[c.receiver])[1]
@@ -170,22 +189,32 @@ class Ledgers:
             names = s.listed_names(np.array([at])).fill_null("").to_pylist()
             messages = [by_name.get(name, Entry(name, None)) for name in names]
         else:  # A message whose receipt is not logged may have arrived before the cut.
-            messages = list(map(self._enter, in_flight[s.computation.received[in_flight] < UNRECORDED]))
+            messages = list(
+                map(self._enter, in_flight[s.computation.received[in_flight] < UNRECORDED])
+            )
         name = None if sender == EVERY_SENDER else s.names[sender]
-        return Channel(name, s.names[receiver], is_logged, self._amount_at(at), is_listed, tuple(messages))
+        return Channel(
+            name, s.names[receiver], is_logged, self._amount_at(at), is_listed, tuple(messages)
+        )
 
     def _is_comparable(self, channel: Channel, receiver: int, in_flight: Int64) -> bool:
-        """Whether a channel's state is empty, or calls its messages by the names that the run gives them."""
+        """Whether a channel's state is empty, or calls its messages by the names that the run gives
+        them.
+        """
         if not channel.is_listed:
             return channel.amount == 0 and bool((self.sums.amounts.carried[in_flight] > 0).all())
-        return not channel.messages or bool(self.s.lists_names[receiver] and self._has_name[in_flight].all())
+        return not channel.messages or bool(
+            self.s.lists_names[receiver] and self._has_name[in_flight].all()
+        )
 
     def _find_missing(self, channel: Channel, in_flight: Int64) -> Iterator[Entry]:
         listed = Counter(entry.name for entry in channel.messages if channel.is_listed)
         for message, is_lost in zip(in_flight, isin(in_flight, self.s.lost), strict=True):
             entry = self._enter(message, LOST if is_lost else MISSING)
             listed[entry.name] -= 1
-            if listed[entry.name] < 0 and (is_lost or self.s.computation.received[message] < UNRECORDED):
+            if listed[entry.name] < 0 and (
+                is_lost or self.s.computation.received[message] < UNRECORDED
+            ):
                 yield entry
 
     def _find_surplus(self, channel: Channel, in_flight: Int64, cut: Int64) -> Iterator[Entry]:
@@ -207,8 +236,13 @@ class Ledgers:
 
     def _enter(self, message: int, flaw: str = "") -> Entry:
         amounts = self.sums.amounts
-        name = self._names[message].as_py() or f"sent at {self.s.event(self.s.computation.at[message])}"
-        return Entry(name, int(amounts.carried[message]) if amounts.is_carried[message] else None, flaw)
+        name = (
+            self._names[message].as_py()
+            or f"sent at {self.s.event(self.s.computation.at[message])}"
+        )
+        return Entry(
+            name, int(amounts.carried[message]) if amounts.is_carried[message] else None, flaw
+        )
 
     @cached_property
     def _names(self) -> pa.StringArray:

@@ -24,17 +24,28 @@ def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
     rows = rows[s.execution.happens_before.lamport(rows).argsort(kind="stable")]
     cut = ledgers.find_cut(states)
     starts = s.execution.program_order.starts
-    counts = {s.names[process]: int(cut[process] - starts[process]) for process in np.flatnonzero(cut < UNRECORDED)}
+    counts = {
+        s.names[process]: int(cut[process] - starts[process])
+        for process in np.flatnonzero(cut < UNRECORDED)
+    }
     markers = _find_crossing_markers(s, cut)
     moment = None
     if counts and len(markers) <= MAX_PICTURED_MARKERS:
         name = ledgers.catalog.names[number]
-        moment = {"picture": "cut", "cut": counts, "snapshot": name, "markers": list(map(s.event, markers))}
+        moment = {
+            "picture": "cut",
+            "cut": counts,
+            "snapshot": name,
+            "markers": list(map(s.event, markers)),
+        }
     return Violation("snapshot", "", s.execution.witness(rows), moment=moment)
 
 
 def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
-    """Finds the sends of the algorithm's own messages that cross a cut. They are not part of any state."""
+    """Finds the sends of the algorithm's own messages that cross a cut.
+
+    They are not part of any state.
+    """
     sent, received, lost = s.execution.derive(_list_markers)
     sender_cut = cut[s.process[sent]]
     receiver_cut = cut[s.process[received]]
@@ -44,7 +55,9 @@ def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
 
 
 def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:
-    """Returns the positions of both ends of the algorithm's messages, and of its sends that were never received."""
+    """Returns the positions of both ends of the algorithm's messages, and of its sends that were
+    never received.
+    """
     s = execution.derive(Snapshots)
     edges = execution.happens_before.edges()
     sent = s.positions[edges.sources]

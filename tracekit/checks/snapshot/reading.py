@@ -23,11 +23,14 @@ from tracekit.trace.schema import Kind
 
 MAX_PICTURED_MARKERS = 2_000
 """With more markers than this, a picture shows no cut."""
-INIT, RECORD, MARKER, CHANNEL_STATE = (f"snapshot.{name}" for name in ("init", "record", "marker", "channel_state"))
+INIT, RECORD, MARKER, CHANNEL_STATE = (
+    f"snapshot.{name}" for name in ("init", "record", "marker", "channel_state")
+)
 
 
 class Event(NamedTuple):
-    """A sort of snapshot event: its name, its kind (None for any), and the end of the channel that records it.
+    """A sort of snapshot event: its name, its kind (None for any), and the end of the channel that
+    records it.
 
     first: whether it may be a process's first event, so that a log that starts late lacks it.
     line: what its line would say, with the placeholders of `forbid`.
@@ -41,13 +44,21 @@ class Event(NamedTuple):
 
 
 EVENTS = {
-    "sender_recorded": Event(RECORD, None, "sender", True, "{p} records its state for snapshot {s}"),
-    "marker_sent": Event(MARKER, Kind.SEND, "sender", False, "{p} sends the marker of snapshot {s} to {q}"),
+    "sender_recorded": Event(
+        RECORD, None, "sender", True, "{p} records its state for snapshot {s}"
+    ),
+    "marker_sent": Event(
+        MARKER, Kind.SEND, "sender", False, "{p} sends the marker of snapshot {s} to {q}"
+    ),
     "marker_received": Event(
         MARKER, Kind.RECEIVE, "receiver", True, "{q} receives the marker of snapshot {s} from {p}"
     ),
-    "receiver_recorded": Event(RECORD, None, "receiver", True, "{q} records its state for snapshot {s}"),
-    "channel_recorded": Event(CHANNEL_STATE, None, "receiver", False, "{q} records the channel from {p}"),
+    "receiver_recorded": Event(
+        RECORD, None, "receiver", True, "{q} records its state for snapshot {s}"
+    ),
+    "channel_recorded": Event(
+        CHANNEL_STATE, None, "receiver", False, "{q} records the channel from {p}"
+    ),
 }
 """The sort of event behind each column of `Channels`."""
 
@@ -80,25 +91,41 @@ class Snapshots(Timeline):
         own = Notes(states, id[states], process[states], process[states])
         notes = {
             "sender_recorded": own,
-            "marker_sent": Notes(sent.at, self.at_either_end(id, sent.at, sent.end), sent.sender, sent.receiver),
+            "marker_sent": Notes(
+                sent.at, self.at_either_end(id, sent.at, sent.end), sent.sender, sent.receiver
+            ),
             "marker_received": Notes(
-                received.end, self.at_either_end(id, received.end, received.at), received.sender, received.receiver
+                received.end,
+                self.at_either_end(id, received.end, received.at),
+                received.sender,
+                received.receiver,
             ),
             "receiver_recorded": own,
-            "channel_recorded": Notes(channels, id[channels], self._channel_from(channels), self.owner(channels)),
+            "channel_recorded": Notes(
+                channels, id[channels], self._channel_from(channels), self.owner(channels)
+            ),
         }
-        return {sort: n[np.minimum(np.minimum(n.sender, n.receiver), n.snapshot) >= 0] for sort, n in notes.items()}
+        return {
+            sort: n[np.minimum(np.minimum(n.sender, n.receiver), n.snapshot) >= 0]
+            for sort, n in notes.items()
+        }
 
     def _channel_from(self, at: Int64) -> Int64:
         return self.texts("snapshot.channel_from", lambda name: self.codes.get(name, -1))[at]
 
     def owner(self, at: Int64) -> Int64:
-        """The process whose state or incoming channel each event gives. A collector may log it for that process."""
+        """The process whose state or incoming channel each event gives.
+
+        A collector may log it for that process.
+        """
         stated = self.texts("snapshot.process", lambda name: self.codes.get(name, -1), at)
         return np.where(stated >= 0, stated, self.process[at])
 
     def is_reported(self, at: Int64) -> Bool:
-        """Which of these events a collector logs, so that their positions mean nothing. `at` may be `UNRECORDED`."""
+        """Which of these events a collector logs, so that their positions mean nothing.
+
+        `at` may be `UNRECORDED`.
+        """
         return isin(at, np.flatnonzero(self.present("snapshot.process")))
 
     @cached_property
@@ -120,12 +147,20 @@ class Snapshots(Timeline):
 
     @cached_property
     def describes_sums(self) -> bool:
-        """Whether the user describes only the sum of each process's channels, which `snapshot.consistent` checks."""
+        """Whether the user describes only the sum of each process's channels, which
+        `snapshot.consistent` checks.
+        """
         run = self.trace.run
-        return run.is_described and run.is_claimed("snapshot.consistent") and "snapshot.channel_from" not in self.trace
+        return (
+            run.is_described
+            and run.is_claimed("snapshot.consistent")
+            and "snapshot.channel_from" not in self.trace
+        )
 
     def last_step(self, c: Channels) -> Int64:
-        """The event that completes each channel: its recorded state, or else its marker if the run logs no states."""
+        """The event that completes each channel: its recorded state, or else its marker if the run
+        logs no states.
+        """
         if self.logs_each_channel:
             return c.channel_recorded
         return np.where(c.marker_sent < UNRECORDED, c.marker_received, UNRECORDED)
@@ -150,7 +185,10 @@ class Snapshots(Timeline):
 
     @cached_property
     def channel_ends(self) -> tuple[Int64, Int64]:
-        """The sender and receiver of each channel. A channel exists if it is declared or carried a message."""
+        """The sender and receiver of each channel.
+
+        A channel exists if it is declared or carried a message.
+        """
         ends = [self.declared, (self.computation.sender, self.computation.receiver)]
         ends += [(notes.sender, notes.receiver) for notes in self.notes.values()]
         sender, receiver = (np.concatenate(end) for end in zip(*ends, strict=True))
@@ -163,27 +201,44 @@ class Snapshots(Timeline):
         sender, receiver = (np.tile(end, len(snapshots)) for end in self.channel_ends)
         c = Notes(sender, np.repeat(snapshots, len(self.channel_ends[0])), sender, receiver)
         positions = {sort: self.first_position(c, sort) for sort in EVENTS}
-        further = self.traffic.next_sent(c, positions["sender_recorded"]), self._next_step(positions["marker_received"])
+        further = (
+            self.traffic.next_sent(c, positions["sender_recorded"]),
+            self._next_step(positions["marker_received"]),
+        )
         earliest = np.minimum.reduce(list(positions.values()))
         return Channels(
-            earliest, c.snapshot, sender, receiver, **positions, further_sent=further[0], went_on=further[1]
+            earliest,
+            c.snapshot,
+            sender,
+            receiver,
+            **positions,
+            further_sent=further[0],
+            went_on=further[1],
         )
 
     def first_position(self, c: Notes, sort: str) -> Int64:
-        """The position of the first event of a sort for each channel or its end; `UNRECORDED` if there is none."""
+        """The position of the first event of a sort for each channel or its end; `UNRECORDED` if
+        there is none.
+        """
         first = np.full(len(c), UNRECORDED)
         notes = self.notes[sort]
         event = EVENTS[sort]
-        channel, note = c.join(notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"]))
+        channel, note = c.join(
+            notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"])
+        )
         np.minimum.at(first, channel, notes.at[note])
         return first
 
     def cut(self, c: Channels) -> tuple[Int64, Int64]:
-        """For each channel, the first event of its sender and of its receiver that their recorded states exclude."""
+        """For each channel, the first event of its sender and of its receiver that their recorded
+        states exclude.
+        """
         return self.end_of_state(c.sender_recorded), self.end_of_state(c.receiver_recorded)
 
     def end_of_state(self, recorded: Int64) -> Int64:
-        """The first event that a recorded state excludes: the recording itself, or the receipt that triggered it."""
+        """The first event that a recorded state excludes: the recording itself, or the receipt that
+        triggered it.
+        """
         states = self.notes["sender_recorded"].at
         return np.append(np.where(self._trigger >= 0, self._trigger, states), UNRECORDED)[
             np.searchsorted(states, recorded)
@@ -191,22 +246,35 @@ class Snapshots(Timeline):
 
     @cached_property
     def _trigger(self) -> Int64:
-        """For each recorded state, the receipt of the red message that triggered it; -1 if none did."""
+        """For each recorded state, the receipt of the red message that triggered it; -1 if none
+        did.
+        """
         states = self.notes["sender_recorded"]
         received = np.append(self.computation.received, UNRECORDED)
         receipts = np.append(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
         last = receipts[np.searchsorted(receipts[:-1], states.at) - 1]
         message = np.searchsorted(received[:-1], last)
         color = np.append(self.colors, -1)[message]
-        red = (received[message] == last) & (last >= self.begin[states.at]) & ((color >= states.snapshot) | (color < 0))
+        red = (
+            (received[message] == last)
+            & (last >= self.begin[states.at])
+            & ((color >= states.snapshot) | (color < 0))
+        )
         before = self.flags("snapshot.before_receive")
         stated = self.present("snapshot.before_receive")
-        # A process that never says so is assumed to record its state before the red message that it just received.
-        silent = ~stated[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
+        # A process that never says so is assumed to record its state before the red message that it
+        # just received.
+        silent = (
+            ~stated[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
+        )
         return np.where(red & (before[states.at] | silent), last, -1)
 
-    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """The cut: how many events each process's recorded state includes, for the processes that have one."""
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
+        """The cut: how many events each process's recorded state includes, for the processes that
+        have one.
+        """
         states = self.notes["sender_recorded"]
         column = self.trace.get("snapshot.id")
         name = facts.get("snapshot")
@@ -217,7 +285,8 @@ class Snapshots(Timeline):
         first = self.end_of_state(own.at)
         starts = self.execution.program_order.starts
         cut = {self.names[p]: int(at - starts[p]) for p, at in zip(own.sender, first, strict=True)}
-        markers = [self.event(at) for at in self.notes["marker_sent"].at]  # They are not part of any state.
+        # They are not part of any state.
+        markers = [self.event(at) for at in self.notes["marker_sent"].at]
         return {"picture": "cut", "cut": cut, "snapshot": facts["snapshot"], "markers": markers}
 
     # Messages of the computation
@@ -234,14 +303,19 @@ class Snapshots(Timeline):
     def own(self) -> Bool:
         """Shape (n,): the events that belong to the snapshot algorithm.
 
-        An event of another name belongs to it if it names a snapshot, unless the computation's messages do that too.
+        An event of another name belongs to it if it names a snapshot, unless the computation's
+        messages do that too.
         """
         named = self.named(*(name for name in self.trace.names if name.startswith("snapshot.")))
         tagged = self.present("snapshot.id")
         messages = self.kind(Kind.SEND, Kind.RECEIVE) & ~named
-        computes = messages & (~tagged | self.present("snapshot.item") | self.present("snapshot.color"))
+        computes = messages & (
+            ~tagged | self.present("snapshot.item") | self.present("snapshot.color")
+        )
         name = self.texts("name")
-        of_computation = messages & isin(name, name[computes & (name >= 0)]) if computes.any() else messages
+        of_computation = (
+            messages & isin(name, name[computes & (name >= 0)]) if computes.any() else messages
+        )
         return named | (tagged & ~computes & ~of_computation)
 
     @cached_property
@@ -253,7 +327,10 @@ class Snapshots(Timeline):
 
     @cached_property
     def _split_messages(self) -> tuple[Messages, Messages]:
-        """The markers, and the messages of the computation. Each lists receipts in order, then unreceived sends."""
+        """The markers, and the messages of the computation.
+
+        Each lists receipts in order, then unreceived sends.
+        """
         matched = self.execution.messages
         unreceived = self.kind(Kind.SEND)
         receipts = np.flatnonzero(self.kind(Kind.RECEIVE))
@@ -279,7 +356,9 @@ class Snapshots(Timeline):
         marker, own = (named[at] | named[end] for named in (self.named(MARKER), self.own))
         own[: len(again)] |= again
         member = np.append(self.members, True)
-        computed = ~own & member[every.sender] & member[every.receiver] & (every.sender != every.receiver)
+        computed = (
+            ~own & member[every.sender] & member[every.receiver] & (every.sender != every.receiver)
+        )
         return every[marker], every[computed]
 
     @property
@@ -290,7 +369,9 @@ class Snapshots(Timeline):
     @cached_property
     def colors(self) -> Int64:
         """The color of each message of the computation; -1 if it is not recorded."""
-        return self.at_either_end(self.numbers("snapshot.color"), self.computation.at, self.computation.end)
+        return self.at_either_end(
+            self.numbers("snapshot.color"), self.computation.at, self.computation.end
+        )
 
     @cached_property
     def traffic(self) -> Traffic:
@@ -298,7 +379,9 @@ class Snapshots(Timeline):
         return Traffic(self.computation, len(self.names), len(self.rows))
 
     def received_between(self, c: Channels, since: Int64, before: Int64) -> Pairs:
-        """The messages of each channel that were received at or after `since` and before `before`."""
+        """The messages of each channel that were received at or after `since` and before
+        `before`.
+        """
         channel, message = expand_ranges(
             *(np.searchsorted(self.computation.received, position) for position in (since, before))
         )
@@ -313,13 +396,21 @@ class Snapshots(Timeline):
         positions = np.append(np.flatnonzero(steps[:end]), end)
         process = np.append(self.process, -1)
         following = positions[np.searchsorted(positions, np.minimum(at, end))]
-        return np.where((following < end) & (process[following] == process[np.minimum(at, end)]), following, UNRECORDED)
+        return np.where(
+            (following < end) & (process[following] == process[np.minimum(at, end)]),
+            following,
+            UNRECORDED,
+        )
 
     # The names of messages in channel states
 
     def names_of(self, messages: Messages) -> pa.StringArray:
         """The name of each message: snapshot.item, or else its id, as recorded at either end."""
-        columns = [column for column in map(self.trace.get, ("snapshot.item", "message")) if column is not None]
+        columns = [
+            column
+            for column in map(self.trace.get, ("snapshot.item", "message"))
+            if column is not None
+        ]
         names = (
             column.take(self.rows[at]).to_arrow().cast(pa.string())
             for column in columns
@@ -329,10 +420,18 @@ class Snapshots(Timeline):
 
     def is_known_name(self, names: pa.StringArray) -> Bool:
         """Which of these names belong to recorded messages."""
-        columns = [column for column in map(self.trace.get, ("snapshot.item", "message")) if column is not None]
-        matches = [pc.is_in(names, value_set=column.to_arrow().cast(pa.string())) for column in columns]
+        columns = [
+            column
+            for column in map(self.trace.get, ("snapshot.item", "message"))
+            if column is not None
+        ]
+        matches = [
+            pc.is_in(names, value_set=column.to_arrow().cast(pa.string())) for column in columns
+        ]
         none = np.zeros(len(names), np.bool_)
-        known: Bool = np.logical_or.reduce([none, *(one.to_numpy(zero_copy_only=False) for one in matches)])
+        known: Bool = np.logical_or.reduce(
+            [none, *(one.to_numpy(zero_copy_only=False) for one in matches)]
+        )
         return known
 
     def has_name(self, messages: Messages) -> Bool:
@@ -352,10 +451,15 @@ class Snapshots(Timeline):
 
     @cached_property
     def lists_names(self) -> Bool:
-        """Shape (names,): processes that list some message by a recorded name. Others may use different names."""
+        """Shape (names,): processes that list some message by a recorded name.
+
+        Others may use different names.
+        """
         notes = self.notes["channel_recorded"]
         receiver = np.repeat(notes.receiver, np.maximum(self.sizes(notes.at), 0))
-        return isin(np.arange(len(self.names)), receiver[self.is_known_name(self.listed_names(notes.at))])
+        return isin(
+            np.arange(len(self.names)), receiver[self.is_known_name(self.listed_names(notes.at))]
+        )
 
     def names_in(self, c: Channels) -> Callable[[int], list[str]]:
         """A function from the number of a channel to the names that its recorded state lists."""
@@ -365,7 +469,9 @@ class Snapshots(Timeline):
 
     @cached_property
     def ended(self) -> bool:
-        """Whether the run was quiescent at its end with no message in flight, so that nothing more would come."""
+        """Whether the run was quiescent at its end with no message in flight, so that nothing more
+        would come.
+        """
         under_way = self.positions[self.execution.messages.undelivered]
         member = np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
@@ -378,32 +484,43 @@ class Snapshots(Timeline):
         return starts | self.among(self.gaps.declared_all)
 
     def records_sort(self, sort: str) -> Bool:
-        """Shape (names,): processes that record events of this sort, always with their snapshot and channel."""
+        """Shape (names,): processes that record events of this sort, always with their snapshot and
+        channel.
+        """
         event = EVENTS[sort]
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
         vague[self.notes[sort].at] = False
-        known: Bool = self.assumed_whole.records(happened) & ~isin(np.arange(len(self.names)), self.process[vague])
-        if self.ended:  # Then rules also miss events that would have come after a process's last line.
+        known: Bool = self.assumed_whole.records(happened) & ~isin(
+            np.arange(len(self.names)), self.process[vague]
+        )
+        # Then rules also miss events that would have come after a process's last line.
+        if self.ended:
             known &= self.assumed_whole.processes
         return known & self.started if event.first else known
 
     @cached_property
     def lost(self) -> Int64:
-        """The messages that were evidently never received, because their receivers record others of that name."""
+        """The messages that were evidently never received, because their receivers record others of
+        that name.
+        """
         sent = self.computation
         names = self.texts("name")
         number = np.flatnonzero(sent.received == UNRECORDED)
         received = sent.received < UNRECORDED
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
-        evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
+        evident = isin(sort[number], sort[received]) & ~isin(
+            sent.receiver[number], sent.receiver[sent.stray]
+        )
         evident |= np.append(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
         whole = np.append(self.assumed_whole.processes & self.started, False)
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost
 
     def unreceived_before(self, c: Notes, sent: Int64) -> Pairs:
-        """The messages of each channel that were sent before `sent`, and whose receipt is not recorded."""
+        """The messages of each channel that were sent before `sent`, and whose receipt is not
+        recorded.
+        """
         numbers = np.flatnonzero(self.computation.received == UNRECORDED)
         unreceived = self.computation[numbers]
         channel, message = c.join(unreceived, "sender", "receiver")
@@ -411,13 +528,17 @@ class Snapshots(Timeline):
         return channel[before], numbers[message[before]]
 
     def whole(self, c: Channels) -> Bool:
-        """The channels whose senders record their sends and whose receivers record their receipts."""
+        """The channels whose senders record their sends and whose receivers record their
+        receipts.
+        """
         sent = self.computation
         under_way = self.computation.received == UNRECORDED
         received = ~under_way
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
-        receives = isin(c.receiver, sent.receiver[received]) & ~isin(c.receiver, sent.receiver[under_way])
+        receives = isin(c.receiver, sent.receiver[received]) & ~isin(
+            c.receiver, sent.receiver[under_way]
+        )
         whole_log = self.assumed_whole.intact
         whole: Bool = sends & receives & whole_log[c.sender] & whole_log[c.receiver]
         return whole
@@ -430,7 +551,11 @@ class Snapshots(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports events that name no snapshot or channel, cycles, and receipts without a send."""
-        events = self.named(RECORD, MARKER) if self.describes_sums else self.named(RECORD, MARKER, CHANNEL_STATE)
+        events = (
+            self.named(RECORD, MARKER)
+            if self.describes_sums
+            else self.named(RECORD, MARKER, CHANNEL_STATE)
+        )
         return (*self.why_vague(events), *self.why_unmatched())
 
     def why_vague(self, events: Bool) -> tuple[Statement, ...]:
@@ -454,7 +579,8 @@ class Snapshots(Timeline):
             reasons.append(
                 Statement(
                     Why.CONTRADICTORY,
-                    "messages form a cycle: their ids, or the order within a process, are recorded incorrectly",
+                    "messages form a cycle: their ids, or the order within a process, "
+                    "are recorded incorrectly",
                 )
             )
         strays = self.computation.at[self.computation.stray]
@@ -463,14 +589,24 @@ class Snapshots(Timeline):
             reasons.append(
                 Statement(
                     Why.EVENTS_MISSING,
-                    f"{count(len(strays), 'message')} received without a recorded send (first: {first})",
+                    f"{count(len(strays), 'message')} received without a recorded send (first: "
+                    f"{first})",
                 )
             )
         return tuple(reasons)
 
     def why_presumed(self) -> tuple[Statement, ...]:
-        """A reason if a state is only presumed to be the one before the red message that triggered it."""
+        """A reason if a state is only presumed to be the one before the red message that triggered
+        it.
+        """
         states = self.notes["sender_recorded"].at
-        presumed = states[(self.end_of_state(states) < states) & ~self.flags("snapshot.before_receive")[states]]
-        question = "does not say whether its state includes the last message received (snapshot.before_receive)"
-        return tuple(Statement(Why.FIELD_MISSING, f"{self.event(at)} {question}") for at in presumed[:1])
+        presumed = states[
+            (self.end_of_state(states) < states) & ~self.flags("snapshot.before_receive")[states]
+        ]
+        question = (
+            "does not say whether its state includes the last message received "
+            "(snapshot.before_receive)"
+        )
+        return tuple(
+            Statement(Why.FIELD_MISSING, f"{self.event(at)} {question}") for at in presumed[:1]
+        )

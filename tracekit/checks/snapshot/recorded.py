@@ -1,4 +1,6 @@
-"""What each snapshot recorded, whatever the algorithm: a table of states, and a table of channel states."""
+"""What each snapshot recorded, whatever the algorithm: a table of states, and a table of channel
+states.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +22,10 @@ EVERY_SENDER = -1
 
 @immutable
 class Parts(Notes):
-    """States of processes or channels. Each is the `nth` of `times` that its snapshot id has for its subject."""
+    """States of processes or channels.
+
+    Each is the `nth` of `times` that its snapshot id has for its subject.
+    """
 
     nth: Int64
     times: Int64
@@ -29,8 +34,8 @@ class Parts(Notes):
 class Recorded:
     """The snapshots of a run, numbered in the order in which they were taken.
 
-    An id that has every part equally often was used for that many snapshots, as when a file holds several runs. An id
-    that has only some parts repeatedly is left out of the tables.
+    An id that has every part equally often was used for that many snapshots, as when a file holds
+    several runs. An id that has only some parts repeatedly is left out of the tables.
 
     Attributes
     ----------
@@ -70,7 +75,9 @@ class Recorded:
 
     @cached_property
     def is_pooled(self) -> bool:
-        """Whether each channel state stands for all channels to its process, because none names a sender."""
+        """Whether each channel state stands for all channels to its process, because none names a
+        sender.
+        """
         return self.s.logs_channels and not self.s.present("snapshot.channel_from").any()
 
     def _pooled_channels(self) -> Notes:
@@ -79,7 +86,10 @@ class Recorded:
         return Notes(at, id[at], np.full(len(at), EVERY_SENDER), self.s.owner(at))
 
     def _in_order(self, parts: Parts) -> Parts:
-        """One part of each snapshot. Snapshots are sorted by their numbers, or else as in the file."""
+        """One part of each snapshot.
+
+        Snapshots are sorted by their numbers, or else as in the file.
+        """
         snapshots = self.s.in_file_order(parts).first("nth", "snapshot")
         if (self.s.texts("snapshot.id") >= 0).any():
             return snapshots[order_by(self.s.rows[snapshots.at])]
@@ -91,7 +101,8 @@ class Recorded:
             sender = np.full(len(receiver), EVERY_SENDER)
         else:
             sender, receiver = self.s.channel_ends
-            sender = np.append(sender, self.channel_states.sender)  # A process may have a channel to itself.
+            # A process may have a channel to itself.
+            sender = np.append(sender, self.channel_states.sender)
             receiver = np.append(receiver, self.channel_states.receiver)
         channels = Notes(sender, sender, sender, receiver).first("sender", "receiver")
         is_member = np.append(self.members, True)
@@ -99,10 +110,19 @@ class Recorded:
 
     @cached_property
     def members(self) -> Bool:
-        """Shape (names,): the processes whose states a snapshot needs. A mere collector is not one."""
+        """Shape (names,): the processes whose states a snapshot needs.
+
+        A mere collector is not one.
+        """
         s = self.s
         channels = self.channel_states
-        named = [self.states.sender, channels.sender, channels.receiver, *s.declared, s.process[s.named(INIT)]]
+        named = [
+            self.states.sender,
+            channels.sender,
+            channels.receiver,
+            *s.declared,
+            s.process[s.named(INIT)],
+        ]
         named += [s.notes[sort].receiver for sort in ("marker_sent", "marker_received")]
         return isin(np.arange(len(s.names)), np.concatenate(named))
 
@@ -137,7 +157,9 @@ class Recorded:
         return self.s.event(at)
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports nothing, because what must be readable depends on the evidence that the check uses."""
+        """Reports nothing, because what must be readable depends on the evidence that the check
+        uses.
+        """
         return ()
 
 

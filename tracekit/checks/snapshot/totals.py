@@ -20,7 +20,9 @@ from tracekit.trace.schema import Kind
 
 MAX_SHOWN = 8
 """The most parts of a snapshot that a violation shows."""
-UNLOGGED_ARE_EMPTY = Statement(Assumed.COVERAGE, "channels without a logged state are empty (assumed)")
+UNLOGGED_ARE_EMPTY = Statement(
+    Assumed.COVERAGE, "channels without a logged state are empty (assumed)"
+)
 NO_OTHER_PROCESS = Statement(Assumed.MEMBERS, "processes: those that the snapshots name (assumed)")
 
 
@@ -46,7 +48,9 @@ class Sums:
         self.held = np.where(is_logged & self.stated[at], self.value[at], 0).sum(axis=1)
         self.lacks_amount = (is_logged & ~self.stated[at]).any(axis=1)
         self.is_summed = r.has_all_states & ~self.lacks_amount
-        self.lists_channels = np.asarray((r.channel_at < UNRECORDED).all(axis=1)) & r.s.logs_channels
+        self.lists_channels = (
+            np.asarray((r.channel_at < UNRECORDED).all(axis=1)) & r.s.logs_channels
+        )
 
     @cached_property
     def omits_empty_channels(self) -> bool:
@@ -81,7 +85,9 @@ class Sums:
 
     @cached_property
     def why_open(self) -> str:
-        """Why the total of the members may change, or may be only a part of the total; empty if it cannot."""
+        """Why the total of the members may change, or may be only a part of the total; empty if it
+        cannot.
+        """
         r = self.r
         s = self.s
         if too_few := s.gaps.too_few_nodes:
@@ -102,7 +108,8 @@ class Sums:
 def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     """The snapshots add up to the total, or else to the same sum. None if the log supports neither.
 
-    has_cuts: whether the cuts are judged, so that a log without channel states need not account for the total.
+    has_cuts: whether the cuts are judged, so that a log without channel states need not account for
+        the total.
     """
     sums = Sums(r)
     s = r.s
@@ -132,8 +139,11 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     reasons = tuple(_why_open(sums, number, total, model) for number in np.flatnonzero(is_open)[:1])
     reasons += (SHARES_MISSING,) if sums.lacks_amount.any() else ()
     wrong = np.flatnonzero(is_wrong).tolist()
-    # Lines that are skipped or still to come may name another process or channel, unless all are declared.
-    survives_gaps = (exceeds & (model is None)) | s.shows(s.present("snapshot.outgoing"))[r.members].all()
+    # Lines that are skipped or still to come may name another process or channel, unless all are
+    # declared.
+    survives_gaps = (exceeds & (model is None)) | s.shows(s.present("snapshot.outgoing"))[
+        r.members
+    ].all()
     is_established = examined and (model is None or not wrong)
     return Finding(
         examined,
@@ -183,10 +193,16 @@ def _why_open(sums: Sums, number: int, total: int, model: int | None) -> Stateme
     held = sums.held[number]
     finding = f"snapshot {r.name(number)} adds up to {held:,}"
     if held != total:
-        finding += f" instead of {total:,}" if model is None else f" and snapshot {r.name(model)} to {total:,}"
+        finding += (
+            f" instead of {total:,}"
+            if model is None
+            else f" and snapshot {r.name(model)} to {total:,}"
+        )
     lacking = number if model is None or not sums.lists_channels[number] else model
     subject = "it" if model is None else f"snapshot {r.name(lacking)}"
-    return Statement(Why.EVENTS_MISSING, f"{finding}, but {_what_is_missing(sums, lacking, subject)}")
+    return Statement(
+        Why.EVENTS_MISSING, f"{finding}, but {_what_is_missing(sums, lacking, subject)}"
+    )
 
 
 def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
@@ -200,8 +216,14 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
         which = "channels" if sender == EVERY_SENDER else f"channel from {names[sender]}"
         return f"{subject} has no state for the {which} to {names[r.receiver[channel]]}"
     if len(sums.unknown_channels):
-        return f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare snapshot.outgoing)"
-    return sums.why_open or "reused ids may be from runs with different totals (declare snapshot.total)"
+        return (
+            f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare "
+            "snapshot.outgoing)"
+        )
+    return (
+        sums.why_open
+        or "reused ids may be from runs with different totals (declare snapshot.total)"
+    )
 
 
 def _assumptions(sums: Sums, is_right: Bool, is_wrong: Bool) -> Iterator[Statement]:

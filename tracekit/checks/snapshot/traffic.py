@@ -1,4 +1,6 @@
-"""The relations that snapshot rules query, and which messages crossed a cut between two processes."""
+"""The relations that snapshot rules query, and which messages crossed a cut between two
+processes.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,10 @@ Pairs = tuple[Int64, Int64]
 
 @immutable
 class Notes(Facts):
-    """Events about a channel in a snapshot. For a process's own state, it is both the sender and the receiver."""
+    """Events about a channel in a snapshot.
+
+    For a process's own state, it is both the sender and the receiver.
+    """
 
     snapshot: Int64
     sender: Int64
@@ -74,7 +79,10 @@ class Messages(Facts):
 
 
 class Traffic:
-    """An index of messages by channel, in the order sent. `processes` and `events` are the counts of each."""
+    """An index of messages by channel, in the order sent.
+
+    `processes` and `events` are the counts of each.
+    """
 
     def __init__(self, messages: Messages, processes: int, events: int) -> None:
         self._processes = processes
@@ -86,7 +94,8 @@ class Traffic:
         self._sent = keys[order]
         self._received = messages.received[self._numbers]
         channel = self._sent - self._sent % self._width
-        # The latest receipt so far on each channel, and the earliest from here on. Both are non-decreasing.
+        # The latest receipt so far on each channel, and the earliest from here on. Both are
+        # non-decreasing.
         latest = np.where(self._received < UNRECORDED, self._received, 0)
         earliest = np.minimum(self._received, events)
         for a, b in pairwise(np.flatnonzero(np.diff(channel, prepend=-1, append=-1)).tolist()):
@@ -97,25 +106,35 @@ class Traffic:
 
     def _keys(self, of: Messages | Notes, position: Int64 | int) -> Int64:
         """One key for a channel and a position, which sorts by both."""
-        return (of.sender * self._processes + of.receiver) * self._width + np.minimum(position, self._width - 1)
+        return (of.sender * self._processes + of.receiver) * self._width + np.minimum(
+            position, self._width - 1
+        )
 
     def next_sent(self, on: Notes, since: Int64) -> Int64:
         """Each channel's first send at or after `since`; `UNRECORDED` if there is none."""
         return self._first(self._sent, on, since)
 
     def next_received(self, on: Notes, since: Int64) -> Int64:
-        """The first receipt of any message sent at or after `since`; `UNRECORDED` if there is none."""
+        """The first receipt of any message sent at or after `since`; `UNRECORDED` if there is
+        none.
+        """
         return self._first(self._earliest, on, since)
 
     def _first(self, positions: Int64, on: Notes, since: Int64) -> Int64:
         keys = np.append(positions, -1)[np.searchsorted(self._sent, self._keys(on, since))]
         position = keys % self._width
-        return np.where((keys - position == self._keys(on, 0)) & (position < self._width - 2), position, UNRECORDED)
+        return np.where(
+            (keys - position == self._keys(on, 0)) & (position < self._width - 2),
+            position,
+            UNRECORDED,
+        )
 
     def early(self, on: Notes, sent: Int64, received: Int64) -> Pairs:
         """The messages that were sent at or after `sent`, and received before `received`."""
         begin = np.searchsorted(self._sent, self._keys(on, sent))
-        channel, at = expand_ranges(begin, np.searchsorted(self._earliest, self._keys(on, received)))
+        channel, at = expand_ranges(
+            begin, np.searchsorted(self._earliest, self._keys(on, received))
+        )
         crossing = self._received[at] < received[channel]
         return channel[crossing], self._numbers[at[crossing]]
 

@@ -18,12 +18,16 @@ from tracekit.checks.snapshot.traffic import UNRECORDED, Notes, Pairs
 from tracekit.results import Violation
 
 Subject = Literal["channel", "sender", "receiver", "snapshot"]
-"""What a violation is about: a channel, the process at one of its ends, or the snapshot as a whole."""
+"""What a violation is about: a channel, the process at one of its ends, or the snapshot as a
+whole."""
 
 
 @immutable
 class Describer:
-    """Describes the broken cases of a rule. It can also name a case's snapshot, which is much cheaper."""
+    """Describes the broken cases of a rule.
+
+    It can also name a case's snapshot, which is much cheaper.
+    """
 
     describe: Callable[[Any], Violation]
     snapshot_of: Callable[[Any], Any]
@@ -54,13 +58,15 @@ def forbid(
 
     Parameters
     ----------
-    sentence: the summary, with placeholders for ``{p}``, ``{q}``, the ``{messages}`` and the snapshot ``{s}``.
-    shown: the witness, as names of columns of `c`; ``sent`` and ``received`` are the ends of the first message. The
-        rule is broken at the last one.
+    sentence: the summary, with placeholders for ``{p}``, ``{q}``, the ``{messages}`` and the
+        snapshot ``{s}``.
+    shown: the witness, as names of columns of `c`; ``sent`` and ``received`` are the ends of the
+        first message. The rule is broken at the last one.
     broken: which channels break the rule, or the pairs of a channel and a message that do.
     absent: the column of an event that had to happen. If it is absent, it may only be unrecorded.
     doubt, why: where something else that is not recorded may explain the violation, and what.
-    certain: whether no missing event could explain it, apart from the absent one and receipts of the messages.
+    certain: whether no missing event could explain it, apart from the absent one and receipts of
+        the messages.
     names: the names of the messages by channel number, if `broken` does not give them.
     subject: what the violation's facts name.
     by_loss: a message breaks the rule by never arriving, so its receipt may only be unrecorded.
@@ -71,13 +77,19 @@ def forbid(
     if by_loss and message is not None:
         received = s.computation.received[message] < UNRECORDED
         missing = ~isin(np.arange(len(c)), channel[received])
-        unseen = isin(np.arange(len(c)), channel) & missing & ~isin(np.arange(len(c)), channel[isin(message, s.lost)])
+        unseen = (
+            isin(np.arange(len(c)), channel)
+            & missing
+            & ~isin(np.arange(len(c)), channel[isin(message, s.lost)])
+        )
         if unseen.any():
             doubt = doubt | unseen
             why = Statement(Why.EVENTS_MISSING, "a receipt that was not recorded may explain it")
     if absent:
         missing = c.columns[absent] == UNRECORDED
-        why = Statement(Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it")
+        why = Statement(
+            Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it"
+        )
         doubt = missing & ~s.records_sort(absent)[c.columns[EVENTS[absent].by]]
 
     def describe(i: int) -> Violation:
@@ -91,10 +103,18 @@ def forbid(
         elif by_loss and len(chosen) == 1 and chosen.received[0] == UNRECORDED:
             line = "{q} receives {messages} from {p}"
         words = {name: f"{values[i]:,}" for name, values in (numbers or {}).items()}
-        return describe_violation(s, anomaly, c[[i]], subject, sentence, events, messages, line, **words)
+        return describe_violation(
+            s, anomaly, c[[i]], subject, sentence, events, messages, line, **words
+        )
 
     answers = answer(~isin(np.arange(len(c)), channel))
-    return every(c, unless(doubt, answers), Describer(describe, c.snapshot.take), why, certain=~missing & certain)
+    return every(
+        c,
+        unless(doubt, answers),
+        Describer(describe, c.snapshot.take),
+        why,
+        certain=~missing & certain,
+    )
 
 
 def describe_violation(
@@ -108,7 +128,9 @@ def describe_violation(
     missing: str = "",
     **words: Any,
 ) -> Violation:
-    """Describes a violation by one channel or process; see `forbid`. `words` fills further placeholders.
+    """Describes a violation by one channel or process; see `forbid`.
+
+    `words` fills further placeholders.
 
     missing: see `Timeline.violation`. It has the same placeholders as the sentence.
     """
@@ -125,9 +147,12 @@ def describe_violation(
     they = "it was" if len(messages) == 1 else "they were"
     words |= {"p": p, "q": q, "s": snapshot, "messages": name_messages(messages), "they_were": they}
     shown = [at for at in dict.fromkeys(positions.tolist()) if at < UNRECORDED]
-    later = [at for at in shown if at > shown[-1] and s.process[at] == s.process[shown[-1]]]  # It was done too early.
+    # It was done too early.
+    later = [at for at in shown if at > shown[-1] and s.process[at] == s.process[shown[-1]]]
     events = [(at, s.text(at) + (" (later)" if at in later else "")) for at in shown]
-    return s.violation(anomaly, sentence.format(**words), events, facts, missing=missing.format(**words))
+    return s.violation(
+        anomaly, sentence.format(**words), events, facts, missing=missing.format(**words)
+    )
 
 
 def snapshot_name(s: Snapshots, snapshot: int) -> int | str:

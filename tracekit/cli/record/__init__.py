@@ -1,4 +1,6 @@
-"""tracekit record: a command for each module here, for each of `tracekit.record.systems`, and for ``file.py:NAME``."""
+"""tracekit record: a command for each module here, for each of `tracekit.record.systems`, and for
+``file.py:NAME``.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +16,21 @@ SYSTEMS = "tracekit.record.systems"
 
 
 def _systems() -> list[str]:
-    return [module.name for module in pkgutil.iter_modules(importlib.import_module(SYSTEMS).__path__)]
+    return [
+        module.name for module in pkgutil.iter_modules(importlib.import_module(SYSTEMS).__path__)
+    ]
 
 
 class Recorders(Commands):
     """Imports a system only when it is asked for."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return sorted([*_systems(), *(name for name in super().list_commands(ctx) if not name.startswith("_"))])
+        return sorted(
+            [
+                *_systems(),
+                *(name for name in super().list_commands(ctx) if not name.startswith("_")),
+            ]
+        )
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         from tracekit.cli.record._workload import command_for
@@ -56,8 +65,9 @@ Examples:
   tracekit record demo redis""",
 )
 def command() -> None:
-    """Record a run of a real system, either by running a workload against it or by receiving its spans.
+    """Record a run of a real system, either by running a workload against it or by receiving its
+    spans.
 
-    For a system that is not listed here, write a small client in Python and pass FILE.py[:NAME] as the command. See
-    `tracekit explain real-systems`.
+    For a system that is not listed here, write a small client in Python and pass FILE.py[:NAME] as
+    the command. See `tracekit explain real-systems`.
     """

@@ -49,7 +49,9 @@ def tally(outcomes: Counter[str]) -> str:
 
 @contextmanager
 def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
-    """Shows outcomes and current rates while the block runs: in one changing line, or line by line in a log."""
+    """Shows outcomes and current rates while the block runs: in one changing line, or line by line
+    in a log.
+    """
     stop = threading.Event()
 
     def tick(show: Callable[[str], None], every: float) -> None:
@@ -59,11 +61,16 @@ def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
             ok = history.outcomes["ok"]
             errors = history.errors.copy().total()
             if history.outcomes:
-                rates = f"{(ok - before[0]) / every:,.0f} ok/s, {(errors - before[1]) / every:,.0f} errors/s"
+                rates = (
+                    f"{(ok - before[0]) / every:,.0f} ok/s, {(errors - before[1]) / every:,.0f} "
+                    "errors/s"
+                )
                 show(f"{tally(history.outcomes)}; now {rates}")
 
     with status("waiting for the first response") as update:
-        ticker = threading.Thread(target=tick, args=(update, 1) if sys.stderr.isatty() else (say, LOG_EVERY))
+        ticker = threading.Thread(
+            target=tick, args=(update, 1) if sys.stderr.isatty() else (say, LOG_EVERY)
+        )
         ticker.start()
         try:
             yield
@@ -78,7 +85,9 @@ def run_analyze(arguments: Sequence[str]) -> int:
     original = sys.argv
     sys.argv = ["tracekit", "analyze", *arguments]
     try:
-        with analyze.command.make_context("analyze", list(arguments), click.get_current_context().find_root()) as ctx:
+        with analyze.command.make_context(
+            "analyze", list(arguments), click.get_current_context().find_root()
+        ) as ctx:
             return int(analyze.command.invoke(ctx))
     finally:
         sys.argv = original

@@ -16,10 +16,22 @@ from tracekit.record.transactions import WORKLOADS
 
 
 def command_for(dialect: str, summary: str) -> click.Command:
-    """Builds the command. dialect: the database to create if no URL is given. If it is empty, a URL is required."""
-    where = ". Default: a temporary database." if dialect else ", such as DIALECT+DRIVER://USER@HOST/NAME."
+    """Builds the command. dialect: the database to create if no URL is given.
+
+    If it is empty, a URL is required.
+    """
+    where = (
+        ". Default: a temporary database."
+        if dialect
+        else ", such as DIALECT+DRIVER://USER@HOST/NAME."
+    )
     levels = LEVELS[:1] if dialect == "sqlite" else LEVELS
-    crashes = option("--faults", click.Choice(["kill"]), None, "Kill and restart the temporary server while recording.")
+    crashes = option(
+        "--faults",
+        click.Choice(["kill"]),
+        None,
+        "Kill and restart the temporary server while recording.",
+    )
     options = [
         click.Option(
             ["--url"],
@@ -53,16 +65,31 @@ def _run(dialect: str, url: str | None, isolation: str, workload: str, **given: 
         parsed = parse(url)
         dialect = parsed.get_backend_name()
         if faults:
-            raise refuse("--faults", "tracekit only injects faults into servers that it started", "remove --url")
+            raise refuse(
+                "--faults",
+                "tracekit only injects faults into servers that it started",
+                "remove --url",
+            )
         if dialect == "sqlite" and parsed.database in (None, "", ":memory:"):
-            raise refuse("--url", "clients cannot share an in-memory database", "name a file: sqlite:///test.db")
+            raise refuse(
+                "--url",
+                "clients cannot share an in-memory database",
+                "name a file: sqlite:///test.db",
+            )
     runs = Runs.take_from(given)
     load = Load(WORKLOADS[workload], faults=faults, **given)
     variables = Database(url, isolation).variables() if url else {}
     system = identify(dialect, variables)
-    run = Run(system=system, n=None if url else 1, claims=claims(system, isolation, load.workload.model, variables))
+    run = Run(
+        system=system,
+        n=None if url else 1,
+        claims=claims(system, isolation, load.workload.model, variables),
+    )
     if server := known_to_lose_updates(system, isolation, variables):
         emit(f"{server} is known to lose updates at repeatable read, so expect a violation.")
     if not run.claims:
-        emit(f"{isolation} guarantees nothing about the total. To check it anyway, analyze with --expect linearizable")
+        emit(
+            f"{isolation} guarantees nothing about the total. "
+            "To check it anyway, analyze with --expect linearizable"
+        )
     return runs.carry_out(partial(record, dialect, url, isolation, load), run, load)

@@ -28,7 +28,10 @@ NAME = "history"
 
 
 class _Commentary:
-    """Puts violations between the lines about faults. The recording has a status line of its own."""
+    """Puts violations between the lines about faults.
+
+    The recording has a status line of its own.
+    """
 
     def __init__(self, say: Callable[[str], None]) -> None:
         self._say = say
@@ -49,11 +52,18 @@ class _Commentary:
 def showing_violations(history: History, run: Run, say: Callable[[str], None]) -> Iterator[None]:
     """Prints the violations in a history while the block records it."""
     feed = Feed()
-    feed.write(json.dumps({"tracekit.version": VERSION, "tracekit.run": json.loads(run.to_json())}).encode() + b"\n")
+    feed.write(
+        json.dumps(
+            {"tracekit.version": VERSION, "tracekit.run": json.loads(run.to_json())}
+        ).encode()
+        + b"\n"
+    )
     history.listener = lambda event, number: feed.write(_line(event, number))
     room = (Resources().memory - BASE) // 2  # The history and the servers need memory too.
     checker = Checker(Progress([Log(NAME)]), find_config(), room, HORIZON)
-    follower = Follower([Input(Path(NAME), feed, ["tracekit-jsonl"])], checker, _Commentary(say), None)
+    follower = Follower(
+        [Input(Path(NAME), feed, ["tracekit-jsonl"])], checker, _Commentary(say), None
+    )
 
     def follow() -> None:
         try:
@@ -73,9 +83,16 @@ def _line(event: Mapping[str, Any], number: int) -> bytes:
     """The event as JSON. `index` says that one recorder has seen all events in this order."""
     steps = {"txn": list(map(_with_parsed_value, event["txn"]))} if event.get("txn") else {}
     fields = _with_parsed_value(event) | steps | {"index": number}
-    return json.dumps({name: value for name, value in fields.items() if value is not None}).encode() + b"\n"
+    return (
+        json.dumps({name: value for name, value in fields.items() if value is not None}).encode()
+        + b"\n"
+    )
 
 
 def _with_parsed_value(fields: Mapping[str, Any]) -> dict[str, Any]:
     """A history keeps each value as a string of JSON."""
-    return {**fields, "value": json.loads(fields["value"])} if isinstance(fields.get("value"), str) else dict(fields)
+    return (
+        {**fields, "value": json.loads(fields["value"])}
+        if isinstance(fields.get("value"), str)
+        else dict(fields)
+    )

@@ -24,7 +24,10 @@ Record = Callable[[History, Callable[[str], None], ServerFiles], None]
 
 @dataclass(frozen=True)
 class Recorded:
-    """A saved run. inputs: the arguments with which ``tracekit analyze`` reads it."""
+    """A saved run.
+
+    inputs: the arguments with which ``tracekit analyze`` reads it.
+    """
 
     history: History
     inputs: list[str]
@@ -64,7 +67,10 @@ def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> R
             "TK504",
             "no operation succeeded, so the history proves nothing",
             found=next(iter(history.errors), "no call returned"),
-            help="check the endpoints and the client, or allow more time with --timeout and --duration",
+            help=(
+                "check the endpoints and the client, or allow more time with --timeout and "
+                "--duration"
+            ),
         )
     inputs = shell.inputs([output, *map(str, files.traces)])
     return Recorded(history, ["--join", *inputs] if files.traces else inputs, was_interrupted)

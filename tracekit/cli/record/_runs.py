@@ -33,7 +33,10 @@ FAULT_NOUNS = {PAUSE_CLIENT: "client pause"}
 
 @dataclass
 class _Summary:
-    """What a series of runs has exercised. codes: the exit code of each run's analysis, by seed."""
+    """What a series of runs has exercised.
+
+    codes: the exit code of each run's analysis, by seed.
+    """
 
     codes: dict[int, int] = field(default_factory=dict)
     outcomes: Counter[str] = field(default_factory=Counter)
@@ -51,7 +54,9 @@ class _Summary:
             return
         verdicts = Counter(VERDICTS.get(code, "undecided") for code in self.codes.values())
         results = ", ".join(f"{number:,} {verdict}" for verdict, number in verdicts.items())
-        faults = ", ".join(count(number, FAULT_NOUNS.get(fault, fault)) for fault, number in self.injected.items())
+        faults = ", ".join(
+            count(number, FAULT_NOUNS.get(fault, fault)) for fault, number in self.injected.items()
+        )
         emit(f"\n{count(len(self.codes), 'run')} from seed {min(self.codes)}: {results}")
         emit(f"  {tally(self.outcomes)}")
         emit(f"  {faults or 'no faults'}")
@@ -102,7 +107,11 @@ class Runs:
         writable(self.output, "-o")
         logs = folder_of_logs(self.output)
         if run.n and logs.is_file():
-            raise refuse(str(logs), "a file is in the way of the servers' logs", "move it, or use another name for -o")
+            raise refuse(
+                str(logs),
+                "a file is in the way of the servers' logs",
+                "move it, or use another name for -o",
+            )
 
     def _record(self, record: Record, run: Run, seed: int) -> Recorded:
         seeded = replace(run, seed=seed, command=self._command_to_repeat(seed))
@@ -129,7 +138,10 @@ class Runs:
         return VIOLATED
 
     def _analyze(self, recorded: Recorded, seed: int) -> int:
-        """Shows the analysis only if the run does not hold. Saves an undecided history from being replaced."""
+        """Shows the analysis only if the run does not hold.
+
+        Saves an undecided history from being replaced.
+        """
         with redirect_stdout(io.StringIO()):
             code = run_analyze(recorded.inputs)
         if code == HOLDS:

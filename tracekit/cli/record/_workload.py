@@ -19,7 +19,9 @@ if TYPE_CHECKING:
     from tracekit.record.recording import Plan
 
 
-def option(names: str, kind: Any, default: Any, text: str, metavar: str | None = None) -> click.Parameter:
+def option(
+    names: str, kind: Any, default: Any, text: str, metavar: str | None = None
+) -> click.Parameter:
     """Builds an option whose help ends with its default."""
     text += "" if default is None else f" Default: {default}."
     return click.Option(names.split(), type=kind, default=default, help=text, metavar=metavar)
@@ -28,28 +30,47 @@ def option(names: str, kind: Any, default: Any, text: str, metavar: str | None =
 def command_for(system: System) -> click.Command:
     """``tracekit record SYSTEM``."""
     start = "Start this many servers on 127.0.0.1, and remove them afterward."
-    faults = f"Inject these faults in turn: {', '.join(FAULTS)}. All but the last need --start. Default: no faults."
+    faults = (
+        f"Inject these faults in turn: {', '.join(FAULTS)}. All but the last need --start. "
+        "Default: no faults."
+    )
     options = [
         option(
-            "--endpoints", _names, None, "Connect to these servers, which must already be running.", "HOST:PORT,..."
+            "--endpoints",
+            _names,
+            None,
+            "Connect to these servers, which must already be running.",
+            "HOST:PORT,...",
         ),
         option("--start", click.IntRange(1, 9), None, start, "N"),
         option("--faults", _names, None, faults, "FAULT,..."),
-        option("--fault-duration", Seconds(), None, "Let each fault last this long. Default: up to 3s."),
-        *(option(f"--{own.name}", click.Choice(own.choices), own.choices[0], own.help) for own in system.options),
+        option(
+            "--fault-duration", Seconds(), None, "Let each fault last this long. Default: up to 3s."
+        ),
+        *(
+            option(f"--{own.name}", click.Choice(own.choices), own.choices[0], own.help)
+            for own in system.options
+        ),
         *common_options(list(system.workloads)),
     ]
     if any(workload.has_transactions for workload in system.workloads.values()):
         isolation = f"Check transactions against this level. Default: {OWN_LEVELS[0]}."
         options.append(option("--isolation", click.Choice(OWN_LEVELS), None, isolation))
-    return click.Command(system.name, callback=partial(_run, system), params=options, help=system.summary)
+    return click.Command(
+        system.name, callback=partial(_run, system), params=options, help=system.summary
+    )
 
 
 def common_options(workloads: list[str]) -> list[click.Parameter]:
     """The fields of `Load`, and what to do with the history."""
     positive = click.IntRange(1)
     return [
-        option("--workload", click.Choice(workloads), workloads[0], "Choose the operations that the clients run."),
+        option(
+            "--workload",
+            click.Choice(workloads),
+            workloads[0],
+            "Choose the operations that the clients run.",
+        ),
         option("--clients", positive, 10, "Run this many clients concurrently.", "N"),
         option("--keys", positive, 5, "Spread the operations over this many shared keys.", "N"),
         option(
@@ -59,18 +80,39 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
             "Limit the total rate to this many operations per second. Use 0 for no limit.",
             "N",
         ),
-        option("--duration", Seconds(), "30s", "Record for this long. Ctrl-C stops early and keeps the history."),
-        option("--timeout", Seconds(), "1s", "Wait this long for each response."),
-        option("--settle", Seconds(), "1s", "Let the replicas catch up for this long before the final reads."),
         option(
-            "--seed", click.IntRange(0, 2**62), None, "Fix the workload and the faults. Default: a random seed.", "N"
+            "--duration",
+            Seconds(),
+            "30s",
+            "Record for this long. Ctrl-C stops early and keeps the history.",
         ),
-        option("--runs", positive, None, "Record and analyze up to this many runs, until one is violated.", "N"),
+        option("--timeout", Seconds(), "1s", "Wait this long for each response."),
+        option(
+            "--settle",
+            Seconds(),
+            "1s",
+            "Let the replicas catch up for this long before the final reads.",
+        ),
+        option(
+            "--seed",
+            click.IntRange(0, 2**62),
+            None,
+            "Fix the workload and the faults. Default: a random seed.",
+            "N",
+        ),
+        option(
+            "--runs",
+            positive,
+            None,
+            "Record and analyze up to this many runs, until one is violated.",
+            "N",
+        ),
         option(
             "-o --output",
             click.Path(dir_okay=False),
             "history.parquet",
-            "Write the history to this file, NAME.parquet. The logs of started servers go to the folder NAME-logs.",
+            "Write the history to this file, NAME.parquet. "
+            "The logs of started servers go to the folder NAME-logs.",
         ),
         option(
             "--then",
@@ -78,7 +120,11 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
             None,
             "Analyze the history after recording, and exit with the exit code of the analysis.",
         ),
-        click.Option(["--follow"], is_flag=True, help="Show violations while recording. Implies --then analyze."),
+        click.Option(
+            ["--follow"],
+            is_flag=True,
+            help="Show violations while recording. Implies --then analyze.",
+        ),
     ]
 
 
@@ -126,23 +172,36 @@ def _choose_claims(system: System, name: str, isolation: str | None) -> tuple[st
 
 def _validate_servers(plan: Plan) -> None:
     if plan.start and not plan.system.cluster:
-        advice = "add a subclass of tracekit.record.cluster.Cluster; tracekit explain real-systems has an example"
+        advice = (
+            "add a subclass of tracekit.record.cluster.Cluster; "
+            "tracekit explain real-systems has an example"
+        )
         raise refuse("--start", "the file does not say how to start a server", advice)
     if plan.start and plan.endpoints:
         raise refuse("--start", "--start and --endpoints cannot be combined", "remove one of them")
     if not plan.start and not plan.endpoints:
         start = ", or start new ones with --start 3" if plan.system.cluster else ""
-        raise refuse("--endpoints", "no servers were given", f"name running servers with --endpoints HOST:PORT{start}")
+        raise refuse(
+            "--endpoints",
+            "no servers were given",
+            f"name running servers with --endpoints HOST:PORT{start}",
+        )
 
 
 def _validate_faults(plan: Plan) -> None:
     if plan.load.fault_duration is not None and not (plan.load.fault_duration and plan.load.faults):
         advice = "use both, as in --faults pause --fault-duration 5s"
-        raise refuse("--fault-duration", "this needs --faults, and a time greater than zero", advice)
+        raise refuse(
+            "--fault-duration", "this needs --faults, and a time greater than zero", advice
+        )
     for fault in plan.load.faults:
         if fault not in FAULTS:
             raise refuse("--faults", f"unknown fault {fault}", f"choose from {','.join(FAULTS)}")
         if fault != PAUSE_CLIENT and not plan.start:
-            raise refuse("--faults", "tracekit only injects faults into servers that it started", "use --start 3")
+            raise refuse(
+                "--faults",
+                "tracekit only injects faults into servers that it started",
+                "use --start 3",
+            )
         if fault in NETWORK_FAULTS and plan.start == 1:
             raise refuse("--faults", f"a {fault} needs at least two servers", "use --start 3")

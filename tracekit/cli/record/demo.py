@@ -21,8 +21,10 @@ from tracekit.record.signals import interruptible
     "-o",
     "--output",
     type=click.Path(file_okay=False, writable=True),
-    help="Write the recordings and HTML reports to this folder. Default: the demo's name followed by -demo, such as "
-    "etcd-demo.",
+    help=(
+        "Write the recordings and HTML reports to this folder. "
+        "Default: the demo's name followed by -demo, such as etcd-demo."
+    ),
 )
 def command(name: str, output: str | None) -> int:
     """Start real servers on 127.0.0.1, inject faults, and analyze the recording.
@@ -45,12 +47,21 @@ def command(name: str, output: str | None) -> int:
         folder.mkdir()
     avoid_pandas_import()
     with interruptible():
-        analyses: list[demos.Analysis] = importlib.import_module(f"{demos.__name__}.{name}").run(folder, narrator())
+        analyses: list[demos.Analysis] = importlib.import_module(f"{demos.__name__}.{name}").run(
+            folder, narrator()
+        )
     surprises = []
     for analysis in analyses:
-        arguments = [*map(str, analysis.arguments), "--report", str(folder / f"{analysis.name}.html")]
+        arguments = [
+            *map(str, analysis.arguments),
+            "--report",
+            str(folder / f"{analysis.name}.html"),
+        ]
         emit("\n" + style(f"$ {shell.command('analyze', *arguments)}", "name"))
         if run_analyze(arguments) != int(analysis.violated):
-            surprises.append(f"Unexpected: {analysis.name} should {'be violated' if analysis.violated else 'hold'}.")
+            surprises.append(
+                f"Unexpected: {analysis.name} should "
+                f"{'be violated' if analysis.violated else 'hold'}."
+            )
     emit("\n" + ("\n".join(surprises) or "Every verdict is as expected."))
     return int(bool(surprises))

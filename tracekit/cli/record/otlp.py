@@ -35,15 +35,19 @@ Examples:
     help="Listen on this port of 127.0.0.1. Use 0 for any free port. Default: 4318.",
 )
 @click.option(
-    "--duration", type=Seconds(), help="Stop after this long, such as 30s. Default: record until you press Ctrl-C."
+    "--duration",
+    type=Seconds(),
+    help="Stop after this long, such as 30s. Default: record until you press Ctrl-C.",
 )
 @click.option(
     "-o",
     "--output",
     type=click.Path(dir_okay=False),
     default="spans.pb",
-    help="Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in .parquet. Default: "
-    "spans.pb.",
+    help=(
+        "Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in "
+        ".parquet. Default: spans.pb."
+    ),
 )
 @click.option(
     "--then",
@@ -57,11 +61,15 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
     from tracekit.trace.parquet import write_parquet
 
     if output.endswith((".json", ".jsonl", ".csv")):
-        raise click.UsageError("the output must be .pb or .parquet; use tracekit convert for other formats")
+        raise click.UsageError(
+            "the output must be .pb or .parquet; use tracekit convert for other formats"
+        )
     writable(output, "--output")
     received = Path(f"{output}.pb" if output.endswith(".parquet") else output)
     if received != Path(output) and received.exists():
-        raise click.UsageError(f"{received} exists and would be overwritten; move it, or choose another --output")
+        raise click.UsageError(
+            f"{received} exists and would be overwritten; move it, or choose another --output"
+        )
     with Receiver(received, port) as receiver:
         _listen(receiver, math.inf if duration is None else duration)
     if not receiver.spans:
@@ -88,7 +96,8 @@ def _listen(receiver: Receiver, seconds: float) -> None:
     with suppress(KeyboardInterrupt), interruptible():
         emit(
             "Listening for spans; Ctrl-C ends the recording. Start your programs with\n"
-            f"    OTEL_EXPORTER_OTLP_ENDPOINT={receiver.endpoint} OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
+            f"    OTEL_EXPORTER_OTLP_ENDPOINT={receiver.endpoint} "
+            "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
             err=True,
         )
         with status("waiting for spans") as say:
@@ -98,5 +107,9 @@ def _listen(receiver: Receiver, seconds: float) -> None:
 
 
 def _progress(receiver: Receiver) -> str:
-    refused = f"; {count(receiver.refused, 'request')} refused (last: {receiver.reason})" if receiver.refused else ""
+    refused = (
+        f"; {count(receiver.refused, 'request')} refused (last: {receiver.reason})"
+        if receiver.refused
+        else ""
+    )
     return count(receiver.spans, "span") + refused

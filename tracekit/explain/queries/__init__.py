@@ -1,4 +1,7 @@
-"""SQL over one run, through DuckDB. ``views.py`` has the views, ``order.py`` the functions. See docs/guides/sql.md."""
+"""SQL over one run, through DuckDB.
+
+``views.py`` has the views, ``order.py`` the functions. See docs/guides/sql.md.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,12 @@ CATALOGUE = {"show", "information_schema", "duckdb_views", "duckdb_columns"}
 
 
 @contextmanager
-def run_query(execution: Execution, query: str, analyze: Callable[[], RunResult]) -> Iterator[duckdb.DuckDBPyRelation]:
-    """The query's result, to be fetched within the block. Only views that the query names are built.
+def run_query(
+    execution: Execution, query: str, analyze: Callable[[], RunResult]
+) -> Iterator[duckdb.DuckDBPyRelation]:
+    """The query's result, to be fetched within the block.
+
+    Only views that the query names are built.
 
     analyze: returns the run's result. It is called only if the query mentions violations.
 
@@ -39,7 +46,11 @@ def run_query(execution: Execution, query: str, analyze: Callable[[], RunResult]
             database.register(name, VIEWS[name](execution))
         if "violations" in words:
             database.register("violations", violations(analyze()))
-        how: dict[str, Any] = {"return_type": "BOOLEAN", "type": "arrow", "null_handling": "special"}
+        how: dict[str, Any] = {
+            "return_type": "BOOLEAN",
+            "type": "arrow",
+            "null_handling": "special",
+        }
         for function in (order.precedes, order.concurrent):
             database.create_function(function.__name__, function, **how)
         try:
@@ -55,6 +66,7 @@ def _query_error(error: Exception, query: str, execution: Execution) -> Tracekit
         if "." in name and re.search(rf'(?<![\w"\']){re.escape(name)}\b', query):
             step = f'a column with a dot needs quotes: "{name}"'
     found = str(error).strip().replace("\n\n", "\n").expandtabs(2)
-    if "Table with name" in found:  # DuckDB knows only the views that were built, and suggests its own tables
+    # DuckDB knows only the views that were built, and suggests its own tables
+    if "Table with name" in found:
         found = re.sub(r"\nDid you mean.*", "", found)
     return TracekitError("TK324", "the query failed", found=found, help=step)

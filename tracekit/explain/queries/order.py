@@ -23,7 +23,9 @@ NAME = r"(?s)^(?P<process>.*):(?P<seq>\d{1,18})$"
 
 
 class Order:
-    """The functions take names of events, or rows with a column `event`. They return NULL if the order is unknown.
+    """The functions take names of events, or rows with a column `event`.
+
+    They return NULL if the order is unknown.
 
     Attributes
     ----------
@@ -33,7 +35,8 @@ class Order:
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
         self.error: TracekitError | None = None
-        self._lock = threading.Lock()  # DuckDB calls from several threads, and the order is computed on demand
+        # DuckDB calls from several threads, and the order is computed on demand
+        self._lock = threading.Lock()
 
     def precedes(self, a: Any, b: Any) -> pa.Array:
         """Whether a happens before b."""
@@ -55,7 +58,11 @@ class Order:
             order = self.execution.happens_before
             before = order.precedes(first, second)
             related = before | order.precedes(second, first) | (first == second)
-            return before, related, absent | (~related & (self._unordered[first] | self._unordered[second]))
+            return (
+                before,
+                related,
+                absent | (~related & (self._unordered[first] | self._unordered[second])),
+            )
 
     @cached_property
     def _unordered(self) -> Bool:
@@ -65,7 +72,9 @@ class Order:
 
     @cached_property
     def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:
-        """The process names, the distinct values of seq, a sorted code for each (process, seq), and each code's row."""
+        """The process names, the distinct values of seq, a sorted code for each (process, seq), and
+        each code's row.
+        """
         trace = self.execution.trace
         places, rank = factorize(trace.seq)
         codes = trace.process.astype(np.int64) * len(places) + rank
@@ -73,20 +82,29 @@ class Order:
         return pa.array(trace.processes, pa.string()), places, codes[rows], rows
 
     def _rows(self, argument: pa.ChunkedArray) -> Int64:
-        """The row of each named event. It is -1 for NULL, and for a name that several events share."""
+        """The row of each named event.
+
+        It is -1 for NULL, and for a name that several events share.
+        """
         names = self._names(argument.combine_chunks()).dictionary_encode()
         processes, places, codes, rows = self._index
         parts = pc.extract_regex(names.dictionary, NAME)
-        process = numbers_of(pc.index_in(pc.struct_field(parts, "process"), processes).fill_null(-1)).astype(np.int64)
+        process = numbers_of(
+            pc.index_in(pc.struct_field(parts, "process"), processes).fill_null(-1)
+        ).astype(np.int64)
         seq = numbers_of(pc.struct_field(parts, "seq").cast(pa.int64()).fill_null(-1))
         # For a seq that does not occur, both ends are the same.
         low, high = (
-            np.searchsorted(codes, process * len(places) + np.searchsorted(places, place)) for place in (seq, seq + 1)
+            np.searchsorted(codes, process * len(places) + np.searchsorted(places, place))
+            for place in (seq, seq + 1)
         )
         if (low == high).any():
             found = names.dictionary[int((low == high).argmax())].as_py()
             self.error = TracekitError(
-                "TK310", "the trace has no such event", found=found, want="PROCESS:SEQ, such as n1:40"
+                "TK310",
+                "the trace has no such event",
+                found=found,
+                want="PROCESS:SEQ, such as n1:40",
             )
             raise self.error
         by_name: Int64 = np.append(np.where(high - low == 1, rows[low], -1), -1)
@@ -98,7 +116,12 @@ class Order:
         if argument.null_count == len(argument):
             return pa.nulls(len(argument), pa.string())
         if not is_text(argument.type):
-            want = "a name such as 'n1:40', or a column of event names (event, send, receive, invoke or completion)"
-            self.error = TracekitError("TK324", "the arguments of precedes and concurrent must be events", want=want)
+            want = (
+                "a name such as 'n1:40', or a column of event names (event, send, receive, "
+                "invoke or completion)"
+            )
+            self.error = TracekitError(
+                "TK324", "the arguments of precedes and concurrent must be events", want=want
+            )
             raise self.error
         return argument

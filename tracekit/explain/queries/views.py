@@ -1,4 +1,7 @@
-"""The views as Arrow tables, each in O(n log n). Every run has all of them; what it did not record is NULL."""
+"""The views as Arrow tables, each in O(n log n).
+
+Every run has all of them; what it did not record is NULL.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,11 @@ from tracekit.trace.trace import Trace
 TEXT = pa.string()
 STEP = pa.struct(dict.fromkeys(("f", "key", "value"), TEXT))
 VIOLATION = pa.schema(
-    {**dict.fromkeys(("check_name", "anomaly", "summary", "event"), TEXT), "events": pa.list_(TEXT), "total": "int64"}
+    {
+        **dict.fromkeys(("check_name", "anomaly", "summary", "event"), TEXT),
+        "events": pa.list_(TEXT),
+        "total": "int64",
+    }
     | {"reasons": pa.list_(TEXT)}
 )
 
@@ -91,8 +98,14 @@ def transactions(execution: Execution) -> pa.Table:
     steps = found.steps
     order = order_by(found.steps.txn)
     functions = pa.array([f.name.lower() for f in F if f is not F.UNKNOWN])
-    fields = ((functions, steps.f), (found.keys.recorded, steps.key), (found.values.recorded, steps.value))
-    members = pa.StructArray.from_arrays([_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP))
+    fields = (
+        (functions, steps.f),
+        (found.keys.recorded, steps.key),
+        (found.values.recorded, steps.value),
+    )
+    members = pa.StructArray.from_arrays(
+        [_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP)
+    )
     offsets = np.searchsorted(steps.txn[order], np.arange(len(found) + 1))
     return table.append_column("steps", pa.LargeListArray.from_arrays(offsets, members))
 
@@ -104,7 +117,15 @@ def violations(result: RunResult) -> pa.Table:
         names = [event.event for event in found.events]
         check = result[found.check]
         total = check.violations_total or len(check.violations)
-        row = (found.check, found.anomaly, found.summary, names[-1] if names else None, names, total, found.argument)
+        row = (
+            found.check,
+            found.anomaly,
+            found.summary,
+            names[-1] if names else None,
+            names,
+            total,
+            found.argument,
+        )
         rows.append(dict(zip(VIOLATION.names, row, strict=True)))
     return pa.Table.from_pylist(rows, VIOLATION)
 
@@ -126,10 +147,18 @@ def _processes(trace: Trace, rows: Int64) -> pa.Array:
 
 
 def _names(trace: Trace, rows: Int64) -> pa.Array:
-    return pc.binary_join_element_wise(_processes(trace, rows), _take(pa.array(trace.seq), rows).cast(TEXT), ":")
+    return pc.binary_join_element_wise(
+        _processes(trace, rows), _take(pa.array(trace.seq), rows).cast(TEXT), ":"
+    )
 
 
 def _times(trace: Trace, rows: Int64) -> pa.Array:
-    """The times of events: the simulator's if there are any, or else those of each process's clock."""
+    """The times of events: the simulator's if there are any, or else those of each process's
+    clock.
+    """
     clock = trace.get("true_time_ns") or trace.get("time_ns")
-    return pa.nulls(len(rows), pa.int64()) if clock is None else _take(clock.to_arrow(), rows).cast(pa.int64())
+    return (
+        pa.nulls(len(rows), pa.int64())
+        if clock is None
+        else _take(clock.to_arrow(), rows).cast(pa.int64())
+    )

@@ -1,6 +1,9 @@
-"""The replacement of each string and number in an anonymous excerpt. Equal ones stay equal, and orders stay.
+"""The replacement of each string and number in an anonymous excerpt.
 
-`Aliases` is used twice on the same data: it first notes what occurs, and after `settle` it replaces it.
+Equal ones stay equal, and orders stay.
+
+`Aliases` is used twice on the same data: it first notes what occurs, and after `settle` it replaces
+it.
 """
 
 from __future__ import annotations
@@ -87,7 +90,10 @@ class Aliases:
         if isinstance(value, list):
             return [self.value(member, are_amounts, is_key) for member in value]
         if isinstance(value, dict):
-            return {self.text(name, True): self.value(member, are_amounts) for name, member in value.items()}
+            return {
+                self.text(name, True): self.value(member, are_amounts)
+                for name, member in value.items()
+            }
         if value is None or isinstance(value, bool):
             return value
         return self.amount(value) if are_amounts and isinstance(value, int) else self.number(value)
@@ -96,7 +102,9 @@ class Aliases:
         """Chooses the replacements of everything that has been noted."""
         below = sorted(n for n in self._numbers if n < 0)
         above = sorted(n for n in self._numbers if n > 0)
-        self._numbers = {n: at - len(below) for at, n in enumerate(below)} | {n: at for at, n in enumerate(above, 2)}
+        self._numbers = {n: at - len(below) for at, n in enumerate(below)} | {
+            n: at for at, n in enumerate(above, 2)
+        }
         texts = sorted(self._texts)
         if self.strings is Strings.PREFIXES:
             self._texts = _by_prefix(texts)
@@ -106,7 +114,8 @@ class Aliases:
             keys = [text for text in texts if text in self._keys]
             others = [t for t in texts if t not in self._keys]
             self._texts = _numbered("k", keys) | _numbered("v", others)
-        # Dividing by the common divisor discards the unit. The factor keeps amounts without one from staying the same.
+        # Dividing by the common divisor discards the unit. The factor keeps amounts without one
+        # from staying the same.
         divisor = math.gcd(*self._amounts) or 1
         factor = 2 + hashlib.sha256(json_text(sorted(self._amounts)).encode()).digest()[0] % 8
         self._scale = (divisor, factor + (factor == divisor))
@@ -120,11 +129,15 @@ class Aliases:
 
 def _numbered(prefix: str, texts: list[str]) -> dict[str, str]:
     """Names of equal length, so that they sort as the strings do."""
-    return {text: f"{prefix}{number:0{len(str(len(texts)))}}" for number, text in enumerate(texts, 1)}
+    return {
+        text: f"{prefix}{number:0{len(str(len(texts)))}}" for number, text in enumerate(texts, 1)
+    }
 
 
 def _by_prefix(texts: list[str]) -> dict[str, str]:
-    """Splits each string into the shortest known ones that it is made of, and replaces those pieces."""
+    """Splits each string into the shortest known ones that it is made of, and replaces those
+    pieces.
+    """
     atoms: dict[str, None] = {}
     pieces: dict[str, list[str]] = {}
     for text in sorted(texts, key=len):
@@ -133,7 +146,9 @@ def _by_prefix(texts: list[str]) -> dict[str, str]:
         while rest:
             piece = max((atom for atom in atoms if rest.startswith(atom)), key=len, default=None)
             if piece is None:  # It ends where a known string begins.
-                piece = rest[: min((at for atom in atoms if (at := rest.find(atom)) > 0), default=len(rest))]
+                piece = rest[
+                    : min((at for atom in atoms if (at := rest.find(atom)) > 0), default=len(rest))
+                ]
                 piece = piece if pieces[text] else rest
                 atoms[piece] = None
             pieces[text].append(piece)

@@ -1,4 +1,7 @@
-"""Makes an excerpt anonymous. Only what tracekit itself defines is kept, so an unknown column cannot leak anything."""
+"""Makes an excerpt anonymous.
+
+Only what tracekit itself defines is kept, so an unknown column cannot leak anything.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,8 @@ CHOICES = frozenset({
     "dht.status", "generals.order", "lock.mode", "lock.status", "raft.role", "raft.effective", "recorder.context",
     "span.kind", "span.status", "watch.type", "zab.role",
 })  # fmt: skip
-"""Fields with a few values that their description lists. Those values stay, and any other is replaced."""
+"""Fields with a few values that their description lists. Those values stay, and any other is
+replaced."""
 
 KEYS = frozenset({"key", "watch.key", "dht.key", "lock.name", "partition.name", "zab.path"})
 VALUES = frozenset({"value", "watch.value", "watch.previous_value"})
@@ -59,7 +63,9 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
     TracekitError: TK351 if its analysis would not give the same anomaly with the same witness.
     """
     for keep_distances, strings in product((False, True), _ways(trace)):
-        rewriter = _Rewriter(trace, target, strings, replace_readings(trace, keep_distances=keep_distances))
+        rewriter = _Rewriter(
+            trace, target, strings, replace_readings(trace, keep_distances=keep_distances)
+        )
         rewriter.rewrite()
         rewriter.aliases.settle()
         renamed, anonymous = rewriter.rewrite()
@@ -67,7 +73,9 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
         for violation in renamed.judge(renamed.marked(anonymous)).violations:
             if sorted(step.event for step in violation.events) == sorted(expected):
                 cause = rewriter.cause(violation, anonymous)
-                renamed = replace(renamed, violation=violation, mark=replace(renamed.mark, cause=cause))
+                renamed = replace(
+                    renamed, violation=violation, mark=replace(renamed.mark, cause=cause)
+                )
                 return renamed, anonymous, tuple(rewriter.notes())
     raise TracekitError(
         "TK351",
@@ -79,8 +87,12 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
 
 
 def _ways(trace: Trace) -> tuple[Strings, ...]:
-    """What the replacements must preserve, so that the violation does not merely reappear for another reason."""
-    appends = "append" in _strings(trace.get("f")) and (trace.run.model or "kv").partition(":")[0] in ("kv", "redis")
+    """What the replacements must preserve, so that the violation does not merely reappear for
+    another reason.
+    """
+    appends = "append" in _strings(trace.get("f")) and (trace.run.model or "kv").partition(":")[
+        0
+    ] in ("kv", "redis")
     if appends or "watch.prefix" in trace:
         return (Strings.PREFIXES,)
     return (Strings.ORDER,) if "scan" in _steps(trace) else (Strings.ORDER_BY_SORT, Strings.ORDER)
@@ -95,10 +107,20 @@ def _listed_steps(trace: Trace) -> list[tuple[Any, Any]]:
     steps = []
     for row in range(len(trace)):
         fields = trace.fields(row)
-        value = parsed(fields["value"])[0] if isinstance(fields.get("value"), str) else fields.get("value")
-        steps += [(step.get("f"), step.get("value")) for step in fields.get("txn") or () if isinstance(step, dict)]
+        value = (
+            parsed(fields["value"])[0]
+            if isinstance(fields.get("value"), str)
+            else fields.get("value")
+        )
+        steps += [
+            (step.get("f"), step.get("value"))
+            for step in fields.get("txn") or ()
+            if isinstance(step, dict)
+        ]
         if fields.get("f") == "txn" and isinstance(value, list):
-            steps += [(step[0], step[2]) for step in value if isinstance(step, list) and len(step) >= 3]
+            steps += [
+                (step[0], step[2]) for step in value if isinstance(step, list) and len(step) >= 3
+            ]
         elif "f" in fields:
             steps.append((fields["f"], value))
     return steps
@@ -110,7 +132,9 @@ def _steps(trace: Trace) -> set[str]:
 
 @cache
 def _known_calls() -> frozenset[str]:
-    return frozenset({"txn", *MICRO_OPERATIONS, *(f for model in MODELS.values() for f in model.functions or ())})
+    return frozenset(
+        {"txn", *MICRO_OPERATIONS, *(f for model in MODELS.values() for f in model.functions or ())}
+    )
 
 
 @cache
@@ -121,7 +145,9 @@ def _known_events() -> frozenset[str]:
 class _Rewriter:
     """Applies `Aliases` to everything in an excerpt."""
 
-    def __init__(self, trace: Trace, target: Target, strings: Strings, readings: Replacements) -> None:
+    def __init__(
+        self, trace: Trace, target: Target, strings: Strings, readings: Replacements
+    ) -> None:
         self.trace = trace
         self.target = target
         self.fields = {**FIELD, **domain_fields()}
@@ -132,12 +158,21 @@ class _Rewriter:
         processes = {name: f"p{number:0{width}}" for number, name in enumerate(sorted(names), 1)}
         self.aliases = Aliases({**processes, NEMESIS: NEMESIS}, strings)
         expressions = (*target.mark.never, *target.mark.inevitable)
-        self.compared = {name for text in expressions for name in fields_of(parse(text))} & trace.columns.keys()
+        self.compared = {
+            name for text in expressions for name in fields_of(parse(text))
+        } & trace.columns.keys()
         model = (trace.run.model or "").partition(":")[0]
         self.sums = model in ("counter", "bank", "redis") or "increment" in _steps(trace)
-        # An increment without an argument adds 1, and Redis's calls return counts, so neither can be scaled.
-        counting = [value for f, value in _listed_steps(trace) if str(f).lower().lstrip(":")[:3] in ("inc", "dec")]
-        self.counts = self.sums and (model == "redis" or any(value in (None, "null") for value in counting))
+        # An increment without an argument adds 1, and Redis's calls return counts, so neither can
+        # be scaled.
+        counting = [
+            value
+            for f, value in _listed_steps(trace)
+            if str(f).lower().lstrip(":")[:3] in ("inc", "dec")
+        ]
+        self.counts = self.sums and (
+            model == "redis" or any(value in (None, "null") for value in counting)
+        )
         self.readings = readings
 
     def rewrite(self) -> tuple[Target, Trace]:
@@ -158,29 +193,41 @@ class _Rewriter:
             never=tuple(map(self._expression, mark.never)),
             inevitable=tuple(map(self._expression, mark.inevitable)),
         )
-        return replace(self.target, mark=mark), replace(trace, processes=processes, columns=columns, run=self._run())
+        return replace(self.target, mark=mark), replace(
+            trace, processes=processes, columns=columns, run=self._run()
+        )
 
     def event(self, name: str) -> str:
         process, colon, seq = name.rpartition(":")
         return f"{self.aliases.processes.get(process, '')}{colon}{seq}"
 
     def cause(self, violation: Violation, anonymous: Trace) -> dict[str, Any] | None:
-        """Names the server, with those of the cause's steps that are events. The original words would name more."""
+        """Names the server, with those of the cause's steps that are events.
+
+        The original words would name more.
+        """
         cause = self.target.violation.cause
         if cause is None:
             return None
         server = self.aliases.name(cause.server)
         execution = Execution(anonymous)
         own = {step.event: step for step in violation.events}
-        rows = [row for step in cause.events if (row := anonymous.find(self.event(step.event))) is not None]
+        rows = [
+            row
+            for step in cause.events
+            if (row := anonymous.find(self.event(step.event))) is not None
+        ]
         steps = tuple(own.get(step.event, step) for step in execution.witness(rows))
-        return to_stored(Cause(cause.code, f"{server} sent the response.", server, steps, violation.edges))
+        return to_stored(
+            Cause(cause.code, f"{server} sent the response.", server, steps, violation.edges)
+        )
 
     def notes(self) -> Iterator[str]:
         yield "The excerpt still shows durations, the order of values, and protocol counters such as terms and indexes."
         if self.aliases.has_amounts:
             yield (
-                "All amounts were scaled by the same factor so that they still add up, so their ratios are visible too."
+                "All amounts were scaled by the same factor so that they still add up, "
+                "so their ratios are visible too."
             )
         if self.counts:
             yield "The numbers in its values were not replaced, because its operations count in steps of 1."
@@ -189,14 +236,22 @@ class _Rewriter:
             yield f"The numbers in {listed(numeric)} were not replaced, because the expression computes with them."
 
     def _column_name(self, name: str) -> str:
-        return name if name in self.fields and name not in DROPPED else f"user.{self.aliases.label('field', name)}"
+        return (
+            name
+            if name in self.fields and name not in DROPPED
+            else f"user.{self.aliases.label('field', name)}"
+        )
 
     def _column(self, name: str, column: AnyColumn) -> AnyColumn:
         if isinstance(column, Column):
             return self._cells(name, column)
         if isinstance(column.items, Column):
             return ListColumn(column.offsets, self._cells(name, column.items), column.valid)
-        members = {part: self._cells(part, one) for part, one in column.items.items() if part in ("f", "key", "value")}
+        members = {
+            part: self._cells(part, one)
+            for part, one in column.items.items()
+            if part in ("f", "key", "value")
+        }
         versions = column.items.get(VERSION)
         if versions is not None and versions.texts is None:
             members[VERSION] = self._cells(VERSION, versions)
@@ -205,8 +260,12 @@ class _Rewriter:
     def _cells(self, name: str, column: Column) -> Column:
         present = column.present
         if column.texts is not None:
-            new = pa.array([self._string(name, text) for text in _strings(column)], pa.string()).dictionary_encode()
-            codes = np.append(new.indices.to_numpy(), -1).astype(np.int32)[np.where(present, column.values, -1)]
+            new = pa.array(
+                [self._string(name, text) for text in _strings(column)], pa.string()
+            ).dictionary_encode()
+            codes = np.append(new.indices.to_numpy(), -1).astype(np.int32)[
+                np.where(present, column.values, -1)
+            ]
             return Column(codes, column.valid, new.dictionary)
         values = np.zeros(len(column), column.dtype)
         values[present] = list(map(self._number(name), column.values[present].tolist()))
@@ -222,7 +281,9 @@ class _Rewriter:
             return self._value
         if name in AMOUNTS:
             return self.aliases.amount
-        if name in IDS or (field is not None and field.type in (Type.TEXT_OR_INT, Type.TEXT, Type.TEXTS)):
+        if name in IDS or (
+            field is not None and field.type in (Type.TEXT_OR_INT, Type.TEXT, Type.TEXTS)
+        ):
             return self.aliases.number
         return lambda number: number
 
@@ -233,24 +294,41 @@ class _Rewriter:
             return self._call(text)
         if name == "name":
             return text if text in _known_events() else aliases.label("event", text)
-        if name in CHOICES and field and text.lower() in re.findall(r"[\w-]+", field.meaning.lower()):
+        if (
+            name in CHOICES
+            and field
+            and text.lower() in re.findall(r"[\w-]+", field.meaning.lower())
+        ):
             return text
         if name in WORD_LISTS:
-            return re.sub(r"[^\s-]+" if name == "span.links" else r"\S*[^\s/]\S*", lambda m: aliases.name(m[0]), text)
+            return re.sub(
+                r"[^\s-]+" if name == "span.links" else r"\S*[^\s/]\S*",
+                lambda m: aliases.name(m[0]),
+                text,
+            )
         value, is_json = parsed(text)
         if name in VALUES:
             return json_text(self._value(value)) if is_json else aliases.text(text)
         if name in KEYS:
-            return json_text(self._key(value)) if is_json and text[0] in '"[{' else aliases.text(text, is_key=True)
+            return (
+                json_text(self._key(value))
+                if is_json and text[0] in '"[{'
+                else aliases.text(text, is_key=True)
+            )
         is_id = field is not None and field.type is Type.TEXT_OR_INT and text.isdecimal()
         return aliases.text(text) if is_id else aliases.name(text)
 
     def _call(self, name: str) -> str:
-        return name if name.lower().lstrip(":") in _known_calls() else self.aliases.label("call", name)
+        return (
+            name if name.lower().lstrip(":") in _known_calls() else self.aliases.label("call", name)
+        )
 
     def _key(self, key: Any) -> Any:
         if isinstance(key, dict) and key.keys() <= set(RANGE_ENDS):
-            return {end: (self._key if end in RANGE_ENDS[:2] else self._value)(one) for end, one in key.items()}
+            return {
+                end: (self._key if end in RANGE_ENDS[:2] else self._value)(one)
+                for end, one in key.items()
+            }
         return self.aliases.value(key, is_key=True)
 
     def _value(self, value: Any) -> Any:
@@ -261,12 +339,16 @@ class _Rewriter:
         return self.aliases.value(value, are_amounts=self.sums and not self.counts)
 
     def _is_step(self, step: Any) -> bool:
-        is_shaped = isinstance(step, list) and len(step) >= 3 and "txn" in _strings(self.trace.get("f"))
+        is_shaped = (
+            isinstance(step, list) and len(step) >= 3 and "txn" in _strings(self.trace.get("f"))
+        )
         return is_shaped and str(step[0]).lower().lstrip(":") in MICRO_OPERATIONS
 
     def _coverage(self, coverage: Any) -> dict[str, Any]:
         return {
-            self.aliases.name(name): {end: bool(ends[end]) for end in ("start", "end", "all") if end in ends}
+            self.aliases.name(name): {
+                end: bool(ends[end]) for end in ("start", "end", "all") if end in ends
+            }
             for name, ends in coverage.items()
         }
 
@@ -307,7 +389,10 @@ class _Rewriter:
 
         class Renaming(ast.NodeTransformer):
             def visit(self, node: ast.AST) -> ast.AST:
-                if isinstance(node, ast.Name | ast.Attribute) and (name := ast.unparse(node)) in rewriter.compared:
+                if (
+                    isinstance(node, ast.Name | ast.Attribute)
+                    and (name := ast.unparse(node)) in rewriter.compared
+                ):
                     return ast.Name(rewriter._column_name(name))
                 if isinstance(node, ast.Constant) and isinstance(node.value, str):
                     return ast.Constant(rewriter._literal(node.value))
@@ -316,6 +401,8 @@ class _Rewriter:
         return ast.unparse(Renaming().visit(ast.parse(text.strip(), mode="eval")))
 
     def _literal(self, text: str) -> str:
-        """A string in an expression is replaced as in the field that has it, or else as a process's name."""
+        """A string in an expression is replaced as in the field that has it, or else as a process's
+        name.
+        """
         having = [name for name in sorted(self.compared) if text in _strings(self.trace.get(name))]
         return self._string(having[0], text) if having else self.aliases.name(text)

@@ -39,11 +39,17 @@ from tracekit.trace.output import same_file, unwritable, write_whole
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import RUN_SEQ, Trace
 
-FORMATS = {".jsonl": "tracekit-jsonl", ".ndjson": "tracekit-jsonl", ".parquet": "parquet", ".csv": "tracekit-csv"}
+FORMATS = {
+    ".jsonl": "tracekit-jsonl",
+    ".ndjson": "tracekit-jsonl",
+    ".parquet": "parquet",
+    ".csv": "tracekit-csv",
+}
 """The formats that can hold an excerpt's mark, by file extension."""
 
 MAX_TIDIED = 20_000
-"""An excerpt with more events is written as the search leaves it, since each further test would take long."""
+"""An excerpt with more events is written as the search leaves it, since each further test would
+take long."""
 
 
 @dataclass(frozen=True)
@@ -55,9 +61,11 @@ class Excerpt:
     trace: the events, marked as an excerpt. `tracekit.analyze` takes it as it is.
     violation: the violation, as an analysis of the excerpt reports it.
     original_events: how many events the original has.
-    minimal: whether no single event or call can be removed. It is false if the budget ran out first.
+    minimal: whether no single event or call can be removed. It is false if the budget ran out
+        first.
     proves: whether the violation stands whatever was left out. If not, only the original proves it.
-    needs: the options that must be given again to analyze the excerpt, because they name Python code.
+    needs: the options that must be given again to analyze the excerpt, because they name Python
+        code.
     notes: for an anonymous excerpt, what was not replaced.
     """
 
@@ -72,18 +80,21 @@ class Excerpt:
     _inputs: tuple[Path, ...] = field(default=(), repr=False, compare=False)
 
     def write(self, path: str | os.PathLike[str]) -> None:
-        """Writes JSON Lines, Parquet or CSV, by the extension, once a copy has been read back and shows the violation.
+        """Writes JSON Lines, Parquet or CSV, by the extension, once a copy has been read back and
+        shows the violation.
 
         Raises
         ------
-        TracekitError: TK304 for another extension, TK305 for an input, TK109 if the file cannot be written, and TK351
-            if the format loses the violation.
+        TracekitError: TK304 for another extension, TK305 for an input, TK109 if the file cannot be
+            written, and TK351 if the format loses the violation.
         """
         path = Path(path)
         export = exports()[format_of(path)]
         if any(same_file(path, source) for source in self._inputs):
             hint = "write to another file"
-            raise TracekitError("TK305", "the output would overwrite an input file", at=str(path), help=hint)
+            raise TracekitError(
+                "TK305", "the output would overwrite an input file", at=str(path), help=hint
+            )
         try:
             with tempfile.TemporaryDirectory() as folder:
                 copy = Path(folder) / f"excerpt{path.suffix.lower()}"
@@ -102,22 +113,32 @@ class Excerpt:
 
 
 def format_of(path: Path) -> str:
-    """The export for an excerpt's file. Raises TracekitError TK304 if its format cannot hold the mark."""
+    """The export for an excerpt's file.
+
+    Raises TracekitError TK304 if its format cannot hold the mark.
+    """
     if path.suffix.lower() not in FORMATS:
         raise TracekitError(
             "TK304",
             "an excerpt cannot be written in this format",
             at=str(path),
             want=".jsonl, .parquet or .csv",
-            help="other formats cannot mark the file as an excerpt, so it could be mistaken for a complete run",
+            help=(
+                "other formats cannot mark the file as an excerpt, so it could be mistaken for a "
+                "complete run"
+            ),
         )
     return FORMATS[path.suffix.lower()]
 
 
-def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progress: Progress | None) -> Excerpt:
+def excerpt_of(
+    execution: Execution, settings: Settings, anonymize: bool, progress: Progress | None
+) -> Excerpt:
     """Does what `tracekit.shrink` does, for a run that has been read."""
     progress = progress or (lambda what, done, total: None)
-    violation = _first_violation(check_whole(execution, settings, progress), execution, settings.check)
+    violation = _first_violation(
+        check_whole(execution, settings, progress), execution, settings.check
+    )
     target = _target(execution, violation)
     trace = _plain(execution, violation)
     if anonymize and target.mark.needs:
@@ -125,14 +146,19 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
             "TK351",
             "the excerpt cannot be anonymized",
             at="--anonymize",
-            found=f"it needs {target.mark.needs[0]}, and that code relies on the original names and values",
+            found=(
+                f"it needs {target.mark.needs[0]}, and that code relies on the original names and "
+                "values"
+            ),
             help="shrink it without --anonymize",
         )
     steps = (*violation.events, *(violation.cause.events if violation.cause else ()))
     pinned = [row for step in steps if (row := execution.trace.find(step.event)) is not None]
     budget = Budget(execution.options.budget_s)
     variants = _variants(target, trace, execution)
-    search, minimal = _minimize([Search.of(*one, budget, progress, execution, pinned) for one in variants], execution)
+    search, minimal = _minimize(
+        [Search.of(*one, budget, progress, execution, pinned) for one in variants], execution
+    )
     target, trace = _tidy(search, trace)
     shown = target.judge(target.marked(trace)).violations or (violation,)
     target = replace(target, violation=replace(shown[0], cause=violation.cause))
@@ -155,15 +181,25 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
 
 
 def _first_violation(result: RunResult, execution: Execution, patterns: Sequence[str]) -> Violation:
-    """The first violation of the check that a report opens with, among those that ``--check`` names if it is given."""
+    """The first violation of the check that a report opens with, among those that ``--check`` names
+    if it is given.
+    """
     named = Request.of(patterns, None, False, execution).named if patterns else None
     chosen = [check for check in result.required if named is None or check.check in named]
-    violated = sorted((check for check in chosen if check.violations), key=lambda check: check.position)
+    violated = sorted(
+        (check for check in chosen if check.violations), key=lambda check: check.position
+    )
     if violated:
         return replace(violated[0].violations[0], check=violated[0].implied_by or violated[0].check)
     undecided = [check for check in chosen if check.verdict is Verdict.UNKNOWN]
-    others = [check.check for check in result.checks if check.violations and check.implied_by is None]
-    found = "every required check holds" if any(chosen) else "no required check found anything to examine"
+    others = [
+        check.check for check in result.checks if check.violations and check.implied_by is None
+    ]
+    found = (
+        "every required check holds"
+        if any(chosen)
+        else "no required check found anything to examine"
+    )
     if undecided:
         found = f"{undecided[0].check} is undecided: {''.join(undecided[0].reasons[:1])}"
     hint = "tracekit analyze shows what was checked"
@@ -178,8 +214,14 @@ def _target(execution: Execution, violation: Violation) -> Target:
     options = execution.options
     earlier = mark_of(execution.trace)
     monitors = options.monitors if violation.check.startswith("monitor.") else ()
-    model = options.model if violation.check.startswith(FAMILIES) and not _is_builtin(options.model) else None
-    code = [("--monitor", one) for one in monitors] + [("--model", one) for one in filter(None, [model])]
+    model = (
+        options.model
+        if violation.check.startswith(FAMILIES) and not _is_builtin(options.model)
+        else None
+    )
+    code = [("--monitor", one) for one in monitors] + [
+        ("--model", one) for one in filter(None, [model])
+    ]
     mark = Mark(
         violation.check,
         violation.anomaly,
@@ -192,10 +234,15 @@ def _target(execution: Execution, violation: Violation) -> Target:
         never=options.never if violation.check.startswith("predicate.") else (),
         inevitable=options.inevitable if violation.check.startswith("predicate.") else (),
         causality=options.causality,
-        needs=tuple(shell.quoted(flag, Path(one).name if isinstance(one, str) else "FILE.py") for flag, one in code),
+        needs=tuple(
+            shell.quoted(flag, Path(one).name if isinstance(one, str) else "FILE.py")
+            for flag, one in code
+        ),
         cause=to_stored(violation.cause) if violation.cause else None,
     )
-    return Target(violation, mark, Options(model=model, monitors=monitors, budget_s=options.budget_s))
+    return Target(
+        violation, mark, Options(model=model, monitors=monitors, budget_s=options.budget_s)
+    )
 
 
 def _is_builtin(model: object) -> bool:
@@ -203,27 +250,48 @@ def _is_builtin(model: object) -> bool:
 
 
 def _plain(execution: Execution, violation: Violation) -> Trace:
-    """The run as a file holds it. It declares what a few events would not show: its model and broken assumptions."""
+    """The run as a file holds it.
+
+    It declares what a few events would not show: its model and broken assumptions.
+    """
     trace = execution.trace
     asked = execution.options.model
     model = asked if isinstance(asked, str) and _is_builtin(asked) else trace.run.model
-    choice = execution.derive(history_of).choice if model is None and not asked and "f" in trace else None
+    choice = (
+        execution.derive(history_of).choice
+        if model is None and not asked and "f" in trace
+        else None
+    )
     broken = (violation.broken_assumption,) if violation.broken_assumption else ()
-    run = replace(trace.run, model=model, claims=None, unread=(), repeats=None, broken_assumptions=broken)
+    run = replace(
+        trace.run, model=model, claims=None, unread=(), repeats=None, broken_assumptions=broken
+    )
     if choice is not None and choice.origin is Chosen.INFERRED:
         run = replace(run, model=choice.spelled(), model_inferred=True)
     columns = {name: column for name, column in trace.columns.items() if name != RUN_SEQ}
     return Trace(
-        trace.processes, trace.components, trace.process, trace.run_seq, trace.kind, columns, run, kept=trace.kept
+        trace.processes,
+        trace.components,
+        trace.process,
+        trace.run_seq,
+        trace.kind,
+        columns,
+        run,
+        kept=trace.kept,
     )
 
 
 def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, bool]:
-    """Runs the first search in which a guess shows the violation, or else all the events do. See `Search.run`."""
+    """Runs the first search in which a guess shows the violation, or else all the events do.
+
+    See `Search.run`.
+    """
     check = searches[0].target.mark.check
     budget = searches[0].budget
     with suppress(OutOfBudgetError):
-        guessing = (search for search in searches if search.guess(guesses(execution, check, search.pinned)))
+        guessing = (
+            search for search in searches if search.guess(guesses(execution, check, search.pinned))
+        )
         search = next(chain(guessing, filter(Search.is_shown_by_all, searches)), None)
         if search is None:
             raise TracekitError(
@@ -231,7 +299,10 @@ def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, boo
                 "the violation does not appear in a copy of the run's events",
                 at=execution.trace.path,
                 found=searches[0].target.violation.summary,
-                help="the violation depends on how the logs were read, so share the original logs instead",
+                help=(
+                    "the violation depends on how the logs were read, so share the original logs "
+                    "instead"
+                ),
             )
         minimal = search.run()
         if minimal or len(search.trace) < len(execution.trace):
@@ -248,12 +319,14 @@ def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, boo
 def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tuple[Target, Trace]]:
     """The ways to judge some of the events, starting with the one that lets most of them go.
 
-    Vector clocks count the events that were removed, so they are left out unless the violation needs them. Gaps are
-    closed unless it needs those of the original.
+    Vector clocks count the events that were removed, so they are left out unless the violation
+    needs them. Gaps are closed unless it needs those of the original.
     """
     lean = trace
     if "vclock" in trace and not target.mark.check.startswith("clock."):
-        lean = replace(trace, columns={name: one for name, one in trace.columns.items() if name != "vclock"})
+        lean = replace(
+            trace, columns={name: one for name, one in trace.columns.items() if name != "vclock"}
+        )
     if target.mark.check.startswith("isolation.") and (model := _with_initial_value(execution)):
         yield target, replace(lean, run=replace(lean.run, model=model, model_inferred=True))
     if lean is not trace:
@@ -264,7 +337,9 @@ def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tu
 
 
 def _with_initial_value(execution: Execution) -> str | None:
-    """The model with the value that all registers had at first, so that no value without its write is taken for it."""
+    """The model with the value that all registers had at first, so that no value without its write
+    is taken for it.
+    """
     choice = execution.derive(history_of).choice or parse_model("rw-register")
     versions = execution.derive(Versions)
     values = [value for value in unique(versions.initial.values).tolist() if value != NIL]
@@ -274,21 +349,31 @@ def _with_initial_value(execution: Execution) -> str | None:
 
 
 def _tidy(search: Search, original: Trace) -> tuple[Target, Trace]:
-    """Restores clocks and drops what is unused, as far as the violation stays, and finds out whether it is proven."""
+    """Restores clocks and drops what is unused, as far as the violation stays, and finds out
+    whether it is proven.
+    """
     target = search.target
     trace = select(search.trace, np.ones(len(search.trace), np.bool_))
     if len(trace) > MAX_TIDIED:
         return target, trace
     if trace.columns.keys() != original.columns.keys():
-        with_clocks = replace(select(original, isin(np.arange(len(original)), search.rows)), run=trace.run)
+        with_clocks = replace(
+            select(original, isin(np.arange(len(original)), search.rows)), run=trace.run
+        )
         trace = with_clocks if target.is_in(with_clocks) else trace
-    used = replace(trace, columns={name: column for name, column in trace.columns.items() if column.present.any()})
+    used = replace(
+        trace,
+        columns={name: column for name, column in trace.columns.items() if column.present.any()},
+    )
     trace = used if target.is_in(used) else trace
     if "vclock" not in trace:
         codes, process = np.unique(trace.process, return_inverse=True)
         names = tuple(trace.processes[code] for code in codes.tolist())
         fewer = replace(
-            trace, processes=names, components=len(set(names) - {NEMESIS}), process=process.astype(np.int32)
+            trace,
+            processes=names,
+            components=len(set(names) - {NEMESIS}),
+            process=process.astype(np.int32),
         )
         trace = fewer if target.is_in(fewer) else trace
     alone = replace(target, mark=replace(target.mark, coverage=None, closes_gaps=False))

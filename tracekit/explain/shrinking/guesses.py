@@ -1,4 +1,7 @@
-"""Small sets of events that are likely to show a violation. One that does makes a large run small at once."""
+"""Small sets of events that are likely to show a violation.
+
+One that does makes a large run small at once.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,8 @@ SUBJECTS = (
     "key", "raft.group", "paxos.instance", "pbft.sequence", "commit.txn", "lock.name", "span.trace", "snapshot.id",
     "partition.name", "dht.key", "consensus.instance", "smr.machine",
 )  # fmt: skip
-"""Fields that say which object an event is about. A violation rarely needs events about other objects."""
+"""Fields that say which object an event is about. A violation rarely needs events about other
+objects."""
 
 FIRST_RADIUS = 8
 MAX_SHARE = 0.25
@@ -67,7 +71,9 @@ def _about_same_objects(execution: Execution, pinned: Bool) -> Bool:
 
 
 def _sources_and_related(execution: Execution, pinned: Bool) -> tuple[list[Bool], Bool]:
-    """Ever more transactions whose writes the pinned ones may have read, and all that touch one of their keys."""
+    """Ever more transactions whose writes the pinned ones may have read, and all that touch one of
+    their keys.
+    """
     versions = execution.derive(Versions)
     rows = execution.operations.row
     steps = versions.txns.steps
@@ -81,4 +87,6 @@ def _sources_and_related(execution: Execution, pinned: Bool) -> tuple[list[Bool]
     theirs = reads.writer[isin(reads.txn, writers)]
     same_key = isin(steps.key, steps.key[isin(steps.txn, own)])
     earlier = steps.txn[same_key & (steps.f != F.READ) & (steps.txn <= own.max(initial=0))]
-    return [events_of(writers), events_of(writers, theirs), events_of(writers, earlier)], events_of(steps.txn[same_key])
+    return [events_of(writers), events_of(writers, theirs), events_of(writers, earlier)], events_of(
+        steps.txn[same_key]
+    )

@@ -1,4 +1,7 @@
-"""Replaces the readings of clocks, fencing tokens and other numbers that may tell the date. Their order stays."""
+"""Replaces the readings of clocks, fencing tokens and other numbers that may tell the date.
+
+Their order stays.
+"""
 
 from __future__ import annotations
 
@@ -16,15 +19,23 @@ VERSION = "version"
 COUNTERS = (
     ("vclock", "carried.vclock"),
     ("history.revision", "watch.revision", "watch.previous_revision", VERSION),
-    ("paxos.ballot", "paxos.promised", "paxos.accepted_ballot", "paxos.last_ballot", "paxos.message_promised"),
+    (
+        "paxos.ballot",
+        "paxos.promised",
+        "paxos.accepted_ballot",
+        "paxos.last_ballot",
+        "paxos.message_promised",
+    ),
     ("lock.epoch", "lock.message_epoch"),
     ("snapshot.id", "snapshot.color"),
     ("index",),
     ("op",),
 )
-"""Numbers that usually count, but that some systems take from a clock. Those of one group are compared."""
+"""Numbers that usually count, but that some systems take from a clock. Those of one group are
+compared."""
 LEAP = 10**7
-"""A counter that jumps further has been set from a clock. Even a date such as 20260305 is larger."""
+"""A counter that jumps further has been set from a clock. Even a date such as 20260305 is
+larger."""
 SHORT_LEAP = 1000
 DAY_NS = 86_400 * 10**9
 YEAR_NS = 365 * DAY_NS
@@ -34,7 +45,10 @@ Replacements = dict[str, dict[int, int]]
 
 
 def replace_readings(trace: Trace, *, keep_distances: bool) -> Replacements:
-    """Chooses the replacements. keep_distances: treat logical times as counters, for a violation that measures them."""
+    """Chooses the replacements.
+
+    keep_distances: treat logical times as counters, for a violation that measures them.
+    """
     replacements = _replace_times(trace)
     for names in (TOKENS, LOGICAL_TIMES, *COUNTERS):
         numbers = _numbers_in(trace, names)
@@ -61,7 +75,9 @@ def _replace_times(trace: Trace) -> Replacements:
 
 
 def _narrow_gaps(numbers: set[int], origin: int, widest: int, narrowed: int) -> dict[int, int]:
-    """Maps `origin` to 0, and keeps the gaps between neighbors, except that those above `widest` become `narrowed`."""
+    """Maps `origin` to 0, and keeps the gaps between neighbors, except that those above `widest`
+    become `narrowed`.
+    """
     ordered = sorted(numbers | {origin})
     positions = {ordered[0]: 0}
     for lower, upper in pairwise(ordered):

@@ -28,7 +28,8 @@ class Search:
 
     Attributes
     ----------
-    call: shape (n,): a number for each event, which an invocation shares with its completion. They go together.
+    call: shape (n,): a number for each event, which an invocation shares with its completion. They
+        go together.
     unit: shape (n,): the same, except that a send also shares it with its receives.
     pinned: shape (n,): the events that must stay.
     rows: shape (n,): the row of each event in the original.
@@ -45,20 +46,43 @@ class Search:
 
     @classmethod
     def of(
-        cls, target: Target, trace: Trace, budget: Budget, progress: Progress, execution: Execution, pinned: list[int]
+        cls,
+        target: Target,
+        trace: Trace,
+        budget: Budget,
+        progress: Progress,
+        execution: Execution,
+        pinned: list[int],
     ) -> Search:
-        """Starts with all events. execution: that of the original, which has the same rows as the trace."""
+        """Starts with all events.
+
+        execution: that of the original, which has the same rows as the trace.
+        """
         call = np.arange(len(trace))
         operations = execution.operations
         send_of = execution.messages.send_of
         paired = (operations.invoke >= 0) & (operations.completion >= 0)
         call[operations.completion[paired]] = operations.invoke[paired]
         unit = np.where(send_of >= 0, send_of, call)
-        return cls(target, budget, progress, trace, call, unit, isin(call, call[pinned]), np.arange(len(trace)))
+        return cls(
+            target,
+            budget,
+            progress,
+            trace,
+            call,
+            unit,
+            isin(call, call[pinned]),
+            np.arange(len(trace)),
+        )
 
     def guess(self, masks: Iterable[Bool]) -> bool:
-        """Goes on with the first of some sets of events that shows the violation. Returns whether there is one."""
-        return self._attempt(self.pinned) or any(self._attempt(self._whole_units(mask)) for mask in masks)
+        """Goes on with the first of some sets of events that shows the violation.
+
+        Returns whether there is one.
+        """
+        return self._attempt(self.pinned) or any(
+            self._attempt(self._whole_units(mask)) for mask in masks
+        )
 
     def is_shown_by_all(self) -> bool:
         """Whether all the events that are left show the violation."""
@@ -66,7 +90,10 @@ class Search:
         return self.target.is_in(self.trace, self.budget)
 
     def run(self) -> bool:
-        """Shrinks `trace`. Returns whether it is minimal, which is that no single event or call can be removed."""
+        """Shrinks `trace`.
+
+        Returns whether it is minimal, which is that no single event or call can be removed.
+        """
         try:
             self._drop_groups()
             self._drop_chunks()
@@ -95,7 +122,10 @@ class Search:
         return True
 
     def _announce(self, share: float) -> None:
-        """Reports progress before a share of the events is tested. Raises `OutOfBudgetError` if that costs too much."""
+        """Reports progress before a share of the events is tested.
+
+        Raises `OutOfBudgetError` if that costs too much.
+        """
         if self.budget.left * STEPS_PER_SECOND < cost(self.trace, share):
             raise OutOfBudgetError
         allowance = round(self.budget.seconds * STEPS_PER_SECOND)
@@ -105,15 +135,23 @@ class Search:
         return isin(self.unit, self.unit[some | self.pinned])
 
     def _drop_groups(self) -> None:
-        """Tries the end of the run, each sort of event and each process as a whole, the largest first."""
+        """Tries the end of the run, each sort of event and each process as a whole, the largest
+        first.
+        """
         if self.pinned.any():
-            self._attempt(self._whole_units(np.arange(len(self.trace)) <= np.flatnonzero(self.pinned)[-1]))
+            self._attempt(
+                self._whole_units(np.arange(len(self.trace)) <= np.flatnonzero(self.pinned)[-1])
+            )
         for codes_of in (_sorts, lambda trace: trace.process.astype(np.int64)):
             codes = codes_of(self.trace)
             left = np.ones(len(self.trace), np.bool_)
             distinct, group = factorize(codes)
-            for code in order_by(-np.bincount(group, minlength=len(distinct)))[:MAX_GROUPS].tolist():
-                kept = ~isin(self.unit, self.unit[group[left] == code]) | self._whole_units(self.pinned)
+            for code in order_by(-np.bincount(group, minlength=len(distinct)))[
+                :MAX_GROUPS
+            ].tolist():
+                kept = ~isin(self.unit, self.unit[group[left] == code]) | self._whole_units(
+                    self.pinned
+                )
                 if self._attempt(kept):
                     left[left] = kept
 
@@ -127,7 +165,10 @@ class Search:
         return unique(self.unit[~self._whole_units(self.pinned)])
 
     def _drop_runs_of(self, size: int) -> bool:
-        """Tries to remove each run of that many units, from the end. Returns whether any was removed."""
+        """Tries to remove each run of that many units, from the end.
+
+        Returns whether any was removed.
+        """
         units = self._free_units()
         before = len(self.trace)
         for end in range(len(units), 0, -size):

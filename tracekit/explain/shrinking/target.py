@@ -20,7 +20,8 @@ from tracekit.trace.excerpt import Mark
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
-# The budget steps for one analysis of a candidate, and for each event or micro-operation, without its searches.
+# The budget steps for one analysis of a candidate, and for each event or micro-operation, without
+# its searches.
 SETUP_STEPS = 250_000
 STEPS_PER_EVENT = 30
 
@@ -43,25 +44,39 @@ class Target:
     options: Options
 
     def marked(self, trace: Trace) -> Trace:
-        """Some events as an excerpt's file has them. A reader that ignores the mark sees a partial recording."""
-        coverage = {name: {"start": False, "end": False} for name in trace.processes if name != NEMESIS}
+        """Some events as an excerpt's file has them.
+
+        A reader that ignores the mark sees a partial recording.
+        """
+        coverage = {
+            name: {"start": False, "end": False} for name in trace.processes if name != NEMESIS
+        }
         mark = self.mark
         if mark.coverage is not None:
-            recorded = {trace.processes[code] for code in np.flatnonzero(np.bincount(trace.process)).tolist()}
+            recorded = {
+                trace.processes[code]
+                for code in np.flatnonzero(np.bincount(trace.process)).tolist()
+            }
             idle = {name: {"start": True, "end": True} for name in coverage if name not in recorded}
             declared = {name: ends for name, ends in mark.coverage.items() if name in coverage}
             mark = replace(mark, coverage=declared | idle if mark.closes_gaps else declared)
         return replace(trace, run=mark.stored_in(replace(trace.run, coverage=coverage)))
 
     def judge(self, excerpt: Trace, budget: Budget | None = None) -> CheckResult:
-        """What a plain analysis of an excerpt says about the check. Raises KeyboardInterrupt after Ctrl-C."""
+        """What a plain analysis of an excerpt says about the check.
+
+        Raises KeyboardInterrupt after Ctrl-C.
+        """
         options = self.options
         if budget is not None:
-            options = replace(options, budget_s=min(options.budget_s, SEARCH_S + cost(excerpt) / STEPS_PER_SECOND))
+            options = replace(
+                options, budget_s=min(options.budget_s, SEARCH_S + cost(excerpt) / STEPS_PER_SECOND)
+            )
         with counting_budgets() as searches:
             try:
                 checks = analyze(Execution(excerpt, options)).checks
-            except TracekitError:  # An expression may name a field or a process that is no longer there.
+            except TracekitError:
+                # An expression may name a field or a process that is no longer there.
                 checks = ()
         if budget is not None:
             budget.take(cost(excerpt) + sum(search.steps for search in searches))
@@ -70,14 +85,25 @@ class Target:
         return next((check for check in checks if check.check == self.mark.check), CheckResult())
 
     def is_in_file(self, excerpt: Trace) -> bool:
-        """Whether an excerpt that was read back has the same witness. Its summary may name lines of the new file."""
-        return any(_witness(violation) == _witness(self.violation) for violation in self.judge(excerpt).violations)
+        """Whether an excerpt that was read back has the same witness.
+
+        Its summary may name lines of the new file.
+        """
+        return any(
+            _witness(violation) == _witness(self.violation)
+            for violation in self.judge(excerpt).violations
+        )
 
     def is_shown(self, result: CheckResult) -> bool:
-        """Whether a result has the same violation, down to its words. So all that it says is true of the original."""
+        """Whether a result has the same violation, down to its words.
+
+        So all that it says is true of the original.
+        """
         if self.mark.coverage is None and has_code(result.rests_on, Assumed.NEW_VALUES):
             return False  # That is an assumption about what was left out.
-        return any(_wording(violation) == _wording(self.violation) for violation in result.violations)
+        return any(
+            _wording(violation) == _wording(self.violation) for violation in result.violations
+        )
 
     def is_in(self, events: Trace, budget: Budget | None = None) -> bool:
         """Whether the excerpt of some events shows the violation."""
@@ -88,7 +114,8 @@ def _wording(violation: Violation) -> tuple[object, ...]:
     if is_tally(violation):  # An excerpt shows one lost write, and does not count the others.
         return violation.anomaly, _witness(violation)
     if "pattern" in violation.facts and "length" in violation.facts:
-        # A cycle of transactions stays the same if others explain its edges, although that renumbers them all.
+        # A cycle of transactions stays the same if others explain its edges, although that
+        # renumbers them all.
         members = [event.event for event in violation.events[-violation.facts["length"] :]]
         return violation.anomaly, re.sub(r"\bT\d+", "T", violation.summary), members
     return violation.anomaly, violation.summary, _witness(violation)
@@ -106,7 +133,10 @@ def cost(trace: Trace, share: float = 1.0) -> int:
 
 
 def select(trace: Trace, kept: Bool) -> Trace:
-    """Some events, without the strings that only the others use. Those would be slow, and end up in the file."""
+    """Some events, without the strings that only the others use.
+
+    Those would be slow, and end up in the file.
+    """
     some = trace.select(np.flatnonzero(kept))
     return replace(some, columns={name: _compact(column) for name, column in some.columns.items()})
 
@@ -117,7 +147,9 @@ def _compact(column: AnyColumn) -> AnyColumn:
     items = column.items
     if isinstance(items, Column):
         return ListColumn(column.offsets, _compact_strings(items), column.valid)
-    return ListColumn(column.offsets, {name: _compact_strings(one) for name, one in items.items()}, column.valid)
+    return ListColumn(
+        column.offsets, {name: _compact_strings(one) for name, one in items.items()}, column.valid
+    )
 
 
 def _compact_strings(column: Column) -> Column:

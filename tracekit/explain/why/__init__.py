@@ -1,7 +1,9 @@
-"""Why is this response allowed? Turns the certificate of a model that holds into sentences about one operation.
+"""Why is this response allowed? Turns the certificate of a model that holds into sentences about
+one operation.
 
-`choosing` picks the model. `linearizable` words a linearization that `orders` has derived and replayed. `sessions`
-words the certificates of the weaker consistency models, and `transactions` those of the isolation levels.
+`choosing` picks the model. `linearizable` words a linearization that `orders` has derived and
+replayed. `sessions` words the certificates of the weaker consistency models, and `transactions`
+those of the isolation levels.
 """
 
 from tracekit.explain.why.choosing import explain

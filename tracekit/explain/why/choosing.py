@@ -1,4 +1,6 @@
-"""Chooses what explains each event: a finding that ends at it, or else the strongest model that holds."""
+"""Chooses what explains each event: a finding that ends at it, or else the strongest model that
+holds.
+"""
 
 from __future__ import annotations
 
@@ -37,20 +39,26 @@ LEVELS = tuple(ladder.in_turn(name for name in ladder.RELATED if name.startswith
 def explain(
     execution: Execution, result: RunResult, rows: Iterable[int], thorough: bool = False
 ) -> dict[int, Explanation]:
-    """Explains some events of a run that was analyzed whole, by row. Work on one key or model is shared among them.
+    """Explains some events of a run that was analyzed whole, by row.
+
+    Work on one key or model is shared among them.
 
     An invocation gets the same explanation as its completion.
 
-    thorough: use the whole budget, run the models that `result` has not decided, and look for a violation at an
-        operation that `result` does not list. It is meant for a few events.
+    thorough: use the whole budget, run the models that `result` has not decided, and look for a
+        violation at an operation that `result` does not list. It is meant for a few events.
     """
     rows = list(rows)
     operations = execution.operations
     operation_of = np.full(len(execution.trace) + 1, -1)
-    operation_of[operations.invoke] = operation_of[operations.completion] = np.arange(len(operations))
+    operation_of[operations.invoke] = operation_of[operations.completion] = np.arange(
+        len(operations)
+    )
     explainer = _Explainer(execution, result, thorough)
     explained = explainer.of_operations(sorted(set(operation_of[rows].tolist()) - {-1}))
-    return {row: explained.get(int(operation_of[row])) or explainer.of_other_event(row) for row in rows}
+    return {
+        row: explained.get(int(operation_of[row])) or explainer.of_other_event(row) for row in rows
+    }
 
 
 class _Explainer:
@@ -60,9 +68,13 @@ class _Explainer:
         self.checks = {check.check: check for check in result.checks}
         self.violated = [check for check in result.required if check.verdict is Verdict.VIOLATED]
         self.findings: dict[str, Violation] = {}
-        for check in sorted(self.violated, key=lambda check: (check.implied_by is not None, check.position)):
+        for check in sorted(
+            self.violated, key=lambda check: (check.implied_by is not None, check.position)
+        ):
             for violation in check.violations:
-                self.findings.setdefault(violation.culprit or "", replace(violation, check=check.check))
+                self.findings.setdefault(
+                    violation.culprit or "", replace(violation, check=check.check)
+                )
         budget_s = execution.options.budget_s
         self.budget = Budget(budget_s if thorough else min(budget_s, QUICK_BUDGET_S))
 
@@ -84,17 +96,25 @@ class _Explainer:
             return [operation for operation in operations if operation not in explained]
 
         if self.execution.excerpt is not None:
-            why = "This is an excerpt, so it cannot show that a response is allowed. Ask about the original run."
+            why = (
+                "This is an excerpt, so it cannot show that a response is allowed. "
+                "Ask about the original run."
+            )
             return explained | {one: Explanation(self._subject(one), "", (why,)) for one in left()}
         for attempt in self._attempts():
             explained |= attempt(left()) if left() else ()
-        explained |= {one: Explanation(self._subject(one), "", tuple(self._why_none(one))) for one in left()}
-        return {operation: self._with_context(operation, one) for operation, one in explained.items()}
+        explained |= {
+            one: Explanation(self._subject(one), "", tuple(self._why_none(one))) for one in left()
+        }
+        return {
+            operation: self._with_context(operation, one) for operation, one in explained.items()
+        }
 
     def _attempts(self) -> list[Callable[[list[int]], Iterable[tuple[int, Explanation]]]]:
         """The ways to explain operations, from the strongest.
 
-        A session guarantee says so little about a read that a linearization of its key alone explains it better.
+        A session guarantee says so little about a read that a linearization of its key alone
+        explains it better.
         """
 
         def by_model(name: str, operations: list[int]) -> Iterable[tuple[int, Explanation]]:
@@ -107,43 +127,73 @@ class _Explainer:
 
         def by_own_key(operations: list[int]) -> Iterable[tuple[int, Explanation]]:
             check = self.checks.get(ladder.LINEARIZABLE)
-            return () if check is None or check.verdict is Verdict.HOLDS else self._by_linearization(operations)
+            return (
+                ()
+                if check is None or check.verdict is Verdict.HOLDS
+                else self._by_linearization(operations)
+            )
 
         levels = [partial(by_model, name) for name in LEVELS]
         if self.phrases.transactions:
             return [*levels]
-        models = [partial(by_model, name) for name in (ladder.LINEARIZABLE, *RULES) if name.startswith("consistency.")]
+        models = [
+            partial(by_model, name)
+            for name in (ladder.LINEARIZABLE, *RULES)
+            if name.startswith("consistency.")
+        ]
         guarantees = [partial(by_model, name) for name in RULES if name.startswith("session.")]
-        return [*models, *(() if self.checks.keys().isdisjoint(LEVELS) else levels), by_own_key, *guarantees]
+        return [
+            *models,
+            *(() if self.checks.keys().isdisjoint(LEVELS) else levels),
+            by_own_key,
+            *guarantees,
+        ]
 
     def _holds(self, name: str) -> CheckResult | None:
-        """The result of a model if it holds. A thorough search runs those that were skipped or only implied."""
+        """The result of a model if it holds.
+
+        A thorough search runs those that were skipped or only implied.
+        """
         known = self.checks.get(name)
-        refuted = any(self.checks.get(weaker, CheckResult()).violations for weaker in ladder.implied(name))
+        refuted = any(
+            self.checks.get(weaker, CheckResult()).violations for weaker in ladder.implied(name)
+        )
         if self.thorough and not refuted and (known is None or (known and known.implied_by)):
-            judged = next((one for one in analyze(self.execution, check=name).checks if one.check == name), None)
-            if judged is not None and (judged.verdict is not Verdict.UNKNOWN or name == ladder.LINEARIZABLE):
+            judged = next(
+                (one for one in analyze(self.execution, check=name).checks if one.check == name),
+                None,
+            )
+            if judged is not None and (
+                judged.verdict is not Verdict.UNKNOWN or name == ladder.LINEARIZABLE
+            ):
                 known = self.checks[name] = replace(judged, required=False)
         return known or None
 
     def _subject(self, operation: int) -> WitnessEvent:
         step = self.phrases.step(operation)
         if self.phrases.transactions:
-            step = replace(step, text=self.execution.text(self.phrases.history.row(operation, completed=True)))
+            step = replace(
+                step, text=self.execution.text(self.phrases.history.row(operation, completed=True))
+            )
         return step
 
     def _events(self, operation: int) -> set[str]:
         return {self.phrases.history.event(operation, completed) for completed in (False, True)}
 
     def _finding_at(self, operation: int) -> Explanation | None:
-        violation = next(filter(None, map(self.findings.get, sorted(self._events(operation)))), None)
+        violation = next(
+            filter(None, map(self.findings.get, sorted(self._events(operation)))), None
+        )
         violation = violation or (self._unlisted_violation(operation) if self.thorough else None)
         if violation is None:
             return None
         return Explanation(self._subject(operation), violation.check, (), violation=violation)
 
     def _unlisted_violation(self, operation: int) -> Violation | None:
-        """A result lists one violation for each key. Without the key's other reads, a later one comes first."""
+        """A result lists one violation for each key.
+
+        Without the key's other reads, a later one comes first.
+        """
         if self.execution.excerpt or all(
             check.check != ladder.LINEARIZABLE or check.implied_by for check in self.violated
         ):
@@ -168,7 +218,9 @@ class _Explainer:
     def _by_linearization(self, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
         subhistories = self.execution.derive(timed_subhistories)
         check = self.checks[ladder.LINEARIZABLE]
-        if subhistories is None or (not check and subhistories.history.execution is not self.execution):
+        if subhistories is None or (
+            not check and subhistories.history.execution is not self.execution
+        ):
             return
         key_of = subhistories.history.keys[0]
         end = subhistories.history.operations.end
@@ -183,16 +235,25 @@ class _Explainer:
                 continue
             position = linearization.position(operation)
             name = self.phrases.history.object_name(operation)
-            if linearization.is_prefix and (position is None or linearization.part.actions.end[position] == NEVER):
+            if linearization.is_prefix and (
+                position is None or linearization.part.actions.end[position] == NEVER
+            ):
                 continue
             sentences, order = explain_position(self.phrases, linearization, operation)
             if not check:
                 scope = " up to this response" if linearization.is_prefix else ""
-                sentences = (f"As recorded, the operations on {name} are linearizable{scope}.", *sentences)
+                sentences = (
+                    f"As recorded, the operations on {name} are linearizable{scope}.",
+                    *sentences,
+                )
             yield operation, Explanation(self._subject(operation), check.check, sentences, order)
 
-    def _by_certificate(self, check: CheckResult, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
-        certificate = (CommitOrder if check.check in LEVELS else SessionCertificate)(self.execution, check)
+    def _by_certificate(
+        self, check: CheckResult, operations: list[int]
+    ) -> Iterator[tuple[int, Explanation]]:
+        certificate = (CommitOrder if check.check in LEVELS else SessionCertificate)(
+            self.execution, check
+        )
         for operation in operations:
             if explained := certificate.explain(operation):
                 yield operation, Explanation(self._subject(operation), check.check, *explained)
@@ -219,7 +280,9 @@ class _Explainer:
             assumed.append(self.execution.operations.real_time.text)
         context = [*self._in_findings(self._events(operation))] or [*self._other_violations()]
         context += self._forbidden_by(self._events(operation))
-        return replace(explanation, sentences=(*explanation.sentences, *context), rests_on=frozen(assumed))
+        return replace(
+            explanation, sentences=(*explanation.sentences, *context), rests_on=frozen(assumed)
+        )
 
     def _in_findings(self, events: set[str]) -> Iterator[str]:
         for violation in self.findings.values():
@@ -231,7 +294,9 @@ class _Explainer:
         """Names the weakest model that is not required and has a finding at one of the events."""
         for name in ladder.in_turn(ladder.RELATED & self.checks.keys())[::-1]:
             check = self.checks[name]
-            if not check.required and any(violation.culprit in events for violation in check.violations):
+            if not check.required and any(
+                violation.culprit in events for violation in check.violations
+            ):
                 yield f"This response violates {name}, which is not required of this run."
                 return
 
@@ -245,4 +310,8 @@ def _phrases(execution: Execution) -> Phrases:
 
 
 def _place(violation: Violation) -> str:
-    return (violation.events[-1].source or violation.events[-1].event) if violation.events else "the end"
+    return (
+        (violation.events[-1].source or violation.events[-1].event)
+        if violation.events
+        else "the end"
+    )

@@ -21,9 +21,11 @@ class Explanation:
     Attributes
     ----------
     subject: the operation or event that was asked about.
-    check: the check that allows the response or is violated by it. It is empty if there is no explanation.
+    check: the check that allows the response or is violated by it. It is empty if there is no
+        explanation.
     sentences: the explanation, or the reason why there is none.
-    order: the operations that the sentences mention and the subject, as the certificate orders them.
+    order: the operations that the sentences mention and the subject, as the certificate orders
+        them.
     violation: the finding, if the subject breaks the rule of `check`.
     rests_on: what the explanation assumes.
     """
@@ -47,7 +49,10 @@ class Timing(Enum):
 
 @immutable
 class Phrases:
-    """Names the operations of a history, and compares their times. transactions: whether to call them that."""
+    """Names the operations of a history, and compares their times.
+
+    transactions: whether to call them that.
+    """
 
     history: History
     transactions: bool = False
@@ -83,9 +88,19 @@ class Phrases:
         row = self.history.row(operation)
         text = (remark or "runs a transaction") if self.transactions else history.does(operation)
         outcome = history.operations.outcome[operation]
-        if outcome == Outcome.FAIL and self.noun(operation) == "cas" and not history.choice_or_default.fail_asserts:
+        if (
+            outcome == Outcome.FAIL
+            and self.noun(operation) == "cas"
+            and not history.choice_or_default.fail_asserts
+        ):
             text = f"calls cas {history.given(operation)} on {history.object_name(operation)}"
-        text += "" if outcome == Outcome.OK else " (failed)" if outcome == Outcome.FAIL else " (outcome unknown)"
+        text += (
+            ""
+            if outcome == Outcome.OK
+            else " (failed)"
+            if outcome == Outcome.FAIL
+            else " (outcome unknown)"
+        )
         text += f"; {remark}" if remark and not self.transactions else ""
         trace = history.execution.trace
         return WitnessEvent(trace.event(row), text, trace.source(row))
@@ -101,16 +116,31 @@ class Phrases:
             return "never got a response"
         fields = self.history.execution.trace.fields(row)
         errors = "".join(str(value) for name, value in fields.items() if "error" in name).lower()
-        timed_out = any(word in errors.replace("-", "").replace(" ", "") for word in ("timeout", "timedout"))
-        return f"{'timed out' if timed_out else 'ended with an unknown outcome'} at {self.place(operation, True)}"
+        timed_out = any(
+            word in errors.replace("-", "").replace(" ", "") for word in ("timeout", "timedout")
+        )
+        return (
+            f"{'timed out' if timed_out else 'ended with an unknown outcome'} at "
+            f"{self.place(operation, True)}"
+        )
 
     def timing(self, one: int, other: int) -> Timing:
-        """How the first operation lies to the second by the recorded times. An open one never finishes."""
+        """How the first operation lies to the second by the recorded times.
+
+        An open one never finishes.
+        """
         operations = self.history.operations
         start = self.history.operations.start
         end = self.history.operations.end
-        untimed = operations.real_time.column is None and self.history.execution.derive(from_several_logs)
-        if self.history.skew is None or untimed or operations.doubtful[one] or operations.doubtful[other]:
+        untimed = operations.real_time.column is None and self.history.execution.derive(
+            from_several_logs
+        )
+        if (
+            self.history.skew is None
+            or untimed
+            or operations.doubtful[one]
+            or operations.doubtful[other]
+        ):
             return Timing.UNKNOWN
         if end[one] < start[other]:
             return Timing.BEFORE
@@ -120,7 +150,10 @@ class Phrases:
         return Timing.UNKNOWN if unbounded else Timing.OVERLAPS
 
     def compare(self, one: int, other: int, other_name: str) -> str:
-        """A verb phrase about the first operation, such as ``overlapped the read``. It is empty if that is unknown."""
+        """A verb phrase about the first operation, such as ``overlapped the read``.
+
+        It is empty if that is unknown.
+        """
         operations = self.history.operations
         skew = self.history.skew
         timing = self.timing(one, other)
@@ -130,15 +163,24 @@ class Phrases:
             return f"overlapped {other_name}"
         first, second = (one, other) if timing is Timing.BEFORE else (other, one)
         gap = int(operations.start[second]) - int(operations.end[first])
-        by = f" {duration(gap)}" if operations.real_time.column in ("time_ns", "true_time_ns") else ""
+        by = (
+            f" {duration(gap)}"
+            if operations.real_time.column in ("time_ns", "true_time_ns")
+            else ""
+        )
         if timing is Timing.BEFORE:
             phrase = f"finished{by} before {other_name} started"
         else:
             phrase = f"started{by} after {other_name} finished"
         within = skew and gap <= skew and operations.process[one] != operations.process[other]
-        return f"{phrase} (by clocks that may differ by {duration(skew or 0)})" if within else phrase
+        return (
+            f"{phrase} (by clocks that may differ by {duration(skew or 0)})" if within else phrase
+        )
 
 
 def sentence(text: str) -> str:
-    """Ends a clause with a period. A client's name keeps its case, but the word for a numbered one gets a capital."""
+    """Ends a clause with a period.
+
+    A client's name keeps its case, but the word for a numbered one gets a capital.
+    """
     return f"{'P' + text[1:] if text.startswith('process ') else text}."

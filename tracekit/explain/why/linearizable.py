@@ -40,17 +40,23 @@ def _why_absent(phrases: Phrases, operation: int) -> str:
     if outcome == Outcome.INFO:
         unanswered = phrases.unanswered(operation)
         return (
-            f"The {noun} {unanswered}, so it need not take effect. There is an order that explains every response "
-            "without it."
+            f"The {noun} {unanswered}, so it need not take effect. "
+            "There is an order that explains every response without it."
         )
     if outcome == Outcome.FAIL:
-        return f"The {noun} failed. Under this model, a failed call has no effect and says nothing about the state."
+        return (
+            f"The {noun} failed. Under this model, a failed call has no effect and says nothing "
+            "about the state."
+        )
     return f"Under this model, the response of this {noun} says nothing about the state."
 
 
 @dataclass
 class _Story:
-    """The sentences about the operation at one position. mentioned: the positions that they name."""
+    """The sentences about the operation at one position.
+
+    mentioned: the positions that they name.
+    """
 
     phrases: Phrases
     linearization: Linearization
@@ -73,8 +79,11 @@ class _Story:
         yield self._where(before, after, sees=source is not None and self.actions.calls is None)
         if source is not None:
             yield from self._about_source(source)
-        if source is None or self.actions.calls is not None:  # A register forgets what came before its last update.
-            yield from self._reordered([at for at in before if at != source], self.operation, self.this, "before")
+        # A register forgets what came before its last update.
+        if source is None or self.actions.calls is not None:
+            yield from self._reordered(
+                [at for at in before if at != source], self.operation, self.this, "before"
+            )
         yield from self._reordered(after, self.operation, self.this, "after")
         yield from self._readers(after)
 
@@ -82,10 +91,15 @@ class _Story:
         return tuple(map(self._step, sorted({*self.mentioned, self.position})))
 
     def _step(self, position: int) -> WitnessEvent:
-        changes = self.actions.effect[position] != ANY and self.history.call(self._operation(position)) != "drain"
+        changes = (
+            self.actions.effect[position] != ANY
+            and self.history.call(self._operation(position)) != "drain"
+        )
         is_evident = self.actions.calls is None and self.actions.effect[position] != COMPUTED
         state = self._state(position + 1) if changes and not is_evident else ""
-        return self.phrases.step(self._operation(position), state and f"{self.object} is then {state}")
+        return self.phrases.step(
+            self._operation(position), state and f"{self.object} is then {state}"
+        )
 
     def _operation(self, position: int) -> int:
         return int(self.actions.operation[position])
@@ -95,13 +109,18 @@ class _Story:
         return self.phrases.name(self._operation(position))
 
     def _state(self, position: int) -> str:
-        """The state before a position. It is empty where the model keeps only a part of the state."""
+        """The state before a position.
+
+        It is empty where the model keeps only a part of the state.
+        """
         values = self.actions.values
         code = int(self.linearization.states[position])
         choice = self.linearization.part.history.choice_or_default
         if isinstance(values, Values):
             return "" if code in values.unseen else shorten(values.text(code), MAX_STATE)
-        partial = choice.specification is None or choice.specification.narrowed or choice.initial == "any"
+        partial = (
+            choice.specification is None or choice.specification.narrowed or choice.initial == "any"
+        )
         if partial or choice.model.name in ("unique-ids", "bank", "echo"):
             return ""
         return shorten(values.text(code), MAX_STATE)
@@ -116,7 +135,9 @@ class _Story:
         return before, after
 
     def _where(self, before: list[int], after: list[int], sees: bool) -> str:
-        responses = "every response until then" if self.linearization.is_prefix else "every response"
+        responses = (
+            "every response until then" if self.linearization.is_prefix else "every response"
+        )
         if not before:
             place = f"takes effect before any update of {self.object}"
         elif sees:
@@ -136,14 +157,19 @@ class _Story:
         return f"In one order that explains {responses}, {self.this} {place}{when}."
 
     def _source(self, before: list[int]) -> int | None:
-        """The update that the response reflects: a register's last one, or the only insertion of an element."""
+        """The update that the response reflects: a register's last one, or the only insertion of an
+        element.
+        """
         a = self.actions
         position = self.position
         if a.calls is None:
             looks = a.equals[position] != ANY or a.differs[position] != ANY
             return before[0] if before and looks else None
         element = a.calls.answered[position]
-        if self.history.call(self.operation) not in DESCRIBED_BY_RESULT or element in (ABSENT, UNANSWERED):
+        if self.history.call(self.operation) not in DESCRIBED_BY_RESULT or element in (
+            ABSENT,
+            UNANSWERED,
+        ):
             return None
         if self.linearization.part.history.choice_or_default.filled:
             return None
@@ -158,8 +184,9 @@ class _Story:
             yield f"The element comes from {self._name(source)}."
         if self.phrases.is_open(operation):
             yield (
-                f"{that.capitalize()} {self.phrases.unanswered(operation)}, so it may take effect at any time after it "
-                f"started. Here it does so before {self.this}."
+                f"{that.capitalize()} {self.phrases.unanswered(operation)}, "
+                "so it may take effect at any time after it started. "
+                f"Here it does so before {self.this}."
             )
         elif comparison := self.phrases.compare(operation, self.operation, self.this):
             overlaps = self.phrases.timing(operation, self.operation) is Timing.OVERLAPS
@@ -167,13 +194,21 @@ class _Story:
         before, after = self._updates_around(source)
         between = [at for at in after if at < self.position]
         a = self.actions
-        seem_later = [at for at in before if a.start[at] > a.start[source] or a.end[at] > a.end[source]]
-        seem_earlier = [at for at in between if a.start[at] < a.start[source] or a.end[at] < a.end[source]]
+        seem_later = [
+            at for at in before if a.start[at] > a.start[source] or a.end[at] > a.end[source]
+        ]
+        seem_earlier = [
+            at for at in between if a.start[at] < a.start[source] or a.end[at] < a.end[source]
+        ]
         for side, positions in (("before", seem_later), ("after", seem_earlier)):
             yield from self._reordered(positions, operation, that, side)
 
-    def _reordered(self, positions: list[int], anchor: int, anchor_name: str, side: str) -> Iterator[str]:
-        """Says why some updates may lie on one side of an operation, unless real time forces them to."""
+    def _reordered(
+        self, positions: list[int], anchor: int, anchor_name: str, side: str
+    ) -> Iterator[str]:
+        """Says why some updates may lie on one side of an operation, unless real time forces them
+        to.
+        """
         forced = Timing.BEFORE if side == "before" else Timing.AFTER
         told = 0
         for position in positions:
@@ -185,7 +220,9 @@ class _Story:
             elif not (why := self.phrases.compare(operation, anchor, anchor_name)):
                 continue
             told += 1
-            yield sentence(f"{self._name(position)} {why}, and takes effect {side} {anchor_name} in this order")
+            yield sentence(
+                f"{self._name(position)} {why}, and takes effect {side} {anchor_name} in this order"
+            )
 
     def _readers(self, after: list[int]) -> Iterator[str]:
         """For an update of a register, the operations that see its value before the next update."""
@@ -196,5 +233,7 @@ class _Story:
         last = after[0] + 1 if after else len(a.equals)
         readers = first + np.flatnonzero(a.equals[first:last] != ANY)
         if len(readers):
-            more = f" and by {count(len(readers) - 1, 'other operation')}" if len(readers) > 1 else ""
+            more = (
+                f" and by {count(len(readers) - 1, 'other operation')}" if len(readers) > 1 else ""
+            )
             yield f"Its value is then seen by {self._name(int(readers[0]))}{more}."

@@ -1,4 +1,7 @@
-"""Derives the linearizations of some keys. Each is replayed against the model before anything is said about it."""
+"""Derives the linearizations of some keys.
+
+Each is replayed against the model before anything is said about it.
+"""
 
 from __future__ import annotations
 
@@ -13,12 +16,24 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.corrected_clocks import correct_clocks
 from tracekit.checks.consistency.findings import Findings
 from tracekit.checks.consistency.history import history_of
-from tracekit.checks.consistency.linearizability import methods, readings, registers, responses_only, skewed
+from tracekit.checks.consistency.linearizability import (
+    methods,
+    readings,
+    registers,
+    responses_only,
+    skewed,
+)
 from tracekit.checks.consistency.linearizability.check import find_unclear
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.timeline import previous
 from tracekit.checks.consistency.linearizability.search.transitions import STEPS_PER_CALL
-from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_keys, select_entries, split_by_key
+from tracekit.checks.consistency.subhistories import (
+    Subhistories,
+    each_key,
+    of_keys,
+    select_entries,
+    split_by_key,
+)
 from tracekit.execution import Budget, Execution
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
@@ -61,11 +76,18 @@ class Linearization:
 
 
 def timed_subhistories(execution: Execution) -> Subhistories | None:
-    """The keys that the check can judge, with the times under which it lets a run hold. Use `execution.derive`."""
+    """The keys that the check can judge, with the times under which it lets a run hold.
+
+    Use `execution.derive`.
+    """
     operations = execution.operations
     if not (operations.invoke >= 0).any():
         execution = responses_only.with_starts(execution, longest=False)
-    elif operations.real_time.refuted and (corrected := execution.derive(correct_clocks)) and corrected[1]:
+    elif (
+        operations.real_time.refuted
+        and (corrected := execution.derive(correct_clocks))
+        and corrected[1]
+    ):
         execution = corrected[1]
     history = execution.derive(history_of)
     if history.choice is None or history.skew is None:
@@ -74,13 +96,17 @@ def timed_subhistories(execution: Execution) -> Subhistories | None:
     return of_keys(subhistories, ~find_unclear(subhistories).keys)
 
 
-def linearize(subhistories: Subhistories, until: Mapping[int, int], budget: Budget) -> dict[int, Linearization]:
+def linearize(
+    subhistories: Subhistories, until: Mapping[int, int], budget: Budget
+) -> dict[int, Linearization]:
     """The linearizations of those keys that have one which the budget allows to find.
 
     until: for each key, the time up to which a prefix is enough if the key is violated later.
     """
     keys = _affordable(subhistories, isin(np.arange(len(subhistories)), list(until)), budget)
-    judgement = readings.judge_all_readings(replace(of_keys(subhistories, keys), with_orders=True), budget)
+    judgement = readings.judge_all_readings(
+        replace(of_keys(subhistories, keys), with_orders=True), budget
+    )
     findings = judgement.found
     linearizations = {}
     for reading in (judgement.subhistories, *(other for other, _ in judgement.others)):
@@ -101,7 +127,9 @@ def linearize(subhistories: Subhistories, until: Mapping[int, int], budget: Budg
 
 
 def _affordable(subhistories: Subhistories, keys: Bool, budget: Budget) -> Bool:
-    """Charges for the keys that need Python for each operation, shortest first, and drops those that cost too much."""
+    """Charges for the keys that need Python for each operation, shortest first, and drops those
+    that cost too much.
+    """
     sizes = subhistories.sizes
     slow = np.flatnonzero(keys & ~registers.written_once(of_keys(subhistories, keys)))
     keys = keys.copy()
@@ -113,13 +141,25 @@ def _affordable(subhistories: Subhistories, keys: Bool, budget: Budget) -> Bool:
 
 
 def _prefix(part: Subhistories, end: int) -> Subhistories:
-    """The operations that had started by some time. Those that were still open need not take effect."""
+    """The operations that had started by some time.
+
+    Those that were still open need not take effect.
+    """
     part = select_entries(part, part.actions.start <= end)
-    return replace(part, actions=replace(part.actions, end=np.where(part.actions.end > end, NEVER, part.actions.end)))
+    return replace(
+        part,
+        actions=replace(
+            part.actions, end=np.where(part.actions.end > end, NEVER, part.actions.end)
+        ),
+    )
 
 
-def _find(part: Subhistories, known: Int64 | None, is_prefix: bool, budget: Budget) -> Linearization | None:
-    """Tries the check's own order, then its methods on this key alone, and then the search, which always keeps one."""
+def _find(
+    part: Subhistories, known: Int64 | None, is_prefix: bool, budget: Budget
+) -> Linearization | None:
+    """Tries the check's own order, then its methods on this key alone, and then the search, which
+    always keeps one.
+    """
     part = replace(part, with_orders=True)
     ordered = skewed.with_program_order(skewed.widen(part, part.history.skew or 0))[0]
     attempts: list[Callable[[], Findings]] = [
@@ -146,7 +186,11 @@ def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
     of = part.actions.operation
     by_operation = order_by(operations)
     ascending = operations[by_operation]
-    entries = np.searchsorted(of, ascending) + np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
+    entries = (
+        np.searchsorted(of, ascending)
+        + np.arange(len(ascending))
+        - np.searchsorted(ascending, ascending)
+    )
     if (entries >= len(of)).any() or (of[entries] != ascending).any():
         return None
     order = np.empty(len(entries), np.int64)
@@ -183,9 +227,13 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
             return None
     else:
         effects = np.append(initial, a.effect)
-        states = effects[np.maximum.accumulate(np.where(effects != ANY, np.arange(len(effects)), 0))]
+        states = effects[
+            np.maximum.accumulate(np.where(effects != ANY, np.arange(len(effects)), 0))
+        ]
     before = states[:-1]
-    fits = ((a.equals == ANY) | (a.equals == before) | (a.or_equals == before)) & (a.differs != before)
+    fits = ((a.equals == ANY) | (a.equals == before) | (a.or_equals == before)) & (
+        a.differs != before
+    )
     return states if fits.all() else None
 
 
@@ -195,7 +243,11 @@ def _follow_steps(part: Subhistories, initial: int, budget: Budget) -> Int64 | N
     layers = [{initial: initial}]
     for effect, argument in zip(a.effect.tolist(), a.argument.tolist(), strict=True):
         if effect == COMPUTED or a.calls is not None:
-            layer = {after: state for state in layers[-1] for after in a.values.successors(state, argument)}
+            layer = {
+                after: state
+                for state in layers[-1]
+                for after in a.values.successors(state, argument)
+            }
         else:
             layer = {state if effect == ANY else effect: state for state in layers[-1]}
         budget.take(STEPS_PER_CALL * max(len(layer) - 1, 0))

@@ -18,25 +18,37 @@ from tracekit.history.sessions import INITIAL
 from tracekit.results import CheckResult, WitnessEvent
 
 RULES = {
-    "consistency.sequential": "Sequential consistency preserves each client's program order and ignores real time.",
+    "consistency.sequential": (
+        "Sequential consistency preserves each client's program order and ignores real time."
+    ),
     "consistency.causal-convergence": (
-        "Under causal convergence, a read returns the last write in its causal past, according to one order of writes "
-        "that all clients share. Real time is ignored."
+        "Under causal convergence, a read returns the last write in its causal past, "
+        "according to one order of writes that all clients share. Real time is ignored."
     ),
     "consistency.causal-memory": (
-        "Under causal memory, each client may see the writes in a different order, as long as causes precede effects. "
-        "Real time is ignored."
+        "Under causal memory, each client may see the writes in a different order, "
+        "as long as causes precede effects. Real time is ignored."
     ),
-    "consistency.causal": "Under causal consistency, a read may return any write that was not overwritten in its "
-    "causal past. Real time is ignored.",
+    "consistency.causal": (
+        "Under causal consistency, a read may return any write that was not overwritten in its "
+        "causal past. Real time is ignored."
+    ),
     "consistency.pram": (
-        "Under PRAM, each client may see the writes in a different order, as long as each writer's order is preserved. "
-        "Real time is ignored."
+        "Under PRAM, each client may see the writes in a different order, "
+        "as long as each writer's order is preserved. Real time is ignored."
     ),
-    "session.read-your-writes": "Read your writes only requires a read to reflect its own client's earlier writes.",
-    "session.monotonic-reads": "Monotonic reads only requires a read to reflect what its client has read before.",
-    "session.monotonic-writes": "Monotonic writes only forbids seeing one client's writes out of order.",
-    "session.writes-follow-reads": "Writes follow reads only orders a write after what its client had read.",
+    "session.read-your-writes": (
+        "Read your writes only requires a read to reflect its own client's earlier writes."
+    ),
+    "session.monotonic-reads": (
+        "Monotonic reads only requires a read to reflect what its client has read before."
+    ),
+    "session.monotonic-writes": (
+        "Monotonic writes only forbids seeing one client's writes out of order."
+    ),
+    "session.writes-follow-reads": (
+        "Writes follow reads only orders a write after what its client had read."
+    ),
 }
 """What each model demands, strongest first."""
 
@@ -55,11 +67,25 @@ class SessionCertificate:
         self._operations = self.sessions.operation[self._by_operation]
 
     def explain(self, operation: int) -> tuple[tuple[str, ...], tuple[WitnessEvent, ...]] | None:
-        """The sentences about an operation's read, and the order that they mention. None if nothing can be said."""
-        low, high = np.searchsorted(self._operations, np.array([operation, operation + 1], self._operations.dtype))
-        read = next((entry for entry in self._by_operation[low:high].tolist() if not self.sessions.write[entry]), None)
+        """The sentences about an operation's read, and the order that they mention.
+
+        None if nothing can be said.
+        """
+        low, high = np.searchsorted(
+            self._operations, np.array([operation, operation + 1], self._operations.dtype)
+        )
+        read = next(
+            (
+                entry
+                for entry in self._by_operation[low:high].tolist()
+                if not self.sessions.write[entry]
+            ),
+            None,
+        )
         if read is None:
-            return (f"This model constrains only the values that reads return. {RULES[self.check]}",), ()
+            return (
+                f"This model constrains only the values that reads return. {RULES[self.check]}",
+            ), ()
         position = self._order_for(operation)
         writes = self._writes_of(int(self.sessions.key[read]))
         source = self._source(read, writes, position)
@@ -69,21 +95,36 @@ class SessionCertificate:
         sentences = [*self._about_source(operation, source, position)]
         sentences += [self._why_missed(write, operation, source, position) for write in missed]
         if "omitted" in self.certificate:
-            sentences.append(f"The order itself is kept only for histories of up to {MAX_CERTIFIED:,} operations.")
+            sentences.append(
+                f"The order itself is kept only for histories of up to {MAX_CERTIFIED:,} "
+                "operations."
+            )
         shown = [one for one in (source, *missed, operation) if one in position]
         order = tuple(map(self.phrases.step, sorted(set(shown), key=position.__getitem__)))
         return (*sentences, RULES[self.check]), order if len(order) > 1 else ()
 
     @cached_property
     def _named(self) -> dict[str, int]:
-        return {self.history.event(operation): operation for operation in self.sessions.operation.tolist()}
+        return {
+            self.history.event(operation): operation
+            for operation in self.sessions.operation.tolist()
+        }
 
     def _order_for(self, operation: int) -> dict[int, int]:
-        """The position of each operation in the order that explains this one. A cas counts where it reads."""
+        """The position of each operation in the order that explains this one.
+
+        A cas counts where it reads.
+        """
         client = self.history.client(operation) if "views" in self.certificate else None
         if client not in self._positions:
-            events = self.certificate["views"].get(client, ()) if client else self.certificate.get("order", ())
-            self._positions[client] = {self._named[event]: at for at, event in reversed(list(enumerate(events)))}
+            events = (
+                self.certificate["views"].get(client, ())
+                if client
+                else self.certificate.get("order", ())
+            )
+            self._positions[client] = {
+                self._named[event]: at for at, event in reversed(list(enumerate(events)))
+            }
         return self._positions[client]
 
     @cached_property
@@ -100,7 +141,9 @@ class SessionCertificate:
         return operations[low:high]
 
     def _source(self, read: int, writes: Int64, position: dict[int, int]) -> int | None:
-        """The operation whose value a read returned, `INITIAL`, or None if the certificate does not say."""
+        """The operation whose value a read returned, `INITIAL`, or None if the certificate does not
+        say.
+        """
         operation = int(self.sessions.operation[read])
         source = int(self.sessions.source[read])
         if source >= INITIAL:
@@ -111,23 +154,41 @@ class SessionCertificate:
             return INITIAL if matched[event] is None else self._named[matched[event]]
         if self.certificate.get("kind") != "sequence" or operation not in position:
             return None
-        earlier = [write for write in writes.tolist() if position.get(write, len(self.sessions)) < position[operation]]
+        earlier = [
+            write
+            for write in writes.tolist()
+            if position.get(write, len(self.sessions)) < position[operation]
+        ]
         return max(earlier, key=position.__getitem__, default=INITIAL)
 
     def _missed(self, operation: int, source: int, writes: Int64) -> list[int]:
-        """The last writes that look newer than the source, and had finished before the read started."""
+        """The last writes that look newer than the source, and had finished before the read
+        started.
+        """
         start = self.history.operations.start
         end = self.history.operations.end
-        done = writes[: np.searchsorted(end[writes], start[operation])][::-1][: MAX_MENTIONED + 1].tolist()
-        newer = [write for write in done if write != source and (source == INITIAL or end[write] > end[source])]
-        return [write for write in newer if self.phrases.timing(write, operation) is Timing.BEFORE][:MAX_MENTIONED]
+        done = writes[: np.searchsorted(end[writes], start[operation])][::-1][
+            : MAX_MENTIONED + 1
+        ].tolist()
+        newer = [
+            write
+            for write in done
+            if write != source and (source == INITIAL or end[write] > end[source])
+        ]
+        return [write for write in newer if self.phrases.timing(write, operation) is Timing.BEFORE][
+            :MAX_MENTIONED
+        ]
 
     def _about_source(self, operation: int, source: int, position: dict[int, int]) -> Iterator[str]:
         this = f"the {self.phrases.noun(operation)}"
         key = self.history.object_name(operation)
         opening = this.capitalize()
         if self._lists_reads and operation in position:
-            whose = f"{self.history.who(operation)}'s responses" if "views" in self.certificate else "every response"
+            whose = (
+                f"{self.history.who(operation)}'s responses"
+                if "views" in self.certificate
+                else "every response"
+            )
             opening = f"In one order that explains {whose}, {this}"
         if source == INITIAL:
             yield f"{opening} sees the initial value of {key}."
@@ -149,10 +210,20 @@ class SessionCertificate:
         is_causal = "consistency.causal" in (self.check, *ladder.implied(self.check))
         if write in position and source in position and position[write] < position[source]:
             return sentence(f"{fact}, but it may be ordered before the write that {this} sees")
-        if self._lists_reads and operation in position and position.get(write, np.inf) > position[operation]:
+        if (
+            self._lists_reads
+            and operation in position
+            and position.get(write, np.inf) > position[operation]
+        ):
             return sentence(f"{fact}, but it may be ordered after {this}")
-        if is_causal and (source == INITIAL or (self.certificate.get("kind") == "arbitration" and write in position)):
+        if is_causal and (
+            source == INITIAL
+            or (self.certificate.get("kind") == "arbitration" and write in position)
+        ):
             return sentence(f"{fact}, but it is not in the causal past of {this}")
         if is_causal:
-            return sentence(f"{fact}, but it does not lie causally between {this} and the write that {this} sees")
+            return sentence(
+                f"{fact}, but it does not lie causally between {this} and the write that {this} "
+                "sees"
+            )
         return sentence(f"{fact}, but this model does not require {this} to return it")

@@ -28,7 +28,8 @@ class CommitOrder:
     Attributes
     ----------
     position: shape (transactions,): each one's position in the commit order, or -1.
-    sees: for each position, how many transactions it sees. It is None at the weak levels, which have no snapshots.
+    sees: for each position, how many transactions it sees. It is None at the weak levels, which
+        have no snapshots.
     """
 
     def __init__(self, execution: Execution, result: CheckResult) -> None:
@@ -42,7 +43,11 @@ class CommitOrder:
         self.order = np.array([named[event] for event in events], np.int64)
         self.position = np.full(len(self.txns), -1)
         self.position[self.order] = np.arange(len(self.order))
-        self.sees = certificate.get("snapshots", range(len(events))) if self.level.strong and events else None
+        self.sees = (
+            certificate.get("snapshots", range(len(events)))
+            if self.level.strong and events
+            else None
+        )
         self.reads = self.versions.reads.by("txn", "at")
 
     def explain(self, txn: int) -> tuple[tuple[str, ...], tuple[WitnessEvent, ...]]:
@@ -52,17 +57,27 @@ class CommitOrder:
         if len(self.order) and self.position[txn] < 0:
             why = self.phrases.unanswered(txn)
             return (
-                f"The transaction {why}, so it need not commit. There is an order that explains every read without it.",
+                (
+                    f"The transaction {why}, so it need not commit. "
+                    "There is an order that explains every read without it."
+                ),
             ), ()
         mentioned: dict[int, dict[int, None]] = {txn: {}}
         sentences = [*self._where(txn)]
-        low, high = np.searchsorted(self.reads.txn, np.array([txn, txn + 1], self.reads.txn.dtype)).tolist()
+        low, high = np.searchsorted(
+            self.reads.txn, np.array([txn, txn + 1], self.reads.txn.dtype)
+        ).tolist()
         for row in range(low, min(high, low + MAX_READS)):
             sentences += self._about_read(txn, row, mentioned)
         if high - low > MAX_READS:
             sentences.append("Its other reads are not shown.")
-        ordered = sorted((one for one in mentioned if self.position[one] >= 0), key=self.position.__getitem__)
-        steps = tuple(self.phrases.step(one, ", ".join(map(self.txns.describe, mentioned[one]))) for one in ordered)
+        ordered = sorted(
+            (one for one in mentioned if self.position[one] >= 0), key=self.position.__getitem__
+        )
+        steps = tuple(
+            self.phrases.step(one, ", ".join(map(self.txns.describe, mentioned[one])))
+            for one in ordered
+        )
         return tuple(dict.fromkeys(sentences)), steps if len(steps) > 1 else ()
 
     def _where(self, txn: int) -> Iterator[str]:
@@ -73,22 +88,34 @@ class CommitOrder:
         if self.phrases.is_open(txn):
             yield f"The transaction {self.phrases.unanswered(txn)}, so it may have committed."
         kind = "serial order" if self.level.strong and not self.level.snapshots else "commit order"
-        after = f", right after {self.phrases.name(int(self.order[position - 1]))}" if position else ""
+        after = (
+            f", right after {self.phrases.name(int(self.order[position - 1]))}" if position else ""
+        )
         yield f"In one {kind} that this level allows, it is number {position + 1:,} of {len(self.order):,}{after}."
-        if self.level.snapshots and self.sees is not None and (unseen := position - self.sees[position]):
+        if (
+            self.level.snapshots
+            and self.sees is not None
+            and (unseen := position - self.sees[position])
+        ):
             last = count(unseen, "transaction") if unseen > 1 else "transaction"
             yield f"Its snapshot leaves out the {last} just before it."
 
     def _writes_of(self, key: int) -> Int64:
-        """The rows in `Versions.writes` of the transactions that change a key and are in the order, in that order."""
+        """The rows in `Versions.writes` of the transactions that change a key and are in the order,
+        in that order.
+        """
         writes = self.versions.writes
         rows = np.arange(*np.searchsorted(writes.key, np.array([key, key + 1], writes.key.dtype)))
         rows = rows[self.position[writes.txn[rows]] >= 0]
         ordered: Int64 = rows[order_by(self.position[writes.txn[rows]])]
         return ordered
 
-    def _about_read(self, txn: int, row: int, mentioned: dict[int, dict[int, None]]) -> Iterator[str]:
-        at, key, writer, source = (int(self.reads.columns[name][row]) for name in ("at", "key", "writer", "source"))
+    def _about_read(
+        self, txn: int, row: int, mentioned: dict[int, dict[int, None]]
+    ) -> Iterator[str]:
+        at, key, writer, source = (
+            int(self.reads.columns[name][row]) for name in ("at", "key", "writer", "source")
+        )
         writes = self.versions.writes
         rows = self._writes_of(key)
         rows = rows[writes.txn[rows] != txn]
@@ -118,10 +145,19 @@ class CommitOrder:
             yield sentence(f"{fact}, but {self._why_unseen(txn, other)}")
 
     def _missed(self, txn: int, writer: int, rows: Int64) -> int | None:
-        """The next change of the key after the one that was read, unless it started after the reader finished."""
+        """The next change of the key after the one that was read, unless it started after the
+        reader finished.
+        """
         of = self.versions.writes.txn
-        later = rows if writer == self.txns.initial else rows[self.position[of[rows]] > self.position[writer]]
-        if not len(later) or self.phrases.timing(int(of[later[0]]), txn) not in (Timing.BEFORE, Timing.OVERLAPS):
+        later = (
+            rows
+            if writer == self.txns.initial
+            else rows[self.position[of[rows]] > self.position[writer]]
+        )
+        if not len(later) or self.phrases.timing(int(of[later[0]]), txn) not in (
+            Timing.BEFORE,
+            Timing.OVERLAPS,
+        ):
             return None
         return int(later[0])
 

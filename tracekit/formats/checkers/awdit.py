@@ -1,6 +1,9 @@
-"""AWDIT's text format: lines ``r KEY VALUE`` and ``w KEY VALUE``. Dashes end a transaction, equals signs a session.
+"""AWDIT's text format: lines ``r KEY VALUE`` and ``w KEY VALUE``.
 
-AWDIT (Møldrup & Pavlogiannis 2025) calls this format `test`. A history writes its own initial values.
+Dashes end a transaction, equals signs a session.
+
+AWDIT (Møldrup & Pavlogiannis 2025) calls this format `test`. A history writes its own initial
+values.
 """
 
 from __future__ import annotations
@@ -10,7 +13,13 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.arrays import isin
-from tracekit.formats.checkers.sessions import Accesses, parse_lines, runs, starts_with_match, with_lines
+from tracekit.formats.checkers.sessions import (
+    Accesses,
+    parse_lines,
+    runs,
+    starts_with_match,
+    with_lines,
+)
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
 from tracekit.trace.trace import Trace
@@ -19,9 +28,14 @@ STEP = r"[rw][ \t]+\d{1,20}[ \t]+\d{1,20}"
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's history. O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`."""
+    """Reads the file's history.
+
+    O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`.
+    """
     data = read_bytes(path)
-    marks, at, (key, value) = parse_lines(path, data, False, "r KEY VALUE, w KEY VALUE, ----- or =====")
+    marks, at, (key, value) = parse_lines(
+        path, data, False, "r KEY VALUE, w KEY VALUE, ----- or ====="
+    )
     session = runs(np.cumsum(marks == ord("="))[at])
     txn = np.cumsum(isin(marks, list(b"-=")), dtype=np.int64)[at]
     steps = Accesses(session, txn, marks[at] == ord("w"), key, value, line=at + 1)

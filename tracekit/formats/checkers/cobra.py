@@ -27,28 +27,39 @@ from tracekit.trace.trace import Trace
 INITIAL = 0xBEBEEBEE
 ABSENT = 0xDEADBEEF
 COLLECTOR = (0x23332333, 0x66666666)
-"""These replace the id of the write that was read in signals of Cobra's garbage collector, which no session wrote."""
+"""These replace the id of the write that was read in signals of Cobra's garbage collector, which no
+session wrote."""
 
 
 def _intact_prefix(data: bytes) -> tuple[int, int]:
-    """Returns the length of the prefix that consists of whole transactions, and the size of the time in S and C."""
+    """Returns the length of the prefix that consists of whole transactions, and the size of the
+    time in S and C.
+    """
 
     def end(time: int) -> int:
-        # Before Python 3.11.5, *+ keeps what a failed repetition consumed, unless a last branch such as (?!) resets it.
-        match = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32}|(?!))*+C\1.{%d}|(?!))*+" % (time, time), data)
+        # Before Python 3.11.5, *+ keeps what a failed repetition consumed, unless a last branch
+        # such as (?!) resets it.
+        match = re.match(
+            rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32}|(?!))*+C\1.{%d}|(?!))*+" % (time, time), data
+        )
         return match.end() if match else 0
 
     return max((end(time), time) for time in (0, 8))
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file is binary, and starts with a whole transaction or with many records of one."""
+    """Whether the file is binary, and starts with a whole transaction or with many records of
+    one.
+    """
     long = re.match(rb"(?s)S(?:.{8}){1,2}(?:W.{24}|R.{32}){100}", head)
     return b"\0" in head and (long is not None or _intact_prefix(head)[0] > 0)
 
 
 def _logs(folder: Path) -> list[Path]:
-    return sorted((log for log in folder.glob("*.log") if log.is_file()), key=lambda log: (len(log.name), log.name))
+    return sorted(
+        (log for log in folder.glob("*.log") if log.is_file()),
+        key=lambda log: (len(log.name), log.name),
+    )
 
 
 def _is_log(path: Path) -> bool:
@@ -60,17 +71,22 @@ def _is_log(path: Path) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads a folder's history. Write ids replace the values, which are hashes and may repeat. O(bytes).
+    """Reads a folder's history.
+
+    Write ids replace the values, which are hashes and may repeat. O(bytes).
 
     Raises
     ------
-    TracekitError: TK246 if a log is damaged or truncated, TK247 if it is one of several, TK201 if there is no read or
-        write.
+    TracekitError: TK246 if a log is damaged or truncated, TK247 if it is one of several, TK201 if
+        there is no read or write.
     """
-    if not path.is_dir() and (others := sum(_is_log(log) for log in _logs(path.parent) if log != path)):
+    if not path.is_dir() and (
+        others := sum(_is_log(log) for log in _logs(path.parent) if log != path)
+    ):
         raise TracekitError(
             "TK247",
-            "this log is only one session of a history, and may read values that other sessions wrote",
+            "this log is only one session of a history, and may read values that other sessions "
+            "wrote",
             at=str(path),
             found=f"{count(others, 'other log')} in the same folder",
             help=f"name the folder instead: {path.parent}",
@@ -90,14 +106,17 @@ def read(path: Path) -> list[Trace]:
 def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
     """Returns each access's transaction number, write flag, key and write id, shape (4, n).
 
-    Also returns how many records the log has, how many of them are used, and how many are the collector's signals.
+    Also returns how many records the log has, how many of them are used, and how many are the
+    collector's signals.
     """
     data = read_binary(log)
     end, time = _intact_prefix(data)
     if end < len(data):
         want = "an S record, then R and W records, then a C record for the same transaction"
         raise malformed(f"{log}, byte {end}", "a transaction that is damaged or cut off", want)
-    sizes = np.fromiter(map(len, re.findall(rb"(?s)W.{24}|R.{32}|.{%d}" % (9 + time), data)), np.int64)
+    sizes = np.fromiter(
+        map(len, re.findall(rb"(?s)W.{24}|R.{32}|.{%d}" % (9 + time), data)), np.int64
+    )
     ends = np.cumsum(sizes)
     letter = unpack_at(data, ends - sizes, "u1")
     step = (letter == ord("R")) | (letter == ord("W"))

@@ -1,8 +1,10 @@
-"""dbcop's histories (Biswas & Enea 2019): the text and JSON of current versions, and the bincode of the paper's.
+"""dbcop's histories (Biswas & Enea 2019): the text and JSON of current versions, and the bincode of
+the paper's.
 
-In bincode, numbers are 8 bytes and little-endian, flags are one byte, and lists and strings start with their length. A
-file has five numbers, a description, two dates and a list of sessions. A session is a list of transactions, each a list
-of events and the flag "committed". An event is the flag "writes", a key, a value and the flag "succeeded".
+In bincode, numbers are 8 bytes and little-endian, flags are one byte, and lists and strings start
+with their length. A file has five numbers, a description, two dates and a list of sessions. A
+session is a list of transactions, each a list of events and the flag "committed". An event is the
+flag "writes", a key, a value and the flag "succeeded".
 """
 
 from __future__ import annotations
@@ -41,17 +43,23 @@ STEP = rf"[A-Za-z_]\w*(?:[:=]={NUMBER}|==\?)"
 TEXT = "[x:=1 y==?] [x==1]!"
 JSON = '[[{"events": [{"Write": {"variable": 0, "version": 1}}], "committed": true}]]'
 BINCODE = "history.bincode"
-# The sizes in bincode of the five leading numbers, and of an event (write flag, key, value, success flag).
+# The sizes in bincode of the five leading numbers, and of an event (write flag, key, value, success
+# flag).
 PARAMETERS = 40
 EVENT = 18
 LENGTH = struct.Struct("<Q")
 
 
 def read_text(path: Path) -> list[Trace]:
-    """Reads the history in a ``*.hist`` file. O(n log n). Raises TracekitError like `Text` and `Accesses.trace`."""
+    """Reads the history in a ``*.hist`` file.
+
+    O(n log n). Raises TracekitError like `Text` and `Accesses.trace`.
+    """
     line = rf"(?:\[\s*{STEP}(?:\s+{STEP})*\s*\]!?\s*)+|-+"
     data = read_bytes(path)
-    text = Text.of_lines(path, re.sub(rb"//.*", b"", data), line, f"transactions such as {TEXT}, or ---")
+    text = Text.of_lines(
+        path, re.sub(rb"//.*", b"", data), line, f"transactions such as {TEXT}, or ---"
+    )
     at = text.find(b":=")[::2]
     keys, values = text.fields(b"[]!:=-", 2)
     txn = text.count(b"]", at)
@@ -64,7 +72,11 @@ def read_text(path: Path) -> list[Trace]:
         text.has(b"!", text.find(b"]") + 1)[txn],
         text.count(b"\n", at) + 1,
     )
-    return [with_lines(steps.trace_from_zero(path, "nil"), steps, "dbcop-text", data, r"^\s*-+\s*(?://.*\s*)?$")]
+    return [
+        with_lines(
+            steps.trace_from_zero(path, "nil"), steps, "dbcop-text", data, r"^\s*-+\s*(?://.*\s*)?$"
+        )
+    ]
 
 
 def _is_json(path: Path, head: bytes) -> bool:
@@ -73,13 +85,16 @@ def _is_json(path: Path, head: bytes) -> bool:
 
 
 def read_json(path: Path) -> list[Trace]:
-    """Reads a list of sessions, either at the top level or in the member `data` of an object. O(bytes).
+    """Reads a list of sessions, either at the top level or in the member `data` of an object.
+
+    O(bytes).
 
     Raises
     ------
     TracekitError: TK246 if the JSON has another shape, TK201 if there is no read or write.
     """
-    # Keep only the numbers, the brackets, and one letter each of Read, Write, null, "committed" and false.
+    # Keep only the numbers, the brackets, and one letter each of Read, Write, null, "committed" and
+    # false.
     others = bytes(set(range(256)) - set(b"0123456789:[]RW?cf"))
     data = as_utf8(read_binary(path))  # One line may hold all the transactions.
     text = Text(_json_sessions(path, data).replace(b"null", b"?").translate(None, others))
@@ -115,12 +130,16 @@ def _json_grammar() -> tuple[str, str]:
 
 
 def _json_sessions(path: Path, data: bytes) -> bytes:
-    """Returns the sessions in the form of `_json_grammar`. dbcop's own output needs no parsing, which is slow."""
+    """Returns the sessions in the form of `_json_grammar`. dbcop's own output needs no parsing,
+    which is slow.
+    """
     txn, grammar = _json_grammar()
     start = data.find(b"[")
     end = data.rfind(b"]") + 1
     with suppress(orjson.JSONDecodeError):
-        plain = pc.match_substring_regex(pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$").as_py()
+        plain = pc.match_substring_regex(
+            pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$"
+        ).as_py()
         if plain and _json_data(data[:start] + b"[]" + data[end:]) == []:
             return data[start:end]
     try:
@@ -131,8 +150,12 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
         raise malformed(str(path), "no list of sessions", JSON)
     for number, session in enumerate(sessions, 1):
         for place, one in enumerate(session, 1):
-            if not re.fullmatch(txn, text := orjson.dumps(one, option=orjson.OPT_SORT_KEYS).decode()):
-                raise malformed(f"{path}, session {number}, transaction {place}", shorten(text), JSON[2:-2])
+            if not re.fullmatch(
+                txn, text := orjson.dumps(one, option=orjson.OPT_SORT_KEYS).decode()
+            ):
+                raise malformed(
+                    f"{path}, session {number}, transaction {place}", shorten(text), JSON[2:-2]
+                )
     return data
 
 
@@ -143,7 +166,9 @@ def _json_data(data: bytes) -> object:
 
 
 def _header_size(data: bytes) -> int:
-    """Returns the size of the parameters, description and two dates before the sessions, or 0 if they are missing."""
+    """Returns the size of the parameters, description and two dates before the sessions, or 0 if
+    they are missing.
+    """
     end = PARAMETERS
     text = b""
     for _ in range(3):
@@ -172,14 +197,23 @@ def read_bincode(path: Path) -> list[Trace]:
         raise malformed(f"{path}, byte {wrong}", str(data[wrong]), "0 or 1")
     write, succeeded, committed = flags == 1
     kept = succeeded | ~committed  # a failed access in a committed transaction had no effect
-    key, value = (integers(pa.array(unpack_at(data, at[kept] + offset, "<u8"))) for offset in (1, 9))
+    key, value = (
+        integers(pa.array(unpack_at(data, at[kept] + offset, "<u8"))) for offset in (1, 9)
+    )
     steps = Accesses(session[txn[kept]], txn[kept], write[kept], key, value, ~committed[kept])
     trace = steps.trace_from_zero(path, "0")
-    return [with_records(trace, path.name, "dbcop-bincode", int(size.sum()), len(key), int((~kept).sum()))]
+    return [
+        with_records(
+            trace, path.name, "dbcop-bincode", int(size.sum()), len(key), int((~kept).sum())
+        )
+    ]
 
 
 def _bincode_transactions(path: Path, data: bytes) -> Int64:
-    """Returns each transaction's session, the offset of its events, and their number. Shape (3, transactions)."""
+    """Returns each transaction's session, the offset of its events, and their number.
+
+    Shape (3, transactions).
+    """
     at = _header_size(data)
     table: list[int] = []
     length = LENGTH.unpack_from
@@ -199,7 +233,9 @@ def _bincode_transactions(path: Path, data: bytes) -> Int64:
         at = len(data) + 1
     if at != len(data):
         what = "the end of the file" if at > len(data) else "more data after the last session"
-        raise malformed(f"{path}, byte {min(at, len(data))}", what, "as many transactions as the file declares")
+        raise malformed(
+            f"{path}, byte {min(at, len(data))}", what, "as many transactions as the file declares"
+        )
     return np.array(table, np.int64).reshape(-1, 3).T
 
 

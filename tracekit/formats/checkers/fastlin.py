@@ -1,7 +1,8 @@
-"""fastlin's histories of one concurrent object: ``# queue``, then lines of method, value, start time and end time.
+"""fastlin's histories of one concurrent object: ``# queue``, then lines of method, value, start
+time and end time.
 
-As fastlin specifies (github.com/solarrabbit99/fastlin), the value -1 means "empty". If one operation ends exactly when
-another starts, the end comes first.
+As fastlin specifies (github.com/solarrabbit99/fastlin), the value -1 means "empty". If one
+operation ends exactly when another starts, the end comes first.
 """
 
 from __future__ import annotations
@@ -16,7 +17,15 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import Clues, coded, constant, first_line, numbered_lines, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Clues,
+    coded,
+    constant,
+    first_line,
+    numbered_lines,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
@@ -24,12 +33,16 @@ from tracekit.trace.trace import Trace
 
 NAME = "fastlin"
 MODELS = {"queue": "queue", "stack": "stack", "priorityqueue": "priority-queue:order=max"}
-METHODS = {"enq": "enqueue", "deq": "dequeue"} | {m: m for m in ("push", "pop", "peek", "insert", "poll")}
+METHODS = {"enq": "enqueue", "deq": "dequeue"} | {
+    m: m for m in ("push", "pop", "peek", "insert", "poll")
+}
 """The name of each method in a trace."""
 ADDING = ("enq", "push", "insert")
 EMPTY = -1
 _HEADER = re.compile(rb"#\s*(queue|stack|priorityqueue)[ \t]*\r?(?:\n|$)")
-_LINE = re.compile(r"[ \t]*([a-z_]+)[ \t]+(-?[0-9]{1,18})[ \t]+([0-9]{1,18})[ \t]+([0-9]{1,18})[ \t\r]*")
+_LINE = re.compile(
+    r"[ \t]*([a-z_]+)[ \t]+(-?[0-9]{1,18})[ \t]+([0-9]{1,18})[ \t]+([0-9]{1,18})[ \t\r]*"
+)
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -40,8 +53,8 @@ def can_read(path: Path, head: bytes) -> bool:
 def read(path: Path) -> list[Trace]:
     """Reads the file's history, with two events for each operation.
 
-    The format has no clients, so each operation gets its own. `index` ranks the events by time, ends before starts. The
-    time has no unit, and is kept as `time`.
+    The format has no clients, so each operation gets its own. `index` ranks the events by time,
+    ends before starts. The time has no unit, and is kept as `time`.
 
     Raises
     ------
@@ -50,7 +63,9 @@ def read(path: Path) -> list[Trace]:
     data = read_bytes(path)
     header = _HEADER.match(data)
     if header is None:
-        raise wrong_format(path, NAME, first_line(data), "# queue, # stack or # priorityqueue as the first line")
+        raise wrong_format(
+            path, NAME, first_line(data), "# queue, # stack or # priorityqueue as the first line"
+        )
     rejects = Ledger(path.name, NAME, data)
     rejects.use([1])
     rejects.ignore(rejects.unexplained(r"^\s*#"))
@@ -62,7 +77,9 @@ def read(path: Path) -> list[Trace]:
         if match is None:
             if line.strip() and not line.lstrip().startswith("#"):
                 rejects.doubt([number])
-                rejects.add(number, "the line does not have a method, a value, a start and an end", line)
+                rejects.add(
+                    number, "the line does not have a method, a value, a start and an end", line
+                )
         elif match[1] not in METHODS:
             rejects.add(number, "unknown method", line)
         elif int(match[3]) >= int(match[4]):
@@ -73,7 +90,9 @@ def read(path: Path) -> list[Trace]:
     return [_trace(path, MODELS[header[1].decode()], rows, np.array(lines, np.int64), rejects)]
 
 
-def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines: Int64, rejects: Ledger) -> Trace:
+def _trace(
+    path: Path, model: str, rows: list[tuple[str, str, str, str]], lines: Int64, rejects: Ledger
+) -> Trace:
     methods = [row[0] for row in rows]
     numbers = np.array([row[1:] for row in rows], np.int64).reshape(-1, 3)
     twice = np.repeat(np.arange(len(rows)), 2)

@@ -1,4 +1,5 @@
-"""The format of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023): lines ``r(KEY,VALUE,SESSION,TRANSACTION)``.
+"""The format of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023): lines
+``r(KEY,VALUE,SESSION,TRANSACTION)``.
 
 A key starts at 0, unless a transaction writes 0 to it. All aborted transactions have the number -1.
 """
@@ -21,19 +22,25 @@ ABORTED = -1
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's history. O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`.
+    """Reads the file's history.
 
-    The lines of different transactions may interleave, and a session's transactions are ordered by their first lines.
-    Nothing says which aborted accesses belong together, so each becomes its own transaction.
+    O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`.
+
+    The lines of different transactions may interleave, and a session's transactions are ordered by
+    their first lines. Nothing says which aborted accesses belong together, so each becomes its own
+    transaction.
     """
     data = read_bytes(path)
     want = "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
 
-    # Adjacent lines usually belong to one transaction, so only the first of each such run is looked up.
+    # Adjacent lines usually belong to one transaction, so only the first of each such run is looked
+    # up.
     begins_run = np.ones(len(at), np.bool_)
-    begins_run[1:] = (session.values[1:] != session.values[:-1]) | (number.values[1:] != number.values[:-1])
+    begins_run[1:] = (session.values[1:] != session.values[:-1]) | (
+        number.values[1:] != number.values[:-1]
+    )
     starts = np.flatnonzero(begins_run | aborted)
     sizes = np.diff(starts, append=len(at))
     sessions, session_of_run = factorize(session.values[starts])
@@ -44,9 +51,17 @@ def read(path: Path) -> list[Trace]:
     order: Any = order_by(txn) if (txn[1:] < txn[:-1]).any() else slice(None)
     at = at[order]
     steps = Accesses(
-        session_of[order], txn[order], marks[at] == ord("w"), key.take(order), value.take(order), aborted[order], at + 1
+        session_of[order],
+        txn[order],
+        marks[at] == ord("w"),
+        key.take(order),
+        value.take(order),
+        aborted[order],
+        at + 1,
     )
-    names = [f"s{code if session.texts is None else session.text(code)}" for code in sessions.tolist()]
+    names = [
+        f"s{code if session.texts is None else session.text(code)}" for code in sessions.tolist()
+    ]
     return [with_lines(steps.trace_from_zero(path, "0", names), steps, "plume", data)]
 
 
@@ -54,7 +69,11 @@ def _first_alike(numbers: Int64) -> Int64:
     """For each number, the index at which it first occurs."""
     order = order_by(numbers)
     first = np.empty(len(numbers), np.int64)
-    first[order] = order[np.maximum.accumulate(np.where(np.diff(numbers[order], prepend=-1), np.arange(len(order)), 0))]
+    first[order] = order[
+        np.maximum.accumulate(
+            np.where(np.diff(numbers[order], prepend=-1), np.arange(len(order)), 0)
+        )
+    ]
     return first
 
 

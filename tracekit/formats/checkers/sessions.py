@@ -1,7 +1,9 @@
-"""What the formats of isolation checkers share: sessions of transactions on registers, without times.
+"""What the formats of isolation checkers share: sessions of transactions on registers, without
+times.
 
-Damaged input is an error here and is never skipped, because it may have separated two transactions or two sessions.
-Transactions get no invocations, because the order of the lines would then be mistaken for real time.
+Damaged input is an error here and is never skipped, because it may have separated two transactions
+or two sessions. Transactions get no invocations, because the order of the lines would then be
+mistaken for real time.
 """
 
 from __future__ import annotations
@@ -35,7 +37,9 @@ PIECE_BYTES = 1 << 21
 
 @immutable
 class Accesses:
-    """Reads and writes, as arrays of shape (n,). A transaction's are adjacent, and a session's are in order.
+    """Reads and writes, as arrays of shape (n,).
+
+    A transaction's are adjacent, and a session's are in order.
 
     Attributes
     ----------
@@ -54,23 +58,36 @@ class Accesses:
     line: Int64 | None = None
 
     def trace_from_zero(self, path: Path, usual: str, sessions: Sequence[str] = ()) -> Trace:
-        """Like `trace`, for a format in which 0 is a key's initial value unless a transaction commits it. O(n).
+        """Like `trace`, for a format in which 0 is a key's initial value unless a transaction
+        commits it. O(n).
 
-        A value names its writer, so a read of a written 0 cannot be of the initial state. If 0 has both meanings, or
-        nil occurs too, reads of the initial state become reads of nil.
+        A value names its writer, so a read of a written 0 cannot be of the initial state. If 0 has
+        both meanings, or nil occurs too, reads of the initial state become reads of nil.
 
         usual: the initial value if the history has no 0.
         """
-        zero = self.value.present & (self.value.values == (0 if self.value.texts is None else self.value.code("0")))
+        zero = self.value.present & (
+            self.value.values == (0 if self.value.texts is None else self.value.code("0"))
+        )
         written = zero & self.write & (True if self.aborted is None else ~self.aborted)
         if not written.any() and self.value.present.all():
             return self.trace(path, "0" if zero.any() else usual, sessions)
-        known = self.value.present & (self.write | ~zero | isin(self.key.values, self.key.values[written]))
-        values = self.value.values if self.value.texts is None else np.where(known, self.value.values, -1)
-        return replace(self, value=Column(values, known, self.value.texts)).trace(path, "nil", sessions)
+        known = self.value.present & (
+            self.write | ~zero | isin(self.key.values, self.key.values[written])
+        )
+        values = (
+            self.value.values
+            if self.value.texts is None
+            else np.where(known, self.value.values, -1)
+        )
+        return replace(self, value=Column(values, known, self.value.texts)).trace(
+            path, "nil", sessions
+        )
 
     def trace(self, path: Path, initial: str, sessions: Sequence[str] = ()) -> Trace:
-        """Returns one completion per transaction. Invocations would invent a real-time order, so there are none. O(n).
+        """Returns one completion per transaction.
+
+        Invocations would invent a real-time order, so there are none. O(n).
 
         initial: the value of a key before its first write.
         sessions: the names of the sessions. The default is s1, s2, ...
@@ -80,23 +97,45 @@ class Accesses:
         TracekitError: TK201 if there is no read or write.
         """
         if not len(self.txn):
-            raise TracekitError("TK201", "the history has no transactions", at=str(path), want="a read or a write")
+            raise TracekitError(
+                "TK201", "the history has no transactions", at=str(path), want="a read or a write"
+            )
         first = np.flatnonzero(np.append(True, self.txn[1:] != self.txn[:-1]))
-        aborted = np.zeros(len(first), np.int8) if self.aborted is None else self.aborted[first].astype(np.int8)
-        items = {"f": coded(["r", "w"], self.write.astype(np.int8)), "key": self.key, "value": self.value}
+        aborted = (
+            np.zeros(len(first), np.int8)
+            if self.aborted is None
+            else self.aborted[first].astype(np.int8)
+        )
+        items = {
+            "f": coded(["r", "w"], self.write.astype(np.int8)),
+            "key": self.key,
+            "value": self.value,
+        }
         columns: dict[str, AnyColumn] = {
-            "process": coded(sessions or [f"s{n + 1}" for n in range(self.session.max() + 1)], self.session[first]),
+            "process": coded(
+                sessions or [f"s{n + 1}" for n in range(self.session.max() + 1)],
+                self.session[first],
+            ),
             "kind": coded(["ok", "fail"], aborted),
             "f": constant("txn", len(first)),
             "txn": ListColumn(np.append(first, len(self.txn)), items),
         }
         if self.line is not None:
             columns |= {"source": constant(path.name, len(first)), "line": Column(self.line[first])}
-        return assemble(columns, at=str(path), path=str(path), run=Run().inferring(f"rw-register:initial={initial}"))
+        return assemble(
+            columns,
+            at=str(path),
+            path=str(path),
+            run=Run().inferring(f"rw-register:initial={initial}"),
+        )
 
 
-def with_lines(trace: Trace, steps: Accesses, name: str, data: bytes, separators: str = "") -> Trace:
-    """Adds the account of a text, in which every line has an access, matches `separators`, or is a comment."""
+def with_lines(
+    trace: Trace, steps: Accesses, name: str, data: bytes, separators: str = ""
+) -> Trace:
+    """Adds the account of a text, in which every line has an access, matches `separators`, or is a
+    comment.
+    """
     ledger = Ledger(Path(trace.path or "").name, name, data)
     assert steps.line is not None, "a text has lines"
     ledger.use(steps.line)
@@ -106,7 +145,9 @@ def with_lines(trace: Trace, steps: Accesses, name: str, data: bytes, separators
     return ledger.close(trace, Clues(suspect="."))
 
 
-def with_records(trace: Trace, source: str, name: str, total: int, used: int, ignored: int = 0) -> Trace:
+def with_records(
+    trace: Trace, source: str, name: str, total: int, used: int, ignored: int = 0
+) -> Trace:
     """Adds the account of a file without lines."""
     rejects = Rejects(source)
     rejects.total = total
@@ -116,13 +157,18 @@ def with_records(trace: Trace, source: str, name: str, total: int, used: int, ig
 
 @immutable_value
 class Text:
-    """Text that is known to be well-formed, so that single characters are enough to find its parts."""
+    """Text that is known to be well-formed, so that single characters are enough to find its
+    parts.
+    """
 
     data: bytes
 
     @classmethod
     def of_lines(cls, path: Path, data: bytes, line: str, want: str) -> Text:
-        """Validates every non-blank line. Raises TracekitError TK245 if one fails; `want` is the expected form."""
+        """Validates every non-blank line.
+
+        Raises TracekitError TK245 if one fails; `want` is the expected form.
+        """
         lines = all_lines(data)
         wrong = pc.index(pc.match_substring_regex(lines, rf"^\s*(?:{line})?\s*$"), False).as_py()
         if wrong >= 0:
@@ -144,16 +190,25 @@ class Text:
         return matches
 
     def fields(self, separators: bytes, width: int) -> list[pa.Array]:
-        """Splits the text at separators and whitespace, and returns the fields as `width` columns."""
+        """Splits the text at separators and whitespace, and returns the fields as `width`
+        columns.
+        """
         blanked = self.data.translate(bytes.maketrans(separators, b" " * len(separators))).strip()
-        words = pc.ascii_split_whitespace(pa.array([blanked] if blanked else [], pa.large_string())).values
+        words = pc.ascii_split_whitespace(
+            pa.array([blanked] if blanked else [], pa.large_string())
+        ).values
         return [words.take(np.arange(k, len(words), width)) for k in range(width)]
 
 
-def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Bytes, Int64, list[Column]]:
-    """Parses the text of Plume, which has `brackets`, or of AWDIT. Raises TracekitError like `Text.of_lines`.
+def parse_lines(
+    path: Path, data: bytes, brackets: bool, want: str
+) -> tuple[Bytes, Int64, list[Column]]:
+    """Parses the text of Plume, which has `brackets`, or of AWDIT.
 
-    Returns the first character of every line, the indexes of the lines with an access, and the numbers in those.
+    Raises TracekitError like `Text.of_lines`.
+
+    Returns the first character of every line, the indexes of the lines with an access, and the
+    numbers in those.
     """
     text = data if data.endswith(b"\n") else data + b"\n"
     pieces = _split_at_lines(text)
@@ -175,7 +230,11 @@ def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Byt
             raise _malformed_line(path, data, start + parsed, want)
     at = np.flatnonzero((marks == ord("r")) | (marks == ord("w")))
     if not all(fit for _, fit in results):
-        return marks, at, [*map(integers, Text(data).fields(b"rw(,)" if brackets else b"rw-=", width))]
+        return (
+            marks,
+            at,
+            [*map(integers, Text(data).fields(b"rw(,)" if brackets else b"rw-=", width))],
+        )
     return marks, at, [Column(field.copy() if len(at) == lines else field[at]) for field in numbers]
 
 
@@ -214,7 +273,10 @@ def column(array: pa.Array) -> Column:
 
 
 def integers(array: pa.Array) -> Column:
-    """Converts numbers of up to 20 digits. They stay strings if one exceeds int64, as a hash may."""
+    """Converts numbers of up to 20 digits.
+
+    They stay strings if one exceeds int64, as a hash may.
+    """
     try:
         return column(array.cast(pa.int64()))
     except pa.ArrowInvalid:

@@ -1,4 +1,6 @@
-"""Combines any number of server logs and write-ahead logs into one run, with one process for each member."""
+"""Combines any number of server logs and write-ahead logs into one run, with one process for each
+member.
+"""
 
 from __future__ import annotations
 
@@ -29,8 +31,18 @@ File = ServerLog | Segment
 
 NO_CLUSTER = ("", "0")
 NEED_MESSAGES = ("raft.commit-quorum", "raft.snapshot-safety", "channel.*")
-NEED_LOGS = ("raft.election-safety", "raft.leader-*", "raft.vote-up-to-date", "raft.commit-current-term")
-NEED_WHOLE = ("raft.leader-quorum", "raft.vote-up-to-date", "raft.one-vote-per-term", "raft.term-monotonic")
+NEED_LOGS = (
+    "raft.election-safety",
+    "raft.leader-*",
+    "raft.vote-up-to-date",
+    "raft.commit-current-term",
+)
+NEED_WHOLE = (
+    "raft.leader-quorum",
+    "raft.vote-up-to-date",
+    "raft.one-vote-per-term",
+    "raft.term-monotonic",
+)
 NEED_WALS = (
     "raft.log-matching",
     "raft.state-machine-safety",
@@ -39,8 +51,8 @@ NEED_WALS = (
     "raft.leader-append-only",
     "raft.leader-completeness",
 )
-"""The checks that cannot be decided without AppendEntries, which etcd does not record, or without one kind of file,
-or from excerpts."""
+"""The checks that cannot be decided without AppendEntries, which etcd does not record, or without
+one kind of file, or from excerpts."""
 INTERLEAVED = Guess(
     Assumed.READER,
     "each member's log lines and write-ahead log are interleaved by term, vote and last entry",
@@ -50,15 +62,28 @@ INTERLEAVED = Guess(
 
 
 def as_fragment(path: Path, files: Sequence[File]) -> Trace:
-    """Returns the trace of one file or folder. It keeps the parsed files, so that `join` can add others."""
+    """Returns the trace of one file or folder.
+
+    It keeps the parsed files, so that `join` can add others.
+    """
     members = {member for file in files for member in (file.member, *file.names)}
-    members |= {step.peer for file in files if isinstance(file, ServerLog) for step in file.steps if step.peer}
+    members |= {
+        step.peer
+        for file in files
+        if isinstance(file, ServerLog)
+        for step in file.steps
+        if step.peer
+    }
     fragment = Fragment(
         covers=frozenset(f"{type(file).__name__} {file.member}" for file in files),
-        mentions=frozenset(f"{kind.__name__} {member}" for kind in (ServerLog, Segment) for member in members),
+        mentions=frozenset(
+            f"{kind.__name__} {member}" for kind in (ServerLog, Segment) for member in members
+        ),
         contents=files,
         combine=_combine,
-        system=next((f"etcd {file.cluster}" for file in files if file.cluster not in NO_CLUSTER), ""),
+        system=next(
+            (f"etcd {file.cluster}" for file in files if file.cluster not in NO_CLUSTER), ""
+        ),
     )
     return replace(_servers(files), path=str(path), fragment=fragment)
 
@@ -76,14 +101,21 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
         bounds=declared.bounds,
     )
     path = ", ".join(Path(trace.path or "").name for trace in fragments)
-    lost = sum((trace.set_aside.losses for trace in fragments), SetAsides())  # A file does not know its wrapper's.
-    servers = replace(servers, run=run, path=path, set_aside=lost + servers.set_aside.without_losses)
+    # A file does not know its wrapper's.
+    lost = sum((trace.set_aside.losses for trace in fragments), SetAsides())
+    servers = replace(
+        servers, run=run, path=path, set_aside=lost + servers.set_aside.without_losses
+    )
     return [servers, *(_with_names(trace, _names(files)) for trace in others)]
 
 
 def _servers(files: Sequence[File]) -> Trace:
-    logs = sorted((f for f in files if isinstance(f, ServerLog)), key=lambda log: log.steps[0].time_ns or 0)
-    segments = sorted((f for f in files if isinstance(f, Segment)), key=lambda segment: segment.path.name)
+    logs = sorted(
+        (f for f in files if isinstance(f, ServerLog)), key=lambda log: log.steps[0].time_ns or 0
+    )
+    segments = sorted(
+        (f for f in files if isinstance(f, Segment)), key=lambda segment: segment.path.name
+    )
     _require_one_cluster(files)
     _require_no_overlap(logs, segments)
     with collector_paused():
@@ -91,19 +123,36 @@ def _servers(files: Sequence[File]) -> Trace:
         members = sorted({file.member for file in files}, key=elections.name)
         wals = {member: Wal([s for s in segments if s.member == member]) for member in members}
         trace = join([_member(member, elections, wal) for member, wal in wals.items()])
-    coverage = {member: _coverage(member, elections, wal, bool(logs)) for member, wal in wals.items()}
+    coverage = {
+        member: _coverage(member, elections, wal, bool(logs)) for member, wal in wals.items()
+    }
     coverage |= {member: {"start": False, "end": False} for member in elections.incomplete}
-    is_excerpt = not all(ends["start"] for ends in coverage.values()) or elections.has_absent_members
+    is_excerpt = (
+        not all(ends["start"] for ends in coverage.values()) or elections.has_absent_members
+    )
     run = Run(
         system="etcd",
         n=len(coverage),
-        coverage={elections.name(member): ends for member, ends in sorted(coverage.items()) if not all(ends.values())},
-        undecidable=NEED_MESSAGES + NEED_LOGS * (not logs) + NEED_WALS * (not segments) + NEED_WHOLE * is_excerpt,
+        coverage={
+            elections.name(member): ends
+            for member, ends in sorted(coverage.items())
+            if not all(ends.values())
+        },
+        undecidable=NEED_MESSAGES
+        + NEED_LOGS * (not logs)
+        + NEED_WALS * (not segments)
+        + NEED_WHOLE * is_excerpt,
     )
     set_aside = sum((file.set_aside for file in files), SetAsides.of(elections.set_aside))
     inferred = (INTERLEAVED,) * any(len(wals[member]) for member in elections.steps)
     accounts = tuple(account for file in files for account in file.accounts)
-    return replace(trace, run=run, set_aside=set_aside, accounts=accounts, inferred=(*trace.inferred, *inferred))
+    return replace(
+        trace,
+        run=run,
+        set_aside=set_aside,
+        accounts=accounts,
+        inferred=(*trace.inferred, *inferred),
+    )
 
 
 def _member(member: str, elections: Elections, wal: Wal) -> Trace:
@@ -130,7 +179,9 @@ def _member(member: str, elections: Elections, wal: Wal) -> Trace:
 
 
 def _coverage(member: str, elections: Elections, wal: Wal, with_logs: bool) -> dict[str, bool]:
-    """Returns whether a member's files reach back to its first start, and whether they end in the same term."""
+    """Returns whether a member's files reach back to its first start, and whether they end in the
+    same term.
+    """
     steps = elections.steps.get(member)
     if not steps:
         return {"start": not with_logs and not len(wal.gaps), "end": not with_logs}
@@ -139,10 +190,15 @@ def _coverage(member: str, elections: Elections, wal: Wal, with_logs: bool) -> d
 
 
 def _names(files: Sequence[File]) -> dict[str, str]:
-    """Returns the members' names by id. A replacement often reuses a name, so shared names get the id appended."""
+    """Returns the members' names by id.
+
+    A replacement often reuses a name, so shared names get the id appended.
+    """
     names = {member: name for file in files for member, name in file.names.items()}
     uses = Counter(names.values())
-    return {member: name if uses[name] == 1 else f"{name}-{member}" for member, name in names.items()}
+    return {
+        member: name if uses[name] == 1 else f"{name}-{member}" for member, name in names.items()
+    }
 
 
 def _with_names(history: Trace, names: Mapping[str, str]) -> Trace:
@@ -150,10 +206,16 @@ def _with_names(history: Trace, names: Mapping[str, str]) -> Trace:
     column = history.get("etcd.member")
     if column is None:
         return history
-    _, rows, codes = np.unique(np.where(column.present, column.values, -1), return_index=True, return_inverse=True)
+    _, rows, codes = np.unique(
+        np.where(column.present, column.values, -1), return_index=True, return_inverse=True
+    )
     texts = [str(column.at(row)) for row in rows]
-    ids = [hexadecimal(int(text)) if text.isdecimal() and len(text) <= 20 else text for text in texts]
-    named = coded([names.get(member, member) for member in ids], np.where(column.present, codes, -1))
+    ids = [
+        hexadecimal(int(text)) if text.isdecimal() and len(text) <= 20 else text for text in texts
+    ]
+    named = coded(
+        [names.get(member, member) for member in ids], np.where(column.present, codes, -1)
+    )
     return replace(history, columns={**history.columns, "etcd.member": named})
 
 
@@ -177,7 +239,9 @@ def _require_no_overlap(logs: Sequence[ServerLog], segments: Sequence[Segment]) 
     ]
     overlaps += [
         (one, other)
-        for one, other in pairwise(sorted(segments, key=lambda segment: (segment.member, segment.checksums)))
+        for one, other in pairwise(
+            sorted(segments, key=lambda segment: (segment.member, segment.checksums))
+        )
         if one.checksums[0] == other.checksums[0]
     ]
     for first, second in overlaps:

@@ -1,4 +1,6 @@
-"""Turns the steps in a cluster's server logs into events: changes of role, and votes as messages between members."""
+"""Turns the steps in a cluster's server logs into events: changes of role, and votes as messages
+between members.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,9 @@ Event = dict[str, Any]
 REQUEST = "raft.request_vote"
 RESPONSE = "raft.request_vote_response"
 ROLES = ("follower", "pre-candidate", "candidate", "leader")
-UNSAVED = "a term or vote that a restart undid; it may never have reached the disk or another member"
+UNSAVED = (
+    "a term or vote that a restart undid; it may never have reached the disk or another member"
+)
 
 
 class Message(NamedTuple):
@@ -42,21 +46,33 @@ class Elections:
         self.names = names
         self.steps: dict[str, list[Step]] = {}
         self.set_aside: list[SetAside] = []
-        wins = sorted((s.term, s.time_ns) for log in logs for s in log.steps if s.what == "leader" and s.time_ns)
+        wins = sorted(
+            (s.term, s.time_ns)
+            for log in logs
+            for s in log.steps
+            if s.what == "leader" and s.time_ns
+        )
         for log in logs:
             self.steps.setdefault(log.member, []).extend(_with_last_lines(log, wins))
         received = {key for kind, key in self._ends() if kind == "receive"}
         self.steps = {member: self._without_unsaved(member, received) for member in self.steps}
         self.ends = set(self._ends())
         shared = Counter(path.name for path in {log.path for log in logs})
-        self.sources = {log.path: log.path.name if shared[log.path.name] == 1 else str(log.path) for log in logs}
+        self.sources = {
+            log.path: log.path.name if shared[log.path.name] == 1 else str(log.path) for log in logs
+        }
 
     def name(self, member: str) -> str:
         """Returns a member's name, or its id if the name is unknown."""
         return self.names.get(member, member)
 
     def _ends(self) -> Iterator[tuple[str, Message]]:
-        return (end for member, steps in self.steps.items() for step in steps for end in _messages(member, step))
+        return (
+            end
+            for member, steps in self.steps.items()
+            for step in steps
+            for end in _messages(member, step)
+        )
 
     @property
     def incomplete(self) -> set[str]:
@@ -66,13 +82,18 @@ class Elections:
     @property
     def has_absent_members(self) -> bool:
         """Whether the logs mention a member that has none of its own."""
-        return any(step.peer and step.peer not in self.steps for steps in self.steps.values() for step in steps)
+        return any(
+            step.peer and step.peer not in self.steps
+            for steps in self.steps.values()
+            for step in steps
+        )
 
     def _without_unsaved(self, member: str, received: set[Message]) -> list[Step]:
         """Drops the terms and votes that a restart may legitimately have undone.
 
-        Raft logs a term or a vote, then saves it, and only then tells others. A server that is killed before saving
-        forgets it. Forgetting is a violation only if something shows that it had been saved.
+        Raft logs a term or a vote, then saves it, and only then tells others. A server that is
+        killed before saving forgets it. Forgetting is a violation only if something shows that it
+        had been saved.
         """
         kept: list[Step] = []
         saved = 0
@@ -81,21 +102,33 @@ class Elections:
                 recent = kept[saved:]
                 kept[saved:] = []
                 for old in recent:
-                    revoked = old.what == "grants" and old.term == step.term == vote[0] and old.peer != vote[1]
-                    if old.what == "learns" and old.term > step.term:  # That leader was elected all the same.
+                    revoked = (
+                        old.what == "grants"
+                        and old.term == step.term == vote[0]
+                        and old.peer != vote[1]
+                    )
+                    # That leader was elected all the same.
+                    if old.what == "learns" and old.term > step.term:
                         kept.append(old._replace(what="learned", term=-1, peer_term=old.term))
                     elif old.term > step.term or revoked:
-                        self.set_aside.append(SetAside(f"{old.path.name}:{old.line}", UNSAVED, f"term {old.term}"))
+                        self.set_aside.append(
+                            SetAside(f"{old.path.name}:{old.line}", UNSAVED, f"term {old.term}")
+                        )
                     else:
                         kept.append(old)
             kept.append(step)
-            heard = any(kind == "send" and message in received for kind, message in _messages(member, step))
+            heard = any(
+                kind == "send" and message in received for kind, message in _messages(member, step)
+            )
             if heard or step.what in ("start", "bootstrap", "granted", "refused"):
                 saved = len(kept)
         return kept
 
     def events(self, member: str, step: Step) -> list[Event]:
-        """Returns a step's event. A response to a vote request gives two, since the request is received first."""
+        """Returns a step's event.
+
+        A response to a vote request gives two, since the request is received first.
+        """
         state = ("term", "commit", "last_term", "last_index")
         event: Event = {
             "process": self.name(member),
@@ -107,10 +140,18 @@ class Elections:
             **{f"raft.{field}": value for field in state if (value := getattr(step, field)) >= 0},
         }
         if step.voters:
-            voters, outgoing = ([self.name(voter) for voter in group] for group in step.configuration)
-            event |= {"name": "raft.apply_configuration", "raft.voters": voters, "raft.voters_outgoing": outgoing}
+            voters, outgoing = (
+                [self.name(voter) for voter in group] for group in step.configuration
+            )
+            event |= {
+                "name": "raft.apply_configuration",
+                "raft.voters": voters,
+                "raft.voters_outgoing": outgoing,
+            }
         if step.what == "start":
-            event |= {"name": "raft.restart", "kind": "restart"} if step.term else {"name": "raft.init"}
+            event |= (
+                {"name": "raft.restart", "kind": "restart"} if step.term else {"name": "raft.init"}
+            )
             event["raft.role"] = "follower"
         if step.what == "bootstrap":
             event |= {"name": "raft.bootstrap", "raft.role": "follower"}
@@ -131,11 +172,17 @@ class Elections:
         else:
             what = "vote"
         fields: Event = {"kind": kind, "name": message.name, "peer": self.name(step.peer)}
-        fields["message"] = f"{what}-{message.term}-{self.name(message.sender)}-{self.name(message.receiver)}"
+        fields["message"] = (
+            f"{what}-{message.term}-{self.name(message.sender)}-{self.name(message.receiver)}"
+        )
         fields["raft.message_term"] = message.term
         if message.name == RESPONSE:
             return fields | {"raft.message_reject": message.reject}
-        term, index = (step.last_term, step.last_index) if kind == "send" else (step.peer_term, step.peer_index)
+        term, index = (
+            (step.last_term, step.last_index)
+            if kind == "send"
+            else (step.peer_term, step.peer_index)
+        )
         return fields | {"raft.message_log_term": term, "raft.message_index": index}
 
 
@@ -159,11 +206,18 @@ def _next_votes(steps: Sequence[Step]) -> list[tuple[int, str]]:
 
 
 def _with_last_lines(log: ServerLog, wins: Sequence[tuple[int, int]]) -> Iterator[Step]:
-    """Yields the steps, and a leader's last line before it was replaced. `wins` has sorted (term, time) pairs."""
+    """Yields the steps, and a leader's last line before it was replaced.
+
+    `wins` has sorted (term, time) pairs.
+    """
     successor = len(wins)
     for step, following in zip_longest(log.steps, log.steps[1:]):
         yield step
         if step.what in (*ROLES, "start", "bootstrap"):
-            successor = bisect_right(wins, step.term, key=lambda win: win[0]) if step.what == "leader" else len(wins)
+            successor = (
+                bisect_right(wins, step.term, key=lambda win: win[0])
+                if step.what == "leader"
+                else len(wins)
+            )
         if successor < len(wins) and (last := log.last_line(step, following, wins[successor][1])):
             yield last

@@ -1,8 +1,9 @@
 """Interleaves a member's server log with its write-ahead log, which has no times.
 
-Raft logs a step when it takes it, and writes the result to disk afterwards. So a step precedes every record that shows
-its result or a later state. Within that limit, it is placed as late as possible. Each file keeps its own order, so a
-contradiction within a file survives. No time and no AppendEntries is invented.
+Raft logs a step when it takes it, and writes the result to disk afterwards. So a step precedes
+every record that shows its result or a later state. Within that limit, it is placed as late as
+possible. Each file keeps its own order, so a contradiction within a file survives. No time and no
+AppendEntries is invented.
 
 The two files must become one process, or no rule could relate a leader to its entries.
 """
@@ -22,7 +23,9 @@ from tracekit.kernels.etcd_wal import ENTRY, STATE
 def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     """Returns how many records precede each step. O((records + steps) log records)."""
     what = np.array([step.what for step in steps])
-    term, commit, last_term, last_index = np.array([(s.term, s.commit, s.last_term, s.last_index) for s in steps]).T
+    term, commit, last_term, last_index = np.array(
+        [(s.term, s.commit, s.last_term, s.last_index) for s in steps]
+    ).T
     reached = np.maximum.accumulate(wal.term)
     committed = wal.highest(wal.index)
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))
@@ -48,11 +51,14 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
 
 
 def _while_log_ends_with(wal: Wal, terms: Int64, indexes: Int64, latest: Int64) -> Int64:
-    """Moves each step back before the entries that extended the log beyond the last entry that the step reports."""
+    """Moves each step back before the entries that extended the log beyond the last entry that the
+    step reports.
+    """
     installs = (wal.type != STATE) & (wal.index > wal.highest(wal.index))
     changes = np.flatnonzero((wal.type == ENTRY) | installs)
     ends = wal.term[changes] + 1j * wal.index[changes]  # complex numbers sort like pairs
-    # A conflict can take a log back to an older term. The suffix minimum is monotonic, so it can be searched.
+    # A conflict can take a log back to an older term. The suffix minimum is monotonic, so it can be
+    # searched.
     lowest = np.minimum.accumulate(ends[::-1])[::-1]
     later = np.searchsorted(lowest, terms + 1j * indexes, side="right")
     positions: Int64 = np.minimum(latest, np.append(changes, len(wal))[later])

@@ -16,11 +16,14 @@ TEXT_LINE = (
     rb"(?:\b[0-9a-f]{12,16}|(?: \| raft|raft20[\d/ :]+ INFO):(?: raft\.node:)? [0-9a-f]+) "
     rb"(?:became [a-z-]+|(?:elected leader|changed leader from \w+ to) \w+|\[logterm: [^\n]{0,200}) at term \d"
 )
-"""Short member ids count only after the library's own prefix, since many programs have copied its sentences."""
+"""Short member ids count only after the library's own prefix, since many programs have copied its
+sentences."""
 
 
 def is_server_log(path: Path, head: bytes) -> bool:
-    """Whether one of etcd's packages wrote a line, and the file is not a state trace of the Raft library."""
+    """Whether one of etcd's packages wrote a line, and the file is not a state trace of the Raft
+    library.
+    """
     is_etcd = re.search(LOG_LINE, head) or (b" at term " in head and re.search(TEXT_LINE, head))
     return b"\0" not in head[:16] and bool(is_etcd) and not re.search(rb'"tag": ?"trace"', head)
 
@@ -34,13 +37,19 @@ def segments_in(folder: Path) -> list[Path]:
 
 
 def read_server_log(path: Path) -> list[Trace]:
-    """The elections that a server logged. Raises TracekitError TK233 if there is no line about Raft."""
+    """The elections that a server logged.
+
+    Raises TracekitError TK233 if there is no line about Raft.
+    """
 
     return [as_fragment(path, read_logs(path))]
 
 
 def read_wal(path: Path) -> list[Trace]:
-    """What a server stored, from a segment or a folder. Raises TracekitError TK230 if a record is damaged."""
+    """What a server stored, from a segment or a folder.
+
+    Raises TracekitError TK230 if a record is damaged.
+    """
 
     return [as_fragment(path, [read_segment(file) for file in segments_in(path) or [path]])]
 

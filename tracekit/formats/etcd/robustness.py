@@ -1,7 +1,9 @@
-"""Reports of etcd's robustness tests: ``client-N/operations.json`` (Porcupine operations) and ``client-N/watch.json``.
+"""Reports of etcd's robustness tests: ``client-N/operations.json`` (Porcupine operations) and
+``client-N/watch.json``.
 
-The layout is that of ``tests/robustness/report`` in etcd-io/etcd. A request becomes one operation for each key that it
-reads or writes. That only drops constraints: if one key is not linearizable, neither is the whole store.
+The layout is that of ``tests/robustness/report`` in etcd-io/etcd. A request becomes one operation
+for each key that it reads or writes. That only drops constraints: if one key is not linearizable,
+neither is the whole store.
 """
 
 from __future__ import annotations
@@ -20,7 +22,14 @@ from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.json_fields import MALFORMED, natural, typed
-from tracekit.formats.text import BROKEN_JSON, Clues, collector_paused, first_line, read_bytes, wrong_format
+from tracekit.formats.text import (
+    BROKEN_JSON,
+    Clues,
+    collector_paused,
+    first_line,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.trace.accounts import Account
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -39,10 +48,11 @@ SIGNATURE = (
 )
 TYPES = {"put-operation": "put", "delete-operation": "delete", None: None}
 HASHED_FROM = 20
-"""The recorder replaces values of at least this many bytes by their hash, except in the requests of transactions."""
+"""The recorder replaces values of at least this many bytes by their hash, except in the requests of
+transactions."""
 INFERRED = (
-    "requests are checked key by key, so the atomicity of transactions and ranges, and reads of old revisions, are "
-    "not checked"
+    "requests are checked key by key, so the atomicity of transactions and ranges, "
+    "and reads of old revisions, are not checked"
 )
 
 
@@ -50,7 +60,8 @@ class Access(NamedTuple):
     """What a request does to one key.
 
     value: None if the key is absent.
-    expects: the required revision of the key's last change. 0 requires the key to be absent, and None accepts any.
+    expects: the required revision of the key's last change. 0 requires the key to be absent, and
+        None accepts any.
     """
 
     f: str
@@ -61,7 +72,10 @@ class Access(NamedTuple):
 
 
 class Request(NamedTuple):
-    """One Porcupine operation. `origin` has its client, file and line, and `end` is None if it got no response."""
+    """One Porcupine operation.
+
+    `origin` has its client, file and line, and `end` is None if it got no response.
+    """
 
     origin: Row
     start: int
@@ -82,7 +96,9 @@ def _files(folder: Path) -> list[Path]:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the run in a report's folder, or in one file with the records of all clients. O(n log n).
+    """Reads the run in a report's folder, or in one file with the records of all clients.
+
+    O(n log n).
 
     Raises
     ------
@@ -95,7 +111,8 @@ def read(path: Path) -> list[Trace]:
     flags_creation = any(b'"IsCreate"' in data for data in texts.values())
     with collector_paused():
         settled = [
-            _read_file(file, data, path.is_dir(), flags_creation, requests, builder) for file, data in texts.items()
+            _read_file(file, data, path.is_dir(), flags_creation, requests, builder)
+            for file, data in texts.items()
         ]
         for row in _history(requests):
             builder.add(row)
@@ -108,10 +125,14 @@ def read(path: Path) -> list[Trace]:
             "this file holds only one client of a robustness report",
             at=str(path),
             found="operations that may read what other clients wrote",
-            help=f"name the report's folder: {shell.command('analyze', path.absolute().parent.parent)}",
+            help=(
+                "name the report's folder: "
+                f"{shell.command('analyze', path.absolute().parent.parent)}"
+            ),
         )
     if all(access.f == "write" for request in requests for access in request.accesses):
-        builder.run = replace(builder.run, undecidable=("consistency.linearizable",))  # only watches saw the writes
+        # only watches saw the writes
+        builder.run = replace(builder.run, undecidable=("consistency.linearizable",))
     inferred = (INFERRED,) * bool(requests)
     set_aside = sum((skipped for _, skipped in settled), SetAsides())
     trace = builder.build(at=str(path), path=str(path), set_aside=set_aside, inferred=inferred)
@@ -122,7 +143,12 @@ def read(path: Path) -> list[Trace]:
 
 
 def _read_file(
-    file: Path, data: bytes, in_folder: bool, flags_creation: bool, requests: list[Request], builder: TraceBuilder
+    file: Path,
+    data: bytes,
+    in_folder: bool,
+    flags_creation: bool,
+    requests: list[Request],
+    builder: TraceBuilder,
 ) -> tuple[Account, SetAsides]:
     """Adds a file's requests to a list, and its watches to the trace."""
     source = f"{file.parent.name}/{file.name}" if in_folder else file.name
@@ -137,19 +163,27 @@ def _read_file(
             if "Request" in record:
                 for row in list(_watch(record, flags_creation)):
                     builder.add({"process": watcher, "kind": "internal", **origin, **row})
-            elif text.strip() not in seen:  # a client cannot make one call twice in the same nanosecond
+            elif text.strip() not in seen:
+                # a client cannot make one call twice in the same nanosecond
                 requests.append(_request(record, origin))
                 seen.add(text.strip())
             ranges.append((line, line + text.rstrip().count(b"\n")))
         except MALFORMED:
-            why = "a record that is cut off or lacks a field" if b'":' in text or b"{" in text else NOT_AN_EVENT
+            why = (
+                "a record that is cut off or lacks a field"
+                if b'":' in text or b"{" in text
+                else NOT_AN_EVENT
+            )
             ledger.add(line, why, " ".join(text[:400].decode("utf-8", "replace").split()))
     ledger.use_between(*np.array(ranges, np.int64).reshape(-1, 2).T)
     return ledger.settle(Clues(suspect=BROKEN_JSON))
 
 
 def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """Yields each record with its line number. Whether on one line or indented, a record starts in the first column."""
+    """Yields each record with its line number.
+
+    Whether on one line or indented, a record starts in the first column.
+    """
     line = 1
     for text in re.split(rb"\n(?=[^\s}])", data):
         if text.strip():
@@ -168,20 +202,34 @@ def _watch(record: Any, flags_creation: bool) -> Iterator[Row]:
     for number, response in enumerate(record.get("Responses") or (), 1):
         time = natural(response.get("Time", 0))
         for event in response.get("Events") or ():
-            yield {"name": "watch.event", "time_ns": time, "watch.response": number, **_change(event, flags_creation)}
+            yield {
+                "name": "watch.event",
+                "time_ns": time,
+                "watch.response": number,
+                **_change(event, flags_creation),
+            }
         if response.get("IsProgressNotify") and not response.get("Error"):
-            yield {"name": "watch.progress", "time_ns": time, "watch.revision": natural(response["Revision"])}
+            yield {
+                "name": "watch.progress",
+                "time_ns": time,
+                "watch.revision": natural(response["Revision"]),
+            }
 
 
 def _change(event: Any, flags_creation: bool) -> Row:
-    """Returns the fields of a watch event. flags_creation: whether a missing ``IsCreate`` means false."""
+    """Returns the fields of a watch event.
+
+    flags_creation: whether a missing ``IsCreate`` means false.
+    """
     kind = TYPES[event.get("Type")]
     before = event.get("PrevValue")
     return {
         "watch.key": typed(event["Key"], str),
         "watch.revision": natural(event["Revision"]),
         "watch.type": kind,
-        "watch.value": orjson.dumps(_value(event)).decode() if kind == "put" and "Value" in event else None,
+        "watch.value": orjson.dumps(_value(event)).decode()
+        if kind == "put" and "Value" in event
+        else None,
         "watch.created": typed(event.get("IsCreate", False), bool) if flags_creation else None,
         "watch.previous_revision": natural(before.get("ModRevision", 0)) if before else None,
         "watch.previous_value": orjson.dumps(_value(before)).decode() if before else None,
@@ -194,7 +242,11 @@ def _request(record: Any, origin: Row) -> Request:
     accesses = []
     responded = not any(map(output.get, ("Error", "ClientError", "PartialResponse", "Persisted")))
     if request["Type"] == "txn":
-        accesses = list(_transaction(request["Txn"], output["Txn"]) if responded else _possible_writes(request["Txn"]))
+        accesses = list(
+            _transaction(request["Txn"], output["Txn"])
+            if responded
+            else _possible_writes(request["Txn"])
+        )
     elif request["Type"] == "range":
         if responded and not request["Range"].get("Revision"):
             accesses = list(_reads(request["Range"], output["Range"]))
@@ -226,21 +278,37 @@ def _transaction(txn: Any, response: Any) -> Iterator[Access]:
 
 def _possible_writes(txn: Any) -> Iterator[Access]:
     """Yields the writes that a transaction without a response may have made."""
-    for branch, expected in (("OperationsOnSuccess", _conditions(txn)), ("OperationsOnFailure", {})):
-        yield from (_write(step, expected) for step in txn.get(branch) or () if step["Type"] != "range-operation")
+    for branch, expected in (
+        ("OperationsOnSuccess", _conditions(txn)),
+        ("OperationsOnFailure", {}),
+    ):
+        yield from (
+            _write(step, expected)
+            for step in txn.get(branch) or ()
+            if step["Type"] != "range-operation"
+        )
 
 
 def _conditions(txn: Any) -> dict[str, int]:
     conditions = txn.get("Conditions") or ()
-    return {c["Key"]: natural(c.get("ExpectedRevision", 0)) for c in conditions if not c.get("ExpectedVersion")}
+    return {
+        c["Key"]: natural(c.get("ExpectedRevision", 0))
+        for c in conditions
+        if not c.get("ExpectedVersion")
+    }
 
 
 def _write(step: Any, expected: dict[str, int]) -> Access:
-    """Returns a write. A condition refers to the state before the transaction, so only a key's first write gets it."""
+    """Returns a write.
+
+    A condition refers to the state before the transaction, so only a key's first write gets it.
+    """
     kind = {"put-operation": "Put", "delete-operation": "Delete"}[step["Type"]]
     key = typed(step[kind]["Key"], str)
     value = _value(step[kind]) if kind == "Put" else None
-    return Access("write", key, value, expected.pop(key, None), typed(step[kind].get("LeaseID", 0), int))
+    return Access(
+        "write", key, value, expected.pop(key, None), typed(step[kind].get("LeaseID", 0), int)
+    )
 
 
 def _reads(asked: Any, result: Any) -> Iterator[Access]:
@@ -264,9 +332,18 @@ def _value(pair: Any) -> str:
 def _history(requests: list[Request]) -> Iterator[Row]:
     """Yields the invocations and completions of each request."""
     requests = sorted(requests, key=lambda request: request.start)
-    writes = [(request, access) for request in requests for access in request.accesses if access.f == "write"]
+    writes = [
+        (request, access)
+        for request in requests
+        for access in request.accesses
+        if access.f == "write"
+    ]
     values: dict[tuple[str, int | None], str | None]
-    values = {(access.key, request.revision): access.value for request, access in writes if request.revision}
+    values = {
+        (access.key, request.revision): access.value
+        for request, access in writes
+        if request.revision
+    }
     values |= {(access.key, 0): None for _, access in writes}
     op = 0
     for request in requests:
@@ -276,11 +353,17 @@ def _history(requests: list[Request]) -> Iterator[Row]:
             op = op + 1
             row = {**request.origin, "op": op, "f": "cas" if cas else f, "key": key}
             text = orjson.dumps([values[key, expects], value] if cas else value).decode()
-            yield {**row, "kind": "invoke", "time_ns": request.start, "value": None if f == "read" else text}
+            yield {
+                **row,
+                "kind": "invoke",
+                "time_ns": request.start,
+                "value": None if f == "read" else text,
+            }
             response = {"kind": "ok", "time_ns": request.end, "history.revision": request.revision}
             completions.append({**row, **response, "value": text})
         yield from completions if request.end is not None else ()
-    # A revocation deletes a key only if it still has the lease's value, and the response does not say whether it did.
+    # A revocation deletes a key only if it still has the lease's value, and the response does not
+    # say whether it did.
     revocations = {request.revokes: request for request in reversed(requests) if request.revokes}
     for number, (_, access) in enumerate(writes):
         if revocation := revocations.get(access.lease):

@@ -1,4 +1,7 @@
-"""The lines that the Raft library wrote to an etcd server's log. One scan finds them, and no other line is parsed."""
+"""The lines that the Raft library wrote to an etcd server's log.
+
+One scan finds them, and no other line is parsed.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,10 @@ SENTENCES = {
     **{
         what: rf"\[logterm: <last_term>, index: <last_index>, vote: \w+\] {verb} @ "
         r"\[logterm: <peer_term>, index: <peer_index>\] at term <term>"
-        for what, verb in (("grants", "(?:cast MsgVote|voted) for"), ("refuses", "rejected (?:MsgVote|vote) from"))
+        for what, verb in (
+            ("grants", "(?:cast MsgVote|voted) for"),
+            ("refuses", "rejected (?:MsgVote|vote) from"),
+        )
     },
     "granted": "received (?:MsgVoteResp|vote) from @ at term <term>",
     "refused": "received (?:MsgVoteResp|vote) rejection from @ at term <term>",
@@ -49,9 +55,12 @@ SENTENCES = {
     "configuration": r"switched to configuration voters=(?P<voters>(?:(?:&&)?\((?:\d{1,20}\b ?)*\)){1,2})(?: .*)?",
     "": r"\[[^]]*\] (?:\w+ MsgPreVote|ignored|rejected [Mm]sgApp) .*",
 }
-"""The text after the member's id, by meaning. ``<name>`` stands for a number, and ``@`` for the id of a peer."""
+"""The text after the member's id, by meaning. ``<name>`` stands for a number, and ``@`` for the id
+of a peer."""
 PATTERNS = {
-    what: re.compile(re.sub(r"(?<!P)<(\w+)>", rf"(?P<\1>{NUMBER})", sentence).replace("@", f"(?P<peer>{ID})"))
+    what: re.compile(
+        re.sub(r"(?<!P)<(\w+)>", rf"(?P<\1>{NUMBER})", sentence).replace("@", f"(?P<peer>{ID})")
+    )
     for what, sentence in SENTENCES.items()
 }
 OTHER_MESSAGE = r'"msg": ?"(?:[^"\\]|\\.)*"'
@@ -77,8 +86,9 @@ class Step(NamedTuple):
 
     Attributes
     ----------
-    what: a key of `SENTENCES`, or "alive" for a line that matters only for its time, or "bootstrap" for the start of a
-        new cluster, or "learned" if a restart has undone the term in which a leader was learned.
+    what: a key of `SENTENCES`, or "alive" for a line that matters only for its time, or "bootstrap"
+        for the start of a new cluster, or "learned" if a restart has undone the term in which a
+        leader was learned.
     offset: the line's position in the file, in bytes.
     last_term, last_index: the last entry of the member's log.
     peer_term, peer_index: the last entry of the candidate's log.
@@ -102,12 +112,18 @@ class Step(NamedTuple):
     @property
     def configuration(self) -> list[list[str]]:
         """The hexadecimal ids of the voters and of the outgoing voters."""
-        return [[f"{int(n):x}" for n in group.strip("()").split()] for group in self.voters.partition("&&")[::2]]
+        return [
+            [f"{int(n):x}" for n in group.strip("()").split()]
+            for group in self.voters.partition("&&")[::2]
+        ]
 
 
 @immutable
 class ServerLog:
-    """What one member logged in one file. `data` is the file's contents, or empty if other members wrote to it too."""
+    """What one member logged in one file.
+
+    `data` is the file's contents, or empty if other members wrote to it too.
+    """
 
     path: Path
     member: str
@@ -119,18 +135,26 @@ class ServerLog:
     accounts: tuple[Account, ...] = ()
 
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
-        """Returns the last line between two steps that is older than `time_ns` and was written before any relaunch."""
+        """Returns the last line between two steps that is older than `time_ns` and was written
+        before any relaunch.
+        """
         data = self.data
         end = before.offset if before else len(self.data)
         if launched := LAUNCHED.search(data, after.offset, end):
             end = data.rfind(b"\n", 0, launched.start()) + 1
         offsets = range(after.offset, end)
-        older = bisect_left(offsets, time_ns, key=lambda offset: _time(data, offset, end) or time_ns)
+        older = bisect_left(
+            offsets, time_ns, key=lambda offset: _time(data, offset, end) or time_ns
+        )
         if not older:
             return None
         offset = offsets[older - 1]
         line = after.line + data.count(b"\n", after.offset, offset)
-        return Step("alive", self.path, line, offset, _time(data, offset, end)) if line > after.line else None
+        return (
+            Step("alive", self.path, line, offset, _time(data, offset, end))
+            if line > after.line
+            else None
+        )
 
 
 def read_logs(path: Path) -> list[ServerLog]:
@@ -160,10 +184,13 @@ def read_logs(path: Path) -> list[ServerLog]:
     is_text = not IN_JSON.search(data)
     rejects.ignore(rejects.unexplained("" if is_text else OTHER_MESSAGE, unless=ELECTION))
     if all(step.time_ns for steps in members.values() for step in steps):
-        rejects.ignore(rejects.unexplained(PROSE, unless=r'\d\d:\d\d:\d\d|"msg"|[0-9a-f]{6} became'))
+        rejects.ignore(
+            rejects.unexplained(PROSE, unless=r'\d\d:\d\d:\d\d|"msg"|[0-9a-f]{6} became')
+        )
     account, set_aside = rejects.settle(Clues(suspect=ELECTION, may_be_torn=True))
     first, *others = (
-        ServerLog(path, member, cluster, steps, names, SetAsides(), own) for member, steps in members.items()
+        ServerLog(path, member, cluster, steps, names, SetAsides(), own)
+        for member, steps in members.items()
     )
     return [replace(first, set_aside=set_aside, accounts=(account,)), *others]
 
@@ -182,18 +209,24 @@ def _steps(path: Path, data: bytes, rejects: Ledger) -> Iterator[tuple[str, Step
     for line, start, whole, hit in _messages(data, rejects):
         member = hit[1].decode()
         text = REMARK.sub("", hit[2].decode("utf-8", "replace"))
-        what, match = next(((w, m) for w, pattern in PATTERNS.items() if (m := pattern.fullmatch(text))), ("", None))
+        what, match = next(
+            ((w, m) for w, pattern in PATTERNS.items() if (m := pattern.fullmatch(text))),
+            ("", None),
+        )
         if not match or (hit.re is IN_JSON and not hit[3]):
             rejects.add(
                 line,
-                TORN if hit.re is IN_JSON and start + hit.end() == len(data) else "a Raft line that was not understood",
+                TORN
+                if hit.re is IN_JSON and start + hit.end() == len(data)
+                else "a Raft line that was not understood",
                 text,
             )
             continue
         rejects.use([line])
         time_ns = _time(whole, 0, len(whole))
         fields = {k: v if k in ("peer", "voters") else int(v) for k, v in match.groupdict().items()}
-        repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen  # by a log shipper
+        # by a log shipper
+        repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen
         if what and not repeated and (fields.get("peer") != member or what == "learns"):
             seen.add((time_ns, hit[0]))
             yield member, Step(what, path, line, start, time_ns, **fields)  # type: ignore[arg-type]
@@ -203,7 +236,9 @@ def _in_time_order(steps: list[tuple[str, Step]]) -> list[tuple[str, Step]]:
     """Sorts the excerpts of a member's log, which people do not always paste in order."""
     if not steps or not all(step.time_ns for _, step in steps):
         return steps
-    codes = {member: code for code, member in enumerate(dict.fromkeys(member for member, _ in steps))}
+    codes = {
+        member: code for code, member in enumerate(dict.fromkeys(member for member, _ in steps))
+    }
     member = np.array([codes[member] for member, _ in steps])
     order = order_by(member)
     time = np.array([step.time_ns for _, step in steps], np.int64)
@@ -212,19 +247,38 @@ def _in_time_order(steps: list[tuple[str, Step]]) -> list[tuple[str, Step]]:
 
 
 def _append(steps: list[Step], step: Step) -> None:
-    """Appends a step. A starting server logs its voters, its role and then its start, which together are one step."""
+    """Appends a step.
+
+    A starting server logs its voters, its role and then its start, which together are one step.
+    """
     if step.what == "start" and steps and steps[-1].what == "follower":
         steps.pop()
         if steps and steps[-1].what == "configuration":
             step = step._replace(voters=steps.pop().voters)
-    if steps and (steps[-1].what, steps[-1].term, step.what, step.term) == ("start", 0, "follower", 1):
-        steps[-1] = steps[-1]._replace(what="bootstrap") if any(old.term > 0 for old in steps) else steps[-1]
-    if not (step.what == "learns" and steps and (steps[-1].what, steps[-1].term) == ("leader", step.term)):
+    if steps and (steps[-1].what, steps[-1].term, step.what, step.term) == (
+        "start",
+        0,
+        "follower",
+        1,
+    ):
+        steps[-1] = (
+            steps[-1]._replace(what="bootstrap")
+            if any(old.term > 0 for old in steps)
+            else steps[-1]
+        )
+    if not (
+        step.what == "learns"
+        and steps
+        and (steps[-1].what, steps[-1].term) == ("leader", step.term)
+    ):
         steps.append(step)
 
 
 def _time(data: bytes, start: int, end: int) -> int | None:
-    """Returns the first timestamp in a range of bytes, in ns. It is ISO 8601, or seconds since 1970."""
+    """Returns the first timestamp in a range of bytes, in ns.
+
+    It is ISO 8601, or seconds since 1970.
+    """
     match = TIME.search(data, start, end)
     text = match[1] or match[2].replace(b"/", b"-").replace(b" ", b"T", 1) if match else b""
     try:

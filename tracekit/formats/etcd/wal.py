@@ -1,4 +1,6 @@
-"""etcd's write-ahead log: the entries, terms, votes and commit indexes that a member wrote to disk."""
+"""etcd's write-ahead log: the entries, terms, votes and commit indexes that a member wrote to
+disk.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +28,15 @@ SEGMENT_START = rb"[\x04-\x08]\0{6}[\0\x81-\x84]\x08\x04\x10"
 SECTOR = 512
 CASTAGNOLI = 0x82F63B78
 FRAME = re.compile(rb"\0\0\0[\0\x81-\x87]\x08[\x02\x03\x05]\x10")
-PUBLISHED = re.compile(rb'/0/members/([0-9a-f]{1,16})/attributes".{1,2}\{"name":"([\w.-]{1,64})"', re.DOTALL)
+PUBLISHED = re.compile(
+    rb'/0/members/([0-9a-f]{1,16})/attributes".{1,2}\{"name":"([\w.-]{1,64})"', re.DOTALL
+)
 """Matches the command by which a member tells the cluster its name, up to etcd 3.5."""
 PUBLISHED_V3 = re.compile(
     rb"\xaa\x51[\x80-\xff]?[\0-\x7f]\x08([\x80-\xff]{0,9}[\0-\x7f])\x12[\x80-\xff]?[\0-\x7f]\n([\x01-\x40])"
 )
-"""Matches that command from 3.6 on, up to the name's length. It is field 1301, a ``ClusterMemberAttrSetRequest``."""
+"""Matches that command from 3.6 on, up to the name's length. It is field 1301, a
+``ClusterMemberAttrSetRequest``."""
 
 
 @immutable
@@ -41,7 +46,8 @@ class Segment:
     Attributes
     ----------
     records: shape (n, 4); see ``kernels/etcd_wal.py``.
-    checksums: the running checksum at its start and at its end. The next segment starts with the latter.
+    checksums: the running checksum at its start and at its end. The next segment starts with the
+        latter.
     names: the members' names, by id.
     """
 
@@ -65,12 +71,17 @@ def read_segment(path: Path) -> Segment:
 
     Raises
     ------
-    TracekitError: TK201 if the file is not a segment, TK230 if a record has damage that an interrupted write cannot
-        explain.
+    TracekitError: TK201 if the file is not a segment, TK230 if a record has damage that an
+        interrupted write cannot explain.
     """
     data = read_binary(path)
     if not re.match(SEGMENT_START, data):
-        raise wrong_format(path, "etcd-wal", first_line(data), "a file from the folder member/wal of an etcd server")
+        raise wrong_format(
+            path,
+            "etcd-wal",
+            first_line(data),
+            "a file from the folder member/wal of an etcd server",
+        )
     used = _used_length(data)
     records = np.empty((len(data) // SMALLEST_FRAME, 4), np.int64)
     count, end, checksum = kernels("etcd_wal", work=used // 8).decode(data, _crc_table(), records)
@@ -84,8 +95,10 @@ def read_segment(path: Path) -> Segment:
                 "the write-ahead log is damaged",
                 at=f"{path}, record {count + 1:,} at byte {end:,}",
                 found="a record that is malformed or does not match its checksum (CRC-32C)",
-                help=f"copy the file again, or analyze only its intact part, which is the first {end} bytes after "
-                "decompression",
+                help=(
+                    "copy the file again, or analyze only its intact part, which is the first "
+                    f"{end} bytes after decompression"
+                ),
             )
         rejects.add(count + 1, reason, f"{used - end:,} bytes starting at byte {end:,}")
     names = _published_names(data, end)
@@ -93,7 +106,9 @@ def read_segment(path: Path) -> Segment:
     cluster = hexadecimal(records[1, INDEX])
     checksums = int(records[0, VALUE]), checksum
     account = count_records(rejects, "etcd-wal", count)
-    return Segment(path, member, cluster, records[:count], checksums, names, rejects.result(), (account,))
+    return Segment(
+        path, member, cluster, records[:count], checksums, names, rejects.result(), (account,)
+    )
 
 
 def _published_names(data: bytes, end: int) -> dict[str, str]:
@@ -102,7 +117,9 @@ def _published_names(data: bytes, end: int) -> dict[str, str]:
     for match in PUBLISHED_V3.finditer(data, 0, end):
         name = data[match.end() : match.end() + match[2][0]]
         if re.fullmatch(rb"[\w.-]+", name):
-            names[hexadecimal(sum((byte & 0x7F) << 7 * k for k, byte in enumerate(match[1])))] = name.decode()
+            names[hexadecimal(sum((byte & 0x7F) << 7 * k for k, byte in enumerate(match[1])))] = (
+                name.decode()
+            )
     return names
 
 
@@ -124,7 +141,10 @@ def _crc_table() -> memoryview:
 
 
 def _why_unfinished(data: bytes, start: int, used: int) -> str:
-    """Returns how an interrupted write explains a bad frame, or "" if it does not. Sectors are written atomically."""
+    """Returns how an interrupted write explains a bad frame, or "" if it does not.
+
+    Sectors are written atomically.
+    """
     end = start + 8 + int.from_bytes(data[start : start + 7], "little")
     written = min(used + -used % SECTOR, len(data))
     if end > written:
@@ -136,7 +156,9 @@ def _why_unfinished(data: bytes, start: int, used: int) -> str:
 
 
 class Wal:
-    """The entries, states and snapshots in one member's segments, in the order of writing. Arrays have shape (n,).
+    """The entries, states and snapshots in one member's segments, in the order of writing.
+
+    Arrays have shape (n,).
 
     Attributes
     ----------
@@ -149,7 +171,9 @@ class Wal:
         self.segments = segments
         sizes = np.array([len(segment.records) for segment in segments], np.int64)
         starts = np.cumsum(sizes) - sizes
-        records = np.concatenate([np.empty((0, 4), np.int64), *(segment.records for segment in segments)])
+        records = np.concatenate(
+            [np.empty((0, 4), np.int64), *(segment.records for segment in segments)]
+        )
         kept = _effective_records(records)
         self.type, self.term, self.index, self.value = (column[kept] for column in records.T)
         self.segment = np.repeat(np.arange(len(sizes), dtype=np.int32), sizes)[kept]
@@ -166,7 +190,10 @@ class Wal:
         return np.maximum.accumulate(np.where(self.type == STATE, values, 0))
 
     def columns(self, name: str, names: Mapping[str, str]) -> dict[str, AnyColumn]:
-        """Returns an event for each record. `name` is this member's name, and `names` has all names by id."""
+        """Returns an event for each record.
+
+        `name` is this member's name, and `names` has all names by id.
+        """
         entry, state, snapshot = (self.type == kind for kind in (ENTRY, STATE, SNAPSHOT))
         candidates = np.unique(self.value[state])
         vote = np.full(len(self), -1)
@@ -177,15 +204,21 @@ class Wal:
         columns: dict[str, AnyColumn] = {
             "process": constant(name, len(self)),
             "kind": constant("internal", len(self)),
-            "name": coded(["raft.persist", *["raft.take_snapshot"] * bool(taken.any())], taken.astype(np.int8)),
-            "source": coded([f"{name}/{segment.path.name}" for segment in self.segments], self.segment),
+            "name": coded(
+                ["raft.persist", *["raft.take_snapshot"] * bool(taken.any())], taken.astype(np.int8)
+            ),
+            "source": coded(
+                [f"{name}/{segment.path.name}" for segment in self.segments], self.segment
+            ),
             "line": Column(self.number),
             "raft.term": Column(self.term, state),
             "raft.vote": coded(voted_for, vote),
             "raft.commit": Column(self.index, state),
-            # A leader writes only entries of its own term, and a new term is written after the entries that came with
-            # it.
-            "raft.role": coded(["follower"], np.where(entry & (self.term < self.highest(self.term)), 0, -1)),
+            # A leader writes only entries of its own term, and a new term is written after the
+            # entries that came with it.
+            "raft.role": coded(
+                ["follower"], np.where(entry & (self.term < self.highest(self.term)), 0, -1)
+            ),
             "raft.log_from": Column(self.index, entry),
             "raft.log_known_from": self._known_from(),
             "raft.entry_terms": ListColumn(offsets, Column(self.term[entry]), entry),
@@ -205,7 +238,10 @@ class Wal:
 
 
 def _effective_records(records: Int64) -> Int64:
-    """Returns the records that took effect. Like etcd, this ignores a snapshot that was never committed."""
+    """Returns the records that took effect.
+
+    Like etcd, this ignores a snapshot that was never committed.
+    """
     kind = records[:, TYPE]
     index = records[:, INDEX]
     again = np.zeros(len(records), np.bool_)

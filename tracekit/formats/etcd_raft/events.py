@@ -6,7 +6,10 @@ from typing import NamedTuple
 
 
 class Message(NamedTuple):
-    """Everything that is recorded about a message. Messages with equal content cannot be told apart."""
+    """Everything that is recorded about a message.
+
+    Messages with equal content cannot be told apart.
+    """
 
     type: str
     term: int
@@ -44,7 +47,10 @@ class Event(NamedTuple):
 
     @property
     def shows_voters(self) -> bool:
-        """Whether `voters` is in force after the event. `ApplyConfChange` still shows the old voters."""
+        """Whether `voters` is in force after the event.
+
+        `ApplyConfChange` still shows the old voters.
+        """
         return any(self.voters) and self.name != "ApplyConfChange"
 
     @property

@@ -1,18 +1,21 @@
-"""Rebuilds the terms of log entries from an etcd Raft trace, which records only log lengths and message headers.
+"""Rebuilds the terms of log entries from an etcd Raft trace, which records only log lengths and
+message headers.
 
 The replay relies on these facts:
 
 - While a process leads a term, its log grows only by entries of that term (Raft, Figure 2).
-- A MsgApp carries the entries that the leader's log had at [index + 1, index + entries] when it was sent. Equal
-  messages carry equal entries, because a leader's log only grows within a term.
-- A follower that accepts a MsgApp and responds with the index of its last entry has stored its entries. Later entries
-  survive only if the log is longer than that, which means that nothing conflicted. If a MsgApp starts before the
-  follower's commit index, etcd drops it and responds with that index, and nothing changes.
-- A MsgSnap is recorded like a MsgApp with all entries from the first. A follower that accepts it commits them.
+- A MsgApp carries the entries that the leader's log had at [index + 1, index + entries] when it was
+  sent. Equal messages carry equal entries, because a leader's log only grows within a term.
+- A follower that accepts a MsgApp and responds with the index of its last entry has stored its
+  entries. Later entries survive only if the log is longer than that, which means that nothing
+  conflicted. If a MsgApp starts before the follower's commit index, etcd drops it and responds with
+  that index, and nothing changes.
+- A MsgSnap is recorded like a MsgApp with all entries from the first. A follower that accepts it
+  commits them.
 - Terms never decrease along a log, and none exceeds the term of its process.
 
-If a log grows in any other way, the new entries have unknown terms, unless the last fact determines them. If a log
-contradicts a message from its own process, all of it becomes unknown.
+If a log grows in any other way, the new entries have unknown terms, unless the last fact determines
+them. If a log contradicts a message from its own process, all of it becomes unknown.
 """
 
 from __future__ import annotations
@@ -25,7 +28,8 @@ from tracekit.formats.etcd_raft.events import Event, Message
 Terms = list[int | None]
 """The term of each entry, or None if it is unknown."""
 MAX_ENTRIES = 1024
-"""A log that changes by more entries at once becomes unknown. This bounds the time and memory for one line."""
+"""A log that changes by more entries at once becomes unknown. This bounds the time and memory for
+one line."""
 
 
 class Log:
@@ -72,15 +76,23 @@ class Replay:
     def change(self, event: Event, loaded: bool) -> dict[str, Any]:
         """Returns the fields that say how the process's log changed since its previous event.
 
-        loaded: whether the event shows the process's real term, which is not so before storage is loaded.
+        loaded: whether the event shows the process's real term, which is not so before storage is
+            loaded.
         """
-        # The entries that a leader has when it is elected, or when its recording starts, may have any term.
-        appends = event.role == "StateLeader" and event.name != "BecomeLeader" and event.process in self.logs
+        # The entries that a leader has when it is elected, or when its recording starts, may have
+        # any term.
+        appends = (
+            event.role == "StateLeader"
+            and event.name != "BecomeLeader"
+            and event.process in self.logs
+        )
         log = self.logs[event.process]
         receipt = self.pending.get(event.process)
         if receipt and receipt.message and _accepts(event, receipt.message, receipt.commit):
             del self.pending[event.process]
-            fields = self._store(log, receipt.message, max(receipt.message.log_index, receipt.commit), event.length)
+            fields = self._store(
+                log, receipt.message, max(receipt.message.log_index, receipt.commit), event.length
+            )
         else:
             fields = _resize(log, event, event.term if loaded else None, appends)
         if fields is None or _contradicts(event, log):
@@ -91,7 +103,10 @@ class Replay:
         return fields
 
     def _store(self, log: Log, request: Message, after: int, length: int) -> dict[str, Any] | None:
-        """Writes a request's entries after an index. Returns None if that cannot give a log of this length."""
+        """Writes a request's entries after an index.
+
+        Returns None if that cannot give a log of this length.
+        """
         end = request.last_index
         if after > len(log) or length not in (end, max(end, len(log))) or end - after > MAX_ENTRIES:
             return None
@@ -114,18 +129,25 @@ class Replay:
         if not event.sends:
             self.pending[event.process] = event
         elif (end := message.last_index) <= len(log):
-            self.contents.setdefault(message, log.between(max(message.log_index, end - MAX_ENTRIES), end))
+            self.contents.setdefault(
+                message, log.between(max(message.log_index, end - MAX_ENTRIES), end)
+            )
 
 
 def _accepts(event: Event, request: Message, commit: int) -> bool:
-    """Whether the event shows that its process accepted a request. `commit` is its commit index on receipt."""
+    """Whether the event shows that its process accepted a request.
+
+    `commit` is its commit index on receipt.
+    """
     if request.type == "MsgSnap":
         return commit < request.last_index == event.commit
     response = event.message
     if response is None or not event.sends or response.type != "MsgAppResp" or response.reject:
         return False
     return (
-        response.receiver == request.sender and response.log_index == request.last_index and request.log_index >= commit
+        response.receiver == request.sender
+        and response.log_index == request.last_index
+        and request.log_index >= commit
     )
 
 
@@ -135,12 +157,21 @@ def _resize(log: Log, event: Event, term: int | None, appends: bool) -> dict[str
         return log.write(event.length, []) if added else {}
     if added > MAX_ENTRIES:
         return None
-    return log.write(len(log), [term if appends or term == 1 or log.terms[-1:] == [term] else None] * added)
+    return log.write(
+        len(log), [term if appends or term == 1 or log.terms[-1:] == [term] else None] * added
+    )
 
 
 def _contradicts(event: Event, log: Log) -> bool:
-    """Whether a sent message gives an entry of the sender's log a different term than the replay did."""
+    """Whether a sent message gives an entry of the sender's log a different term than the replay
+    did.
+    """
     message = event.message
-    if message is None or not event.sends or message.type not in ("MsgApp", "MsgVote") or message.log_index == 0:
+    if (
+        message is None
+        or not event.sends
+        or message.type not in ("MsgApp", "MsgVote")
+        or message.log_index == 0
+    ):
         return False
     return log.between(message.log_index - 1, message.log_index) not in ([None], [message.log_term])

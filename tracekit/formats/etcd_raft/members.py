@@ -1,11 +1,12 @@
 """Works out which log entries of an etcd Raft trace are configurations.
 
-`ChangeConf` lists the servers that the leader's next entry adds and removes. Several changes at once enter joint
-consensus. The entry that leaves it is the only one that a leader appends without an event. Index and term identify an
-entry.
+`ChangeConf` lists the servers that the leader's next entry adds and removes. Several changes at
+once enter joint consensus. The entry that leaves it is the only one that a leader appends without
+an event. Index and term identify an entry.
 
-The trace does not show that the application refused a change, or asked for joint consensus for a single change. So the
-result is compared with the voters that leaders use, and is discarded if it does not explain them.
+The trace does not show that the application refused a change, or asked for joint consensus for a
+single change. So the result is compared with the voters that leaders use, and is discarded if it
+does not explain them.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from tracekit.formats.etcd_raft.events import Event
 from tracekit.formats.etcd_raft.logs import Terms
 
 LAG = 64
-"""A leader's voters are looked for in this many of its latest configurations. A correct leader lags by one."""
+"""A leader's voters are looked for in this many of its latest configurations. A correct leader lags
+by one."""
 
 
 class Configuration(NamedTuple):
@@ -49,18 +51,26 @@ class Configurations:
 
     def __init__(self) -> None:
         self.entries: dict[tuple[int, int | None], Configuration] = {}
-        self.held = defaultdict[str, list[tuple[int, Configuration]]](lambda: [(0, Configuration(frozenset()))])
+        self.held = defaultdict[str, list[tuple[int, Configuration]]](
+            lambda: [(0, Configuration(frozenset()))]
+        )
         self.previous: dict[str, Event] = {}
         self.unexplained = 0
 
     def follow(self, event: Event, start: int | None, terms: Terms) -> list[str] | None:
-        """Returns ``raft.entry_configurations`` for the next event, which wrote `terms` from index `start`."""
+        """Returns ``raft.entry_configurations`` for the next event, which wrote `terms` from index
+        `start`.
+        """
         held = self.held[event.process]
         before = self.previous.get(event.process, event)
         self.previous[event.process] = event
         if event.shows_voters and not held[0][1].voters:
             held[0] = 0, _voters_in_use(event)
-        if event.role == "StateLeader" and not self.unexplained and not self._explain(event, before):
+        if (
+            event.role == "StateLeader"
+            and not self.unexplained
+            and not self._explain(event, before)
+        ):
             self.unexplained = event.line
         if start is None:
             return None
@@ -71,16 +81,27 @@ class Configurations:
         return [str(entry or "") for entry in written] if any(written) else None
 
     def _explain(self, event: Event, before: Event) -> bool:
-        """Records any configuration that a leader just appended. Returns whether its log explains its voters."""
+        """Records any configuration that a leader just appended.
+
+        Returns whether its log explains its voters.
+        """
         held = self.held[event.process]
         index, latest = held[-1]
         if before.name == "ChangeConf" and event.name == "Replicate":
             return False  # the change may be any entry of this batch
         announced = before.name in ("Replicate", "BecomeLeader") or event.name == "BecomeLeader"
-        if event.length > before.length and not announced and (before.name == "ChangeConf" or latest.outgoing):
+        if (
+            event.length > before.length
+            and not announced
+            and (before.name == "ChangeConf" or latest.outgoing)
+        ):
             self.entries[event.length, event.term] = latest.apply(before.changes)
             refused = _voters_in_use(event) != latest and index <= before.commit
-            return event.length == before.length + 1 and bool(before.changes or latest.outgoing) and not refused
+            return (
+                event.length == before.length + 1
+                and bool(before.changes or latest.outgoing)
+                and not refused
+            )
         if event.name == "BecomeLeader" or event.voters != before.voters:
             return _voters_in_use(event) in (entry for _, entry in held[-LAG:])
         return True

@@ -1,10 +1,14 @@
-"""The state trace of etcd's Raft library (build tag ``with_tla``): JSON Lines with ``"tag":"trace"``.
+"""The state trace of etcd's Raft library (build tag ``with_tla``): JSON Lines with
+``"tag":"trace"``.
 
-The reader relies on these facts from the library's source (etcd-io/raft, ``state_trace.go`` and ``raft.go``):
+The reader relies on these facts from the library's source (etcd-io/raft, ``state_trace.go`` and
+``raft.go``):
 
-- A line shows the process's state when it was logged. Receives are logged before they are handled, and `Replicate`
-  before the leader appends, so the log's new length appears in the process's next line.
-- `InitState` is logged before term, vote and commit index are loaded from storage. `BecomeFollower` comes right after.
+- A line shows the process's state when it was logged. Receives are logged before they are handled,
+  and `Replicate` before the leader appends, so the log's new length appears in the process's next
+  line.
+- `InitState` is logged before term, vote and commit index are loaded from storage. `BecomeFollower`
+  comes right after.
 - A snapshot is logged, and acknowledged, like an AppendEntries with all entries up to its index.
 - Messages have no ids, and only a log's length is recorded. `logs` rebuilds the terms.
 """
@@ -71,12 +75,15 @@ MESSAGES = {
 INFERRED = (
     Guess(
         Assumed.READER,
-        "messages are matched by content, identical ones arrive in the order sent, and any extra copy duplicates the "
-        "last one",
+        "messages are matched by content, identical ones arrive in the order sent, "
+        "and any extra copy duplicates the last one",
         "they have no ids",
         "",
     ),
-    "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
+    (
+        "the terms of log entries are reconstructed from log lengths and messages, "
+        "and their commands are not recorded"
+    ),
 )
 CLUES = Clues(suspect=r'"(?:nid|role|conf)": ?["\[]|"tag": ?"trace"', may_be_torn=True)
 NOT_JSON = "not JSON"
@@ -86,11 +93,15 @@ NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first hundred lines is a trace line."""
-    return any(b'"trace"' in line and isinstance(_event(line, 0), Event) for line in first_lines(head, 100))
+    return any(
+        b'"trace"' in line and isinstance(_event(line, 0), Event) for line in first_lines(head, 100)
+    )
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's execution, and skips other output and events with fields of the wrong type. O(n).
+    """Reads the file's execution, and skips other output and events with fields of the wrong type.
+
+    O(n).
 
     Raises
     ------
@@ -102,10 +113,19 @@ def read(path: Path) -> list[Trace]:
     with collector_paused():
         for event in _events(data, rejects):
             logs[event.process].append(event)
-        # The replay needs each send before its receipt, even if the files of several servers were concatenated.
-        events = list(heapq.merge(*logs.values(), key=lambda event: (event.time_ns or 0, event.line)))
-        late = {name: {"start": False, "end": True} for name, log in logs.items() if log[0].name != "InitState"}
-        builder = TraceBuilder(run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS))
+        # The replay needs each send before its receipt, even if the files of several servers were
+        # concatenated.
+        events = list(
+            heapq.merge(*logs.values(), key=lambda event: (event.time_ns or 0, event.line))
+        )
+        late = {
+            name: {"start": False, "end": True}
+            for name, log in logs.items()
+            if log[0].name != "InitState"
+        }
+        builder = TraceBuilder(
+            run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS)
+        )
         unreadable = rejects.result().count_of(SkipKind.UNREADABLE)
         rows = _Rows(path.name, whole=not late and not unreadable)
         undone = undone_lines(events)
@@ -120,10 +140,14 @@ def read(path: Path) -> list[Trace]:
     trace = rejects.close(builder.build(at=str(path), path=str(path), inferred=inferred), CLUES)
     if number := rows.configurations.unexplained:
         why = (
-            "configurations in the logs are not reconstructed, because the recorded changes do not explain line "
-            f"{number}"
+            "configurations in the logs are not reconstructed, because the recorded changes do not "
+            f"explain line {number}"
         )
-        columns = {name: column for name, column in trace.columns.items() if name != "raft.entry_configurations"}
+        columns = {
+            name: column
+            for name, column in trace.columns.items()
+            if name != "raft.entry_configurations"
+        }
         trace = replace(trace, columns=columns, inferred=(*inferred, why))
     return [as_log(trace)]
 
@@ -172,14 +196,17 @@ class _Rows:
         else:
             row.update(self._message(event, message))
         row.update(self.replay.change(event, loaded=process not in self.loading))
-        texts = self.configurations.follow(event, row.get("raft.log_from"), row.get("raft.entry_terms", []))
+        texts = self.configurations.follow(
+            event, row.get("raft.log_from"), row.get("raft.entry_terms", [])
+        )
         if texts:
             row.update({"raft.entry_configurations": texts, "raft.effective": "apply"})
         return row
 
     def _message(self, event: Event, message: Message) -> Mapping[str, Any]:
         self.seen[event.sends, message] += 1
-        # A surplus receipt is a duplicate, or its send is not recorded. Either way it must not match a later send.
+        # A surplus receipt is a duplicate, or its send is not recorded. Either way it must not
+        # match a later send.
         sent = self.seen[True, message]
         if sent or not self.whole:
             self.seen[False, message] = min(self.seen[False, message], sent)
@@ -192,9 +219,13 @@ class _Rows:
             "peer": message.receiver if event.sends else message.sender,
             "raft.message_term": message.term,
             "raft.message_index": message.log_index,
-            "raft.message_log_term": message.log_term if about_entries or message.type == "MsgVote" else None,
+            "raft.message_log_term": message.log_term
+            if about_entries or message.type == "MsgVote"
+            else None,
             "raft.message_entries": message.entries if about_entries else None,
-            "raft.message_commit": message.commit if about_entries or message.type == "MsgHeartbeat" else None,
+            "raft.message_commit": message.commit
+            if about_entries or message.type == "MsgHeartbeat"
+            else None,
             "raft.message_reject": message.reject if message.type.endswith("Resp") else None,
         }
 
@@ -246,7 +277,9 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     conf = event["conf"]
     if role not in ROLES:
         raise ValueError("role")
-    if not (isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)):
+    if not (
+        isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)
+    ):
         raise TypeError("conf")
     return Event(
         number,
@@ -266,14 +299,21 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
 
 def _changes(event: dict[str, Any]) -> tuple[tuple[str, str], ...]:
     try:
-        return tuple((_text(change, "action"), _text(change, "nid")) for change in event["prop"]["cc"]["changes"])
+        return tuple(
+            (_text(change, "action"), _text(change, "nid"))
+            for change in event["prop"]["cc"]["changes"]
+        )
     except (KeyError, TypeError):
         return ()
 
 
 def _parse_message(event: dict[str, Any]) -> Message:
     raw = event["msg"]
-    if not isinstance(raw, dict) or raw.get("type") not in MESSAGES or not isinstance(raw.get("reject"), bool):
+    if (
+        not isinstance(raw, dict)
+        or raw.get("type") not in MESSAGES
+        or not isinstance(raw.get("reject"), bool)
+    ):
         raise TypeError("msg")
     return Message(
         raw["type"],

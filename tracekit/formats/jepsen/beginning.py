@@ -1,4 +1,5 @@
-"""What a Jepsen history shows about its beginning: that it is an excerpt, or that its keys were all new.
+"""What a Jepsen history shows about its beginning: that it is an excerpt, or that its keys were all
+new.
 
 People paste a few lines from the middle of a test, and the store was not empty there.
 """
@@ -28,11 +29,13 @@ REGISTER_CALLS = frozenset(("read", "write", "cas"))
 LATE_KEY = 10
 """Lower keys are as likely in a history written by hand as late in a test."""
 LATE_INDEX = 100
-"""Fewer operations may be those of the setup or the nemesis, which people remove from a whole history."""
+"""Fewer operations may be those of the setup or the nemesis, which people remove from a whole
+history."""
 ELLIPSIS = r"^[\s>;#\[(<]*(?:(?:\. ?){3}|…|⋮|snip\b|[\w ]{0,30}\b(?:omitted|skipped|elided)\b)[^{}:]{0,200}\s*$"
 """Matches a line that stands for lines which are left out."""
 OLD_ELEMENTS = 3
-"""A list that starts with this many elements that nobody appends is older than the recording. Fewer may be garbage."""
+"""A list that starts with this many elements that nobody appends is older than the recording. Fewer
+may be garbage."""
 
 
 class Start(Enum):
@@ -40,7 +43,8 @@ class Start(Enum):
 
     UNKNOWN = auto()
     NOT_LOGGED = auto()
-    """It is a log that lacks the test's setup. That may be an excerpt, or all the operations without the rest."""
+    """It is a log that lacks the test's setup. That may be an excerpt, or all the operations
+    without the rest."""
     CITED = auto()
     """The operations are those that a checker cites."""
     EARLIER = auto()
@@ -48,7 +52,10 @@ class Start(Enum):
 
 
 def find_ellipses(rejects: Ledger, operations: Int64) -> Int64:
-    """Ignores all ellipses, and returns the lines of those between operations. operations: their lines."""
+    """Ignores all ellipses, and returns the lines of those between operations.
+
+    operations: their lines.
+    """
     if len(operations) == len(rejects.status):
         return operations[:0]
     is_other = np.ones(len(rejects.status), np.bool_)
@@ -56,7 +63,9 @@ def find_ellipses(rejects: Ledger, operations: Int64) -> Int64:
     others = np.flatnonzero(is_other)
     lines = others[numbers_of(match_regex(rejects.take(others), ELLIPSIS))] + rejects.offset
     rejects.ignore(lines)
-    return rejects.line_of(lines[(lines > operations.min(initial=NEVER)) & (lines < operations.max(initial=0))])
+    return rejects.line_of(
+        lines[(lines > operations.min(initial=NEVER)) & (lines < operations.max(initial=0))]
+    )
 
 
 def with_ellipses(trace: Trace, lines: Int64) -> Trace:
@@ -74,12 +83,24 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
     proof = "a checker cites only some operations" if start is Start.CITED else _why_excerpt(trace)
     evidence = proof or ("the log lacks the test's setup" if start is Start.NOT_LOGGED else None)
     if evidence is None:
-        return _maybe_converging(trace, operations_of(trace)) if _ends_early(trace) else with_fresh_keys(trace)
+        return (
+            _maybe_converging(trace, operations_of(trace))
+            if _ends_early(trace)
+            else with_fresh_keys(trace)
+        )
     operations = operations_of(trace)
     clients = [trace.processes[code] for code in unique(operations.process).tolist()]
     trace = _maybe_converging(trace, operations)
-    choice = None if "txn" in trace or "final?" in trace or start is Start.CITED else choose(operations, None, None)
-    if choice is not None and (choice.model.make is None or choice.model.name == "counter") and choice.model.empty:
+    choice = (
+        None
+        if "txn" in trace or "final?" in trace or start is Start.CITED
+        else choose(operations, None, None)
+    )
+    if (
+        choice is not None
+        and (choice.model.make is None or choice.model.name == "counter")
+        and choice.model.empty
+    ):
         trace = _maybe_filled(trace, choice, evidence)
         if not _hides_clients(trace, operations, clients):
             return trace
@@ -87,15 +108,21 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
         return trace
     if "txn" in trace and step_names(trace) == {"r"} and _has_old_list(trace):
         trace = replace(trace, run=trace.run.inferring("list-append"))
-    elif "txn" in trace and step_names(trace) == {"r", "w"}:  # Any other first value comes from a missing write.
+    elif "txn" in trace and step_names(trace) == {"r", "w"}:
+        # Any other first value comes from a missing write.
         trace = replace(trace, run=trace.run.inferring("rw-register:initial=nil"))
     coverage = {name: {"start": False, "end": True} for name in clients}
-    note = Statement(Assumed.READER, f"the start of the test is not recorded ({evidence})", about="coverage")
-    return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, note))
+    note = Statement(
+        Assumed.READER, f"the start of the test is not recorded ({evidence})", about="coverage"
+    )
+    return replace(
+        trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, note)
+    )
 
 
 def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
-    """Doubts the stale reads in an excerpt of Maelstrom's sets and counters, where only the final reads count.
+    """Doubts the stale reads in an excerpt of Maelstrom's sets and counters, where only the final
+    reads count.
 
     Jepsen's own counter promises more, and adds only 1.
     """
@@ -108,22 +135,32 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
         amounts = value.values[operations.row[f.values == f.code("add")]]
         if calls != {"add", "read"} or value.texts is not None or (amounts == 1).all():
             return trace
-    declare = "name the test's store, or include its final reads and the line `Waiting for recovery...`"
+    declare = (
+        "name the test's store, or include its final reads and the line `Waiting for recovery...`"
+    )
     other = Alternative(
-        "only the final reads count", "this looks like an excerpt from Maelstrom", declare, reverses=(VIOLATION,)
+        "only the final reads count",
+        "this looks like an excerpt from Maelstrom",
+        declare,
+        reverses=(VIOLATION,),
     )
     guess = Guess(Assumed.MODEL, "these reads must be up to date", "assumed", declare, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
 
 
 def _maybe_filled(trace: Trace, choice: Choice, evidence: str) -> Trace:
-    """Lets registers and counters start with any value. With several keys that is a guess, since some may be new."""
+    """Lets registers and counters start with any value.
+
+    With several keys that is a guess, since some may be new.
+    """
     option = choice.option(initial="any")
     filled = replace(trace, run=trace.run.inferring(choice.spelled(initial="any")))
     if "key" not in trace and _first_of_consecutive_indexes(trace) >= LATE_INDEX:
         guess = Guess(Assumed.INITIAL_VALUE, "initial value: any", evidence, option)
         return replace(filled, inferred=(*trace.inferred, guess))
-    other = Alternative("the store already held data", evidence, option, lambda: filled, reverses=(VIOLATION,))
+    other = Alternative(
+        "the store already held data", evidence, option, lambda: filled, reverses=(VIOLATION,)
+    )
     declare = choice.option(initial=choice.model.empty)
     guess = Guess(Assumed.INITIAL_VALUE, "the test starts here", "assumed", declare, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
@@ -132,13 +169,19 @@ def _maybe_filled(trace: Trace, choice: Choice, evidence: str) -> Trace:
 def _why_excerpt(trace: Trace) -> str | None:
     """Says what shows that earlier operations are left out.
 
-    Gaps in `:index` mean one key's own history instead, except among transactions, which are not split by key.
+    Gaps in `:index` mean one key's own history instead, except among transactions, which are not
+    split by key.
     """
     index = trace.get("index")
     key = _split_keys(trace)
     if first := _first_of_consecutive_indexes(trace):
         return f":index starts at {first}"
-    if "txn" in trace and index is not None and index.present.all() and index.values.min() >= LATE_INDEX:
+    if (
+        "txn" in trace
+        and index is not None
+        and index.present.all()
+        and index.values.min() >= LATE_INDEX
+    ):
         return f":index starts at {index.values.min()}"
     if lowest := _late_transaction_key(trace):
         return f"Jepsen counts keys from 0, and these are around {lowest}"
@@ -156,9 +199,15 @@ def _why_excerpt(trace: Trace) -> str | None:
 
 
 def _late_transaction_key(trace: Trace) -> int:
-    """Returns the median key of the transactions if it is high and most lower keys are absent, else 0."""
+    """Returns the median key of the transactions if it is high and most lower keys are absent, else
+    0.
+    """
     txn = trace.columns.get("txn")
-    if not isinstance(txn, ListColumn) or not isinstance(txn.items, Mapping) or txn.items["key"].texts is not None:
+    if (
+        not isinstance(txn, ListColumn)
+        or not isinstance(txn.items, Mapping)
+        or txn.items["key"].texts is not None
+    ):
         return 0
     keys = unique(txn.items["key"].values)
     median = int(keys[len(keys) // 2]) if len(keys) else 0
@@ -180,7 +229,10 @@ def _first_broadcast(trace: Trace) -> int:
     value = trace.get("value")
     if f is None or value is None:
         return 0
-    texts = {str(value.at(row)) for row in np.flatnonzero(f.present & (f.values == f.code("broadcast")))[:20].tolist()}
+    texts = {
+        str(value.at(row))
+        for row in np.flatnonzero(f.present & (f.values == f.code("broadcast")))[:20].tolist()
+    }
     numbers = sorted(int(text) for text in texts if text.isdecimal())
     return numbers[0] if numbers and numbers[-1] - numbers[0] < 2 * len(numbers) else 0
 
@@ -193,7 +245,8 @@ def _has_old_count(trace: Trace) -> bool:
         return False
     first = np.flatnonzero((f.values == f.code("read")) & value.present)[:1]
     added = value.values[: first.sum()][(f.values == f.code("add"))[: first.sum()]]
-    return bool((value.values[first] > np.abs(added).sum() + LATE_KEY).any())  # each add is on two lines
+    # each add is on two lines
+    return bool((value.values[first] > np.abs(added).sum() + LATE_KEY).any())
 
 
 def _first_of_consecutive_indexes(trace: Trace) -> int:
@@ -207,7 +260,9 @@ def _first_of_consecutive_indexes(trace: Trace) -> int:
 
 
 def _hides_clients(trace: Trace, operations: Operations, clients: list[str]) -> bool:
-    """Whether Jepsen's numbers skip a client, which may have crashed earlier with a write still under way."""
+    """Whether Jepsen's numbers skip a client, which may have crashed earlier with a write still
+    under way.
+    """
     numbers = [int(name) for name in clients if name.isdecimal()]
     key = _split_keys(trace)
     is_late = _first_of_consecutive_indexes(trace) > 0 or (
@@ -225,7 +280,9 @@ def _split_keys(trace: Trace) -> Column | None:
 
 
 def _has_old_list(trace: Trace) -> bool:
-    """Whether one of the first reads starts with several elements that the recording never appends to its key."""
+    """Whether one of the first reads starts with several elements that the recording never appends
+    to its key.
+    """
     txn = trace.columns.get("txn")
     if not isinstance(txn, ListColumn) or not isinstance(txn.items, Mapping):
         return False
@@ -244,15 +301,19 @@ def _has_old_list(trace: Trace) -> bool:
 def step_names(trace: Trace) -> set[str]:
     """Returns the names of the steps in a history of transactions."""
     steps = trace.columns["txn"]
-    assert isinstance(steps, ListColumn) and isinstance(steps.items, Mapping), "transactions are lists of steps"
+    assert isinstance(steps, ListColumn) and isinstance(steps.items, Mapping), (
+        "transactions are lists of steps"
+    )
     return set(texts_of(steps.items["f"]))
 
 
 def with_fresh_keys(trace: Trace) -> Trace:
-    """Declares that registers start as nil, if their first reads differ and the test cannot have meant that.
+    """Declares that registers start as nil, if their first reads differ and the test cannot have
+    meant that.
 
-    Elsewhere, different first values suggest a store that was filled before the recording. One common first value is
-    left to the usual rules, because a test may start its registers at 0. O(n log n).
+    Elsewhere, different first values suggest a store that was filled before the recording. One
+    common first value is left to the usual rules, because a test may start its registers at 0.
+    O(n log n).
     """
     key = _split_keys(trace)
     value = trace.get("value")
@@ -269,10 +330,15 @@ def with_fresh_keys(trace: Trace) -> Trace:
     reads = operations.f.values == operations.f.code("read")
     first_change = np.full(keys.max() + 1, NEVER)
     np.minimum.at(first_change, keys[~reads], operations.start[~reads])
-    early = operations.completion[reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])]
+    early = operations.completion[
+        reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])
+    ]
     if len(unique(value.values[early[value.present[early]]])) < 2:
         return trace
-    evidence = "jepsen.independent starts every key empty, and the history begins with the test's first key"
+    evidence = (
+        "jepsen.independent starts every key empty, and the history begins with the test's first "
+        "key"
+    )
     guess = Guess(Assumed.INITIAL_VALUE, "initial value: nil", evidence, f"--model {MODEL}")
     return replace(trace, run=trace.run.inferring(MODEL), inferred=(*trace.inferred, guess))
 
@@ -280,21 +346,32 @@ def with_fresh_keys(trace: Trace) -> Trace:
 def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Column) -> bool:
     """Whether different values are returned before their key's first write or cas is invoked. O(n).
 
-    `with_fresh_keys` needs that, and this answer does not need the calls to be paired with their responses.
+    `with_fresh_keys` needs that, and this answer does not need the calls to be paired with their
+    responses.
     """
     f = trace.get("f")
     distinct, keys = factorize(key.values)
     assert f is not None, "the calls were recorded"
-    changes = np.flatnonzero(trace.is_kind(Kind.INVOKE) & f.present & (f.values != f.code("read")) & key.present)
+    changes = np.flatnonzero(
+        trace.is_kind(Kind.INVOKE) & f.present & (f.values != f.code("read")) & key.present
+    )
     first_change = np.full(len(distinct), NEVER)
     np.minimum.at(first_change, keys[changes], index.values[changes])
-    early = value.values[trace.is_kind(Kind.OK) & value.present & (index.values < first_change[keys])]
+    early = value.values[
+        trace.is_kind(Kind.OK) & value.present & (index.values < first_change[keys])
+    ]
     return bool((early != early[:1]).any())
 
 
 def _is_whole(operations: Operations, key: Column) -> bool:
-    """Whether no call lacks its invocation, the keys count from 0, and clients move on to later keys but never back."""
-    if not len(operations) or (operations.invoke < 0).any() or not key.present[operations.row].all():
+    """Whether no call lacks its invocation, the keys count from 0, and clients move on to later
+    keys but never back.
+    """
+    if (
+        not len(operations)
+        or (operations.invoke < 0).any()
+        or not key.present[operations.row].all()
+    ):
         return False
     order = order_by(operations.process, operations.start)
     keys = key.values[operations.row[order]]

@@ -1,7 +1,7 @@
 """Jepsen's histories as maps in EDN or JSON: ``history.edn``, and the files of Knossos and Elle.
 
-The maps come one per line or in a list. `index` is the recorded one if every operation has it, and file order
-otherwise.
+The maps come one per line or in a list. `index` is the recorded one if every operation has it, and
+file order otherwise.
 """
 
 from __future__ import annotations
@@ -25,12 +25,27 @@ from tracekit.formats.jepsen.kafka import as_partitions
 from tracekit.formats.jepsen.line_times import with_logger_times
 from tracekit.formats.jepsen.operations import operation_columns
 from tracekit.formats.jepsen.order import real_time
-from tracekit.formats.jepsen.pasted import MAX_BYTES, Pasted, as_selection, find_pasted, has_operations
+from tracekit.formats.jepsen.pasted import (
+    MAX_BYTES,
+    Pasted,
+    as_selection,
+    find_pasted,
+    has_operations,
+)
 from tracekit.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import JsonColumn
 from tracekit.formats.pieces import Text
-from tracekit.formats.text import Clues, all_lines, coded, constant, first_line, head_of, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Clues,
+    all_lines,
+    coded,
+    constant,
+    first_line,
+    head_of,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -54,7 +69,9 @@ _PROCESS = re.compile(rb':(?:process|value|f)\s|"process"\s*:\s*["\d-]')
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the text starts with operations, or has some among other text."""
     head = with_plain_spaces(head)
-    return all((_BEFORE.match(head), TYPE.search(head), _PROCESS.search(head))) or has_operations(head)
+    return all((_BEFORE.match(head), TYPE.search(head), _PROCESS.search(head))) or has_operations(
+        head
+    )
 
 
 class _Rows:
@@ -87,8 +104,9 @@ class _Rows:
 def read(path: Path) -> list[Trace]:
     """Reads the file's history. O(bytes).
 
-    If a process is not a number and never invokes anything, its operations become fault events of the pseudo-process
-    `nemesis`, with their `f` as `name`. Keys that the schema does not know are kept as columns.
+    If a process is not a number and never invokes anything, its operations become fault events of
+    the pseudo-process `nemesis`, with their `f` as `name`. Keys that the schema does not know are
+    kept as columns.
 
     Raises
     ------
@@ -98,14 +116,21 @@ def read(path: Path) -> list[Trace]:
 
 
 def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
-    """Reads a file that holds some operations of a history. Raises TracekitError like `read`. apart: see `_clients`."""
+    """Reads a file that holds some operations of a history.
+
+    Raises TracekitError like `read`. apart: see `_clients`.
+    """
     maps, pasted = _scan(path)
     if pasted and pasted.are_cited:
         excerpt.require_whole("operations that a checker cites")
     rejects = Ledger(path.name, NAME, maps.whole_text, excerpt=excerpt)
     rows = _Rows(maps, rejects)
     unclosed = np.flatnonzero(maps.status == UNCLOSED)
-    deep = [row for row, text in zip(unclosed.tolist(), maps.texts(unclosed), strict=True) if too_deep(text)]
+    deep = [
+        row
+        for row, text in zip(unclosed.tolist(), maps.texts(unclosed), strict=True)
+        if too_deep(text)
+    ]
     rows.skip(deep, TOO_DEEP)
     for status, reason in REASONS.items():
         rows.skip(maps.status == status, reason)
@@ -113,7 +138,9 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     _ignore_discarded(maps, rejects)
     process = maps.names["process"]
     kind = maps.names["type"]
-    invoke, ok = (rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok"))
+    invoke, ok = (
+        rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok")
+    )
     anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
     if anonymous:
         excerpt.require_whole("a history without :process", "give every operation a :process")
@@ -121,16 +148,26 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
     rows.skip(~known[kind.values], "the operation's type is not invoke, ok, fail or info")
     if not rows.usable.any() and (maps.status == TOO_MANY).any() and TYPE.search(head_of(path)):
-        raise TracekitError("TK117", REASONS[TOO_MANY], at=str(path), help="move rare keys into one nested map")
+        raise TracekitError(
+            "TK117", REASONS[TOO_MANY], at=str(path), help="move rare keys into one nested map"
+        )
     if not rows.usable.any():
         raise wrong_format(
-            path, NAME, first_line(with_plain_spaces(read_bytes(path))), f"operations such as  {EXAMPLE}"
+            path,
+            NAME,
+            first_line(with_plain_spaces(read_bytes(path))),
+            f"operations such as  {EXAMPLE}",
         )
-    columns, inferred = _columns(path, maps, rows, _clients(path, process, kind, rows, apart) if anonymous else process)
+    columns, inferred = _columns(
+        path, maps, rows, _clients(path, process, kind, rows, apart) if anonymous else process
+    )
     if anonymous and not apart:
         inferred += (_guess_clients(path, bool(invoke.any())),)
     if maps.open > 0:
-        rejects.add(len(rejects.status) + 1, "the list of operations is not closed, so its end may be missing")
+        rejects.add(
+            len(rejects.status) + 1,
+            "the list of operations is not closed, so its end may be missing",
+        )
     # nil is a result too
     lines = rows.lines
     always_kept = {"value"} if maps.has_values else set()
@@ -141,7 +178,11 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
         lines = lines[kept]
         for name in columns:
             columns[name] = columns[name].take(kept)
-    columns = {name: column for name, column in columns.items() if name in always_kept or column.present.any()}
+    columns = {
+        name: column
+        for name, column in columns.items()
+        if name in always_kept or column.present.any()
+    }
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
@@ -153,7 +194,12 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
     if pasted and pasted.are_cited:
         return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
-    return with_test(trace, path, pasted.test if pasted else None, Start.UNKNOWN if excerpt.is_start else Start.EARLIER)
+    return with_test(
+        trace,
+        path,
+        pasted.test if pasted else None,
+        Start.UNKNOWN if excerpt.is_start else Start.EARLIER,
+    )
 
 
 def _scan(path: Path) -> tuple[Maps, Pasted | None]:
@@ -168,9 +214,15 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     if pasted is None:
         return maps, None
     found = scan(Text(path, pasted.data), as_json=False)
-    gain = np.count_nonzero(found.names["type"].present & (found.status == 0)) - np.count_nonzero(is_operation)
+    gain = np.count_nonzero(found.names["type"].present & (found.status == 0)) - np.count_nonzero(
+        is_operation
+    )
     is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
-    is_better = gain > 0 or pasted.are_cited or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
+    is_better = (
+        gain > 0
+        or pasted.are_cited
+        or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
+    )
     return (found, pasted) if is_better else (maps, None)
 
 
@@ -181,18 +233,35 @@ def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
         return
     starts = np.append(maps.lines, len(rejects.status) + 1)
     for line in marked.tolist():
-        rejects.ignore(range(line, line + 1 if rejects.places is not None else starts[np.searchsorted(starts, line)]))
+        rejects.ignore(
+            range(
+                line,
+                line + 1 if rejects.places is not None else starts[np.searchsorted(starts, line)],
+            )
+        )
 
 
-def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
-    """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
+def _columns(
+    path: Path, maps: Maps, rows: _Rows, process: Column
+) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
+    """Returns the columns of all maps, usable or not.
+
+    Maps with unreadable values are marked as skipped.
+    """
     kind = maps.names["type"]
     f = maps.names["f"]
     fault, inferred = _faults(process, kind, f, rows.usable)
     maps.values[np.flatnonzero(~rows.usable)] = -1
     key = maps.columns["key"].key() if "key" in maps.columns else None
     columns, guesses = operation_columns(
-        maps.source, maps.values, process=process, kind=kind, f=f, key=key, fault=fault, bad=maps.bad.setdefault
+        maps.source,
+        maps.values,
+        process=process,
+        kind=kind,
+        f=f,
+        key=key,
+        fault=fault,
+        bad=maps.bad.setdefault,
     )
     columns["source"] = constant(path.name, len(process))
     columns["line"] = Column(rows.rejects.line_of(rows.lines))
@@ -203,7 +272,8 @@ def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict
 def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool) -> Column:
     """Numbers the clients of a history that names none. As in Jepsen, an `info` ends a process.
 
-    apart: whether each operation has its own client. That is always so if no invocation is recorded.
+    apart: whether each operation has its own client. That is always so if no invocation is
+        recorded.
     """
     unnamed = np.flatnonzero(rows.usable & ~process.present)
     invoke, info = (kind.values[unnamed] == kind.code(name) for name in ("invoke", "info"))
@@ -217,7 +287,10 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
             "the operations of this Jepsen history overlap, and have no :process",
             at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}",
             found=shorten(text),
-            help="add the client to each map, as in :process 0, so that responses can be matched with invocations",
+            help=(
+                "add the client to each map, as in :process 0, so that responses can be matched "
+                "with invocations"
+            ),
         )
     else:
         ends = ~invoke if apart else info
@@ -249,20 +322,32 @@ def _guess_clients(path: Path, with_invocations: bool) -> Guess:
 
 
 def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
-    """Returns the rows of processes that are not clients. Jepsen numbers its clients, but other tools may name them.
+    """Returns the rows of processes that are not clients.
 
-    A process with a name is a client if it invokes something, or completes an operation of a kind that others invoke.
+    Jepsen numbers its clients, but other tools may name them.
+
+    A process with a name is a client if it invokes something, or completes an operation of a kind
+    that others invoke.
     """
-    named = np.array([re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False])
+    named = np.array(
+        [re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False]
+    )
     if not named.any():
         return np.zeros(len(usable), np.bool_), ()
-    invoke, ok = (kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok"))
+    invoke, ok = (
+        kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok")
+    )
     calls = np.zeros(len(named), np.bool_)
     calls[process.values[invoke]] = True
     unsure = ok & (named & ~calls)[process.values]
     if unsure.any():
         calls[process.values[unsure & isin(f.values, f.values[invoke])]] = True
-    guess = Guess(Assumed.READER, "named processes are clients too", "they invoke operations", "number the clients")
+    guess = Guess(
+        Assumed.READER,
+        "named processes are clients too",
+        "they invoke operations",
+        "number the clients",
+    )
     return (named & ~calls)[process.values] & usable, (guess,) if (named & calls).any() else ()
 
 
@@ -274,7 +359,10 @@ def _others(maps: Maps) -> dict[str, AnyColumn]:
             continue
         name = {"index": "index", "time": "time_ns"}.get(key) if values.is_number else None
         others[name or (f"jepsen.{key}" if key in FIELD or key == "time" else key)] = values
-    built = maps.each(lambda values: values.column() if values.is_number else values.names(), list(others.values()))
+    built = maps.each(
+        lambda values: values.column() if values.is_number else values.names(),
+        list(others.values()),
+    )
     return dict(zip(others, built, strict=True))
 
 

@@ -1,6 +1,8 @@
-"""Restates the kafka workload of Jepsen and Maelstrom (``jepsen.tests.kafka``) as the events of partitions.
+"""Restates the kafka workload of Jepsen and Maelstrom (``jepsen.tests.kafka``) as the events of
+partitions.
 
-``[:send key value]`` returns ``[:send key [offset value]]``. ``[:poll]`` returns ``[:poll {key [[offset value]]}]``.
+``[:send key value]`` returns ``[:send key [offset value]]``. ``[:poll]`` returns
+``[:poll {key [[offset value]]}]``.
 """
 
 from __future__ import annotations
@@ -33,7 +35,9 @@ Row = dict[str, Any]
 CALLS = ("send", "poll", "txn")
 FIRST_STEP = re.compile(rb'[\[(]\s*\[\s*[:"](?:send|poll)\b')
 SEEKS = "seek-to-beginning?"
-CLAIMS = tuple(f"partition.{name}" for name in ("one-record", "durability", "order", "contiguous", "producer"))
+CLAIMS = tuple(
+    f"partition.{name}" for name in ("one-record", "durability", "order", "contiguous", "producer")
+)
 
 
 def is_kafka(source: Source, spans: Int64, f: Column) -> bool:
@@ -51,7 +55,9 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
     value = history.get("value")
     if f is None or value is None or not any(name in CALLS for name in texts_of(f)):
         return history
-    first = np.flatnonzero(f.present & value.present & isin(f.values, [f.code(name) for name in CALLS]))[:1]
+    first = np.flatnonzero(
+        f.present & value.present & isin(f.values, [f.code(name) for name in CALLS])
+    )[:1]
     if not any(FIRST_STEP.match(str(value.at(row)).encode()) for row in first.tolist()):
         return history
     return _restate(history, f, ellipses, stay=False)
@@ -79,13 +85,28 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
                 events = list(clients[process].events(Kind(history.kind[row]), operation))
                 events += [{"name": "partition.miss"}] if missed[row] else []
             except MALFORMED:
-                rejects.add(operation["line"], "not an operation of the kafka workload", str(operation.get("value")))
+                rejects.add(
+                    operation["line"],
+                    "not an operation of the kafka workload",
+                    str(operation.get("value")),
+                )
                 continue
             for event in events:
-                builder.add({"process": process, "kind": "internal", "index": len(builder), **origin, **event})
-    if not any(client.has_records for client in clients.values()):  # an empty trace would be an error
+                builder.add(
+                    {
+                        "process": process,
+                        "kind": "internal",
+                        "index": len(builder),
+                        **origin,
+                        **event,
+                    }
+                )
+    # an empty trace would be an error
+    if not any(client.has_records for client in clients.values()):
         return replace(history, run=Run(claims=("partition.*",)))
-    trace = builder.build(at=history.path or "", path=history.path, set_aside=history.set_aside + rejects.result())
+    trace = builder.build(
+        at=history.path or "", path=history.path, set_aside=history.set_aside + rejects.result()
+    )
     if not stay and any(client.is_unsure for client in clients.values()):
         declare = "include each consumer's :assign or :subscribe"
         other = Alternative(
@@ -96,17 +117,25 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
             reverses=(PASS,),
         )
         guess = Guess(
-            Assumed.READER, "consumers may change position between polls", "as subscribers do", declare, [other]
+            Assumed.READER,
+            "consumers may change position between polls",
+            "as subscribers do",
+            declare,
+            [other],
         )
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return replace(trace, accounts=history.accounts)
 
 
 def _may_hide_records(history: Trace, f: Column) -> Bool:
-    """Marks the polls without a result, and the sends that began before the recording, when polls were missed too."""
+    """Marks the polls without a result, and the sends that began before the recording, when polls
+    were missed too.
+    """
     operations = operations_of(history)
     missed = np.zeros(len(history), np.bool_)
-    polls = isin(f.values[operations.row], [f.code("poll"), f.code("txn")]) & f.present[operations.row]
+    polls = (
+        isin(f.values[operations.row], [f.code("poll"), f.code("txn")]) & f.present[operations.row]
+    )
     missed[operations.row[polls & ~isin(operations.outcome, (Outcome.OK, Outcome.FAIL))]] = True
     if (operations.invoke >= 0).any():
         missed[operations.row[operations.invoke < 0]] = True
@@ -118,8 +147,9 @@ class _Client:
 
     Attributes
     ----------
-    assigned: the partitions that the client chose itself and is reading. A subscriber has none, because a rebalance
-        may move it to another offset before any poll. None if the recording does not say which of the two it is.
+    assigned: the partitions that the client chose itself and is reading. A subscriber has none,
+        because a rebalance may move it to another offset before any poll. None if the recording
+        does not say which of the two it is.
     stay: whether to assume that the client then chose them itself.
     is_unsure: whether it has polled in that state.
     """
@@ -140,19 +170,27 @@ class _Client:
         if kind is Kind.FAULT:
             yield {"kind": "fault", "name": operation.get("name")}
         elif f == "assign" and kind is Kind.OK:
-            yield from self._assign(set(map(_partition, orjson.loads(value or "[]"))), operation.get(SEEKS) == "true")
+            yield from self._assign(
+                set(map(_partition, orjson.loads(value or "[]"))), operation.get(SEEKS) == "true"
+            )
         elif f in ("assign", "subscribe") and kind is not Kind.FAIL:
             self.assigned = set()
         elif f in CALLS and value is not None:
             for name, *arguments in orjson.loads(value):
                 if name not in ("send", "poll"):
                     raise ValueError(name)
-                yield from self._send(kind, *arguments) if name == "send" else self._poll(kind, *arguments)
+                yield from (
+                    self._send(kind, *arguments) if name == "send" else self._poll(kind, *arguments)
+                )
 
     def _assign(self, partitions: set[str], seeks: bool) -> Iterator[Row]:
         """A consumer keeps its position in the partitions that it already had, unless it seeks."""
         for partition in sorted(partitions if seeks else partitions - (self.assigned or set())):
-            yield {"name": "partition.assign", "partition.name": partition, "partition.offset": 0 if seeks else None}
+            yield {
+                "name": "partition.assign",
+                "partition.name": partition,
+                "partition.offset": 0 if seeks else None,
+            }
         self.assigned = partitions
 
     def _send(self, kind: Kind, key: Any, result: Any) -> Iterator[Row]:

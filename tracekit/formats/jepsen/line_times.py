@@ -1,4 +1,7 @@
-"""The times in front of a history's lines. They order different files, while each file keeps the order of its lines."""
+"""The times in front of a history's lines.
+
+They order different files, while each file keeps the order of its lines.
+"""
 
 from __future__ import annotations
 
@@ -29,13 +32,17 @@ LINE_TIMES = "line_times"
 
 
 def with_logger_times(trace: Trace, lines: pa.Array, *, starts_test: bool = False) -> Trace:
-    """Gives a history the times that a logger wrote in front of its operations. lines: all of the file."""
+    """Gives a history the times that a logger wrote in front of its operations.
+
+    lines: all of the file.
+    """
     line = trace.get("line")
     if line is None or not len(trace) or "time_ns" in trace:
         return trace
     first = int(line.values.min()) - 1
     start = re.match(LOGGER, lines[first].as_py())
-    if not start or not re.search(r":\d\d:|\.", start["time"]):  # From grep -n, 12:10 is a line and a process.
+    # From grep -n, 12:10 is a line and a process.
+    if not start or not re.search(r":\d\d:|\.", start["time"]):
         return trace
     from tracekit.formats.captures import extract_groups
 
@@ -51,13 +58,19 @@ def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = Fals
     if times.null_count:
         return trace
     sentence = "the times in front of the lines only order different files"
-    note = Statement(Assumed.READER, sentence, **{LINE_TIMES: True, STARTS_TEST: starts_test, "period_ns": period})
+    note = Statement(
+        Assumed.READER,
+        sentence,
+        **{LINE_TIMES: True, STARTS_TEST: starts_test, "period_ns": period},
+    )
     columns = {**trace.columns, "time_ns": Column(numbers_of(times))}
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 
 
 def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
-    """Returns the times in front of some lines in nanoseconds, and the period after which they start again, or 0."""
+    """Returns the times in front of some lines in nanoseconds, and the period after which they
+    start again, or 0.
+    """
     import pyarrow.compute as pc
 
     from tracekit.formats.rollovers import DAY, YEAR
@@ -79,10 +92,14 @@ def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
 
 
 def past_rollovers(log: Trace) -> Trace:
-    """Lets the times of a history's lines go on past midnight or New Year, if they lack the date or the year."""
+    """Lets the times of a history's lines go on past midnight or New Year, if they lack the date or
+    the year.
+    """
     from tracekit.formats.rollovers import unwrap
 
-    period = next((facts_of(one)["period_ns"] for one in log.inferred if LINE_TIMES in facts_of(one)), 0)
+    period = next(
+        (facts_of(one)["period_ns"] for one in log.inferred if LINE_TIMES in facts_of(one)), 0
+    )
     if not period:
         return log
     times = _times_of(log)
@@ -90,10 +107,12 @@ def past_rollovers(log: Trace) -> Trace:
 
 
 def keep_line_order(logs: Sequence[Trace]) -> list[Trace]:
-    """Adjusts the times of some histories' lines, so that they state the order of each file once `index` is gone.
+    """Adjusts the times of some histories' lines, so that they state the order of each file once
+    `index` is gone.
 
-    A time that goes back is raised to the one before it. Lines with the same time are moved nanoseconds apart, so that
-    the calls of different files overlap as much as they can. No violation may rest on what is still a choice.
+    A time that goes back is raised to the one before it. Lines with the same time are moved
+    nanoseconds apart, so that the calls of different files overlap as much as they can. No
+    violation may rest on what is still a choice.
     """
     return [_in_line_order(log, logs) if has_line_times(log) else log for log in logs]
 
@@ -117,7 +136,9 @@ def _in_line_order(log: Trace, logs: Sequence[Trace]) -> Trace:
 
 
 def _spread_ties(log: Trace) -> Trace:
-    """Within a tick, calls get even nanoseconds and responses odd ones, each as early as the lines allow."""
+    """Within a tick, calls get even nanoseconds and responses odd ones, each as early as the lines
+    allow.
+    """
     order = _line_order(log)
     ticks = np.maximum.accumulate(_times_of(log)[order])
     is_response = _are_responses(log)[order]
@@ -126,12 +147,15 @@ def _spread_ties(log: Trace) -> Trace:
     turns = np.cumsum(np.diff(is_response, prepend=False))
     wanted = ticks + is_response[first_of_tick] + turns - turns[first_of_tick]
     times = np.empty(len(log), np.int64)
-    times[order] = np.maximum.accumulate(wanted - turns) + turns  # Ticks may be only a nanosecond apart.
+    # Ticks may be only a nanosecond apart.
+    times[order] = np.maximum.accumulate(wanted - turns) + turns
     return _with_times(log, times)
 
 
 def _loosen(log: Trace, spread: Int64, others: Int64) -> Int64:
-    """Returns the times with each call as early as it can have been, where other files' responses come between."""
+    """Returns the times with each call as early as it can have been, where other files' responses
+    come between.
+    """
     order = _line_order(log)
     written = _times_of(log)
     earliest = np.empty(len(log), np.int64)
@@ -144,13 +168,23 @@ def _guess_order(log: Trace, loose: Int64, row: int) -> Guess:
     declare = "give every operation a :time from one precise clock"
     evidence = f"the time at {log.source(row) or log.event(row)} is too coarse or goes back"
     reread = partial(_with_times, log, loose)
-    other = Alternative("the calls at that time overlap", evidence, declare, reread, reverses=(VIOLATION,))
-    return Guess(Assumed.READER, "the times of the lines show how the files interleave", "assumed", declare, [other])
+    other = Alternative(
+        "the calls at that time overlap", evidence, declare, reread, reverses=(VIOLATION,)
+    )
+    return Guess(
+        Assumed.READER,
+        "the times of the lines show how the files interleave",
+        "assumed",
+        declare,
+        [other],
+    )
 
 
 def _line_order(log: Trace) -> Int64:
     index = log.get("index")
-    return np.arange(len(log)) if index is None or not index.present.all() else order_by(index.values)
+    return (
+        np.arange(len(log)) if index is None or not index.present.all() else order_by(index.values)
+    )
 
 
 def _are_responses(log: Trace) -> Bool:

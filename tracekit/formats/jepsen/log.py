@@ -1,4 +1,6 @@
-"""Jepsen's operations as lines, ``0<tab>:invoke<tab>:read<tab>nil``: in ``history.txt``, a log, or a terminal."""
+"""Jepsen's operations as lines, ``0<tab>:invoke<tab>:read<tab>nil``: in ``history.txt``, a log, or
+a terminal.
+"""
 
 from __future__ import annotations
 
@@ -54,12 +56,17 @@ LINE = re.compile(
 _REMARK = re.compile(rb"\s+(?:<[-=]|//|# |\xe2\x86\x90)|\*\*|`")
 """Matches what people write after an operation to point at it."""
 _KIND = re.compile(rb":(?:invoke|ok|fail|info)[ \t]")
-SETUP = re.compile(rb"jepsen\.(?:core|cli)(?: {1,9}-|:)? (?:Test version \w|Test options:|Command line:|Running test:)")
+SETUP = re.compile(
+    rb"jepsen\.(?:core|cli)(?: {1,9}-|:)? (?:Test version \w|Test options:|Command line:|Running test:)"
+)
 """Matches the lines with which a test starts. A terminal may show several tests."""
-STARTED = re.compile(rb"Relative time begins now|[Ww]orker \d+ starting|Running worker|Running test")
+STARTED = re.compile(
+    rb"Relative time begins now|[Ww]orker \d+ starting|Running worker|Running test"
+)
 """Matches what a log says before the first operation of a test."""
 RECOVERY = b"Waiting for recovery..."
-"""Maelstrom logs this before its final reads. A map marks them with ``:final?``, but a line does not."""
+"""Maelstrom logs this before its final reads. A map marks them with ``:final?``, but a line does
+not."""
 END = r"jepsen\.core(?: +-|:)? (?:Run complete|Analyzing)"
 OTHER_LOGGER = r"\b(?:INFO|WARN|ERROR)\b.*(?:\] | - )[a-z][\w-]*(?:\.[\w-]+)+:? [^\d:]"
 CLUES = Clues(
@@ -81,9 +88,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the history of each test in the file, with line order as its `index`, and skips other output. O(bytes).
+    """Reads the history of each test in the file, with line order as its `index`, and skips other
+    output. O(bytes).
 
-    If an `info` or `fail` has a keyword such as ``:timed-out`` in place of its value, that keyword becomes its `error`.
+    If an `info` or `fail` has a keyword such as ``:timed-out`` in place of its value, that keyword
+    becomes its `error`.
 
     Raises
     ------
@@ -107,7 +116,9 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
         )
     if not len(spans):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
-    starts = np.array([data.rfind(b"\n", 0, match.start()) + 1 for match in SETUP.finditer(data)], np.int64)
+    starts = np.array(
+        [data.rfind(b"\n", 0, match.start()) + 1 for match in SETUP.finditer(data)], np.int64
+    )
     before, first = np.unique(np.searchsorted(spans[:, 0, 0], starts), return_index=True)
     cuts = [0, *starts[first[(before > 0) & (before < len(spans))]].tolist(), len(data)]
     feeds = offsets_of(b"\n", data)
@@ -128,22 +139,39 @@ def is_operation(line: bytes) -> bool:
     return LINE.match(with_plain_spaces(line).rstrip(b"\r\n")) is not None
 
 
-def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64, excerpt: Excerpt) -> Trace:
-    """Reads the operations in one stretch of the text. feeds: the offsets of all line feeds."""
-    rejects = Ledger(path.name, NAME, data[begin:end], int(np.searchsorted(feeds, begin)) + 1, excerpt)
+def _history(
+    path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64, excerpt: Excerpt
+) -> Trace:
+    """Reads the operations in one stretch of the text.
+
+    feeds: the offsets of all line feeds.
+    """
+    rejects = Ledger(
+        path.name, NAME, data[begin:end], int(np.searchsorted(feeds, begin)) + 1, excerpt
+    )
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
     rejects.use(lines)
     rejects.ignore(_other_output(rejects, lines))
     rest = rejects.unexplained(r"\S")
-    rejects.add_many(rest.tolist(), NOT_AN_EVENT, lambda k: _text_of_line(data, feeds, int(rest[k])))
+    rejects.add_many(
+        rest.tolist(), NOT_AN_EVENT, lambda k: _text_of_line(data, feeds, int(rest[k]))
+    )
     columns, inferred, bad = _columns(data, spans)
     double = _with_second_operation(data, spans)
     bad = difference(bad, double)
-    rejects.add_many(lines[bad].tolist(), "the value is not EDN", lambda k: _text_of_line(data, feeds, lines[bad[k]]))
-    rejects.add_many(lines[double].tolist(), DAMAGED, lambda k: _text_of_line(data, feeds, lines[double[k]]))
+    rejects.add_many(
+        lines[bad].tolist(),
+        "the value is not EDN",
+        lambda k: _text_of_line(data, feeds, lines[bad[k]]),
+    )
+    rejects.add_many(
+        lines[double].tolist(), DAMAGED, lambda k: _text_of_line(data, feeds, lines[double[k]])
+    )
     kept = np.delete(np.arange(len(spans)), np.append(bad, double))
     columns = {
-        n: column.take(kept) for n, column in columns.items() if n in (*REQUIRED, "value") or column.present[kept].any()
+        n: column.take(kept)
+        for n, column in columns.items()
+        if n in (*REQUIRED, "value") or column.present[kept].any()
     }
     columns |= {
         "index": Column(np.arange(len(kept))),
@@ -153,19 +181,28 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
     recovery = data.find(RECOVERY, begin, end)
     if recovery >= 0:
         excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
-        final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
+        final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(
+            data, spans[kept, LINE.groupindex["process"]]
+        )
         columns["final?"] = coded(["true"], np.where(final, 0, -1))
-    trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))
+    trace = assemble(
+        columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order())
+    )
     trace = spell_out_nil(trace)
-    if not excerpt.is_piece:  # Only whole files can be interleaved so that each keeps the order of its lines.
+    # Only whole files can be interleaved so that each keeps the order of its lines.
+    if not excerpt.is_piece:
         starts_test = SETUP.search(data, begin, spans[0, 0, 0]) is not None
-        trace = with_logger_times(trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test)
+        trace = with_logger_times(
+            trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test
+        )
     ellipses = find_ellipses(rejects, lines)
     return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
 
 
 def _with_second_operation(data: bytes, spans: Int64) -> Int64:
-    """Returns the rows whose value or error runs into another operation, because a line feed was lost."""
+    """Returns the rows whose value or error runs into another operation, because a line feed was
+    lost.
+    """
     rests = np.stack([spans[:, LINE.groupindex["value"], 0], spans[:, 0, 1]], axis=1)
     long = np.flatnonzero(rests[:, 1] - rests[:, 0] > len("0 :ok :r"))
     texts = texts_at(data, rests[long])
@@ -176,7 +213,10 @@ def _with_second_operation(data: bytes, spans: Int64) -> Int64:
 
 
 def _other_output(rejects: Ledger, operations: Int64) -> Int64:
-    """Returns the lines of other loggers, and those that describe the test or its results. operations: their lines."""
+    """Returns the lines of other loggers, and those that describe the test or its results.
+
+    operations: their lines.
+    """
     lines, logged, setup, end = (
         rejects.unexplained(wanted, unless=CLUES.suspect)
         for wanted in (r"\S", OTHER_LOGGER, SETUP.pattern.decode(), END)
@@ -193,8 +233,12 @@ def _text_of_line(data: bytes, feeds: Int64, line: int) -> str:
 
 
 def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str, ...], Int64]:
-    """Returns the columns of all history lines, the guesses, and the rows whose value is not EDN."""
-    process, kind, f, value, error = (spans[:, LINE.groupindex[name]].copy() for name in LINE.groupindex)
+    """Returns the columns of all history lines, the guesses, and the rows whose value is not
+    EDN.
+    """
+    process, kind, f, value, error = (
+        spans[:, LINE.groupindex[name]].copy() for name in LINE.groupindex
+    )
     fault = _begins_with_colon(data, process)
     kinds = texts_at(data, kind)
     failed = isin(kinds.values, [kinds.code("info"), kinds.code("fail")]) & ~fault
@@ -219,7 +263,10 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str
 
 
 def _split_errors(source: Source, value: Int64, error: Int64, failed: Bool) -> None:
-    """Splits an error or a remark from the value if only spaces separate them. The value is the first form."""
+    """Splits an error or a remark from the value if only spaces separate them.
+
+    The value is the first form.
+    """
     ends = np.empty(len(value), np.int64)
     source.kernel.first_forms(source.data, source.json, value, ends, source.stack)
     more = (value[:, 0] >= 0) & (ends < value[:, 1]) & (error[:, 0] < 0)
@@ -233,7 +280,10 @@ def _split_errors(source: Source, value: Int64, error: Int64, failed: Bool) -> N
 
 
 def _begins_with_colon(data: bytes, spans: Int64) -> Bool:
-    """Returns which ranges are non-empty and start with a colon. An empty range may lie at the end of the file."""
+    """Returns which ranges are non-empty and start with a colon.
+
+    An empty range may lie at the end of the file.
+    """
     begin, end = spans.T
     there: Bool = (begin >= 0) & (begin < end)
     there[there] = np.frombuffer(data, np.uint8)[begin[there]] == COLON

@@ -1,4 +1,6 @@
-"""Builds the columns of a Jepsen history from its operations, whether they were written as maps or as log lines."""
+"""Builds the columns of a Jepsen history from its operations, whether they were written as maps or
+as log lines.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +23,18 @@ SHORTENED = re.compile(rb"(?:\.\.\.|\xe2\x80\xa6)(?=[\s\d\]})])")
 
 
 def operation_columns(
-    source: Source, spans: Int64, *, process: Column, kind: Column, f: Column, key: Column | None, fault: Bool, bad: Bad
+    source: Source,
+    spans: Int64,
+    *,
+    process: Column,
+    kind: Column,
+    f: Column,
+    key: Column | None,
+    fault: Bool,
+    bad: Bad,
 ) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
-    """Returns the columns that follow from each operation's process, type, function and value, and any guesses.
+    """Returns the columns that follow from each operation's process, type, function and value, and
+    any guesses.
 
     spans: the byte range of each value, or -1. fault: the operations of the nemesis.
     """
@@ -37,7 +48,11 @@ def operation_columns(
         transactional, have = transactions(source, client, f, bad)
         columns |= transactional
         client = without(client, have)
-        if not have.any() and key is None and (split := independent(source, client, f, process.values, invoke)):
+        if (
+            not have.any()
+            and key is None
+            and (split := independent(source, client, f, process.values, invoke))
+        ):
             key = split.key
             evidence = "as jepsen.independent writes them"
             inferred = (
@@ -67,7 +82,8 @@ def operation_columns(
 
 def _reject_shortened(data: bytes | bytearray, spans: Int64, bad: Bad) -> None:
     """Rejects values such as ``[1 2 ... 9]``, whose ellipsis would be read as an element."""
-    if not any(dots[:1] in data and dots in data for dots in (b"...", "…".encode())):  # One byte is found fastest.
+    # One byte is found fastest.
+    if not any(dots[:1] in data and dots in data for dots in (b"...", "…".encode())):
         return
     rows = np.flatnonzero(spans[:, 0] >= 0)
     places = np.array([match.start() for match in SHORTENED.finditer(data)], np.int64)

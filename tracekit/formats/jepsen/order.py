@@ -1,4 +1,6 @@
-"""Decides what orders a Jepsen history in real time: `:index`, else `:time` if it contradicts the lines, else those."""
+"""Decides what orders a Jepsen history in real time: `:index`, else `:time` if it contradicts the
+lines, else those.
+"""
 
 from __future__ import annotations
 
@@ -19,17 +21,36 @@ DECLARE = "give every operation an :index"
 
 
 def real_time(trace: Trace) -> Trace:
-    """Gives the history an `index` from the order of its lines, unless what it records says otherwise. O(n)."""
+    """Gives the history an `index` from the order of its lines, unless what it records says
+    otherwise. O(n).
+    """
     index = trace.get("index")
     client = ~trace.is_kind(Kind.FAULT)
     if index is not None and index.present.all():
         return _doubt_restart(trace, index)
     if index is not None and _first_step_back(index, client) is not None:
         return _with(
-            trace, index, Guess(Assumed.READER, "real time: :index", "it differs from the order of the lines", DECLARE)
+            trace,
+            index,
+            Guess(
+                Assumed.READER,
+                "real time: :index",
+                "it differs from the order of the lines",
+                DECLARE,
+            ),
         )
-    why = "no :index" if index is None else f"{count(int((~index.present).sum()), 'operation')} without :index"
-    by_lines = Guess(Assumed.READER, "real time: the order of the operations in the file", why, DECLARE, about="index")
+    why = (
+        "no :index"
+        if index is None
+        else f"{count(int((~index.present).sum()), 'operation')} without :index"
+    )
+    by_lines = Guess(
+        Assumed.READER,
+        "real time: the order of the operations in the file",
+        why,
+        DECLARE,
+        about="index",
+    )
     time = trace.get("time_ns") or _ranks(trace.get("jepsen.time"))
     if time is None or (row := _first_step_back(time, client)) is None:
         return _with(trace, Column(np.arange(len(trace))), by_lines)
@@ -38,26 +59,41 @@ def real_time(trace: Trace) -> Trace:
     by_time = _with(trace, None if "time_ns" in trace else time, guess)
     if not _goes_back_in_a_process(trace, time, client):
         return by_time
-    other = Alternative(":time orders the operations", evidence, "sort the lines by :time", lambda: by_time)
+    other = Alternative(
+        ":time orders the operations", evidence, "sort the lines by :time", lambda: by_time
+    )
     return _with(trace, Column(np.arange(len(trace))), by_lines.with_alternatives([other]))
 
 
 def _doubt_restart(trace: Trace, index: Column) -> Trace:
-    """Questions a history whose index starts again at another operation. A file that was sent twice does not."""
+    """Questions a history whose index starts again at another operation.
+
+    A file that was sent twice does not.
+    """
     again = np.flatnonzero(index.values[1:] == index.values[0]) + 1
     for row in again[index.values[again - 1] > index.values[0]][:1].tolist():
-        if all(trace.fields(row).get(name) == value for name, value in trace.fields(0).items() if name != "line"):
+        if all(
+            trace.fields(row).get(name) == value
+            for name, value in trace.fields(0).items()
+            if name != "line"
+        ):
             break
         evidence = f":index starts again at {trace.place(row)}"
         other = Alternative("another history starts there", evidence, "split the file at that line")
-        guess = Guess(Assumed.READER, "the file is one history", "assumed", "renumber its operations", [other])
+        guess = Guess(
+            Assumed.READER, "the file is one history", "assumed", "renumber its operations", [other]
+        )
         return replace(trace, inferred=(*trace.inferred, guess))
     return trace
 
 
 def _with(trace: Trace, index: Column | None, guess: Guess) -> Trace:
     columns = {name: column for name, column in trace.columns.items() if name != "index"}
-    return replace(trace, columns=columns | ({"index": index} if index else {}), inferred=(*trace.inferred, guess))
+    return replace(
+        trace,
+        columns=columns | ({"index": index} if index else {}),
+        inferred=(*trace.inferred, guess),
+    )
 
 
 def _first_step_back(column: Column, among: Bool) -> int | None:
@@ -67,7 +103,9 @@ def _first_step_back(column: Column, among: Bool) -> int | None:
 
 
 def _goes_back_in_a_process(trace: Trace, time: Column, among: Bool) -> bool:
-    """Whether the times contradict the order of one client's own lines, so that they cannot be trusted either."""
+    """Whether the times contradict the order of one client's own lines, so that they cannot be
+    trusted either.
+    """
     rows: Int64 = np.flatnonzero(among & time.present)
     rows = rows[order_by(trace.process[rows])]
     return bool(((np.diff(time.values[rows]) < 0) & (np.diff(trace.process[rows]) == 0)).any())
@@ -83,7 +121,8 @@ def _ranks(times: Column | None) -> Column | None:
         except pa.ArrowInvalid:
             continue
         ranks = np.unique(
-            numbers_of(numbers if kind == pa.float64() else numbers.cast(pa.int64())), return_inverse=True
+            numbers_of(numbers if kind == pa.float64() else numbers.cast(pa.int64())),
+            return_inverse=True,
         )[1]
         return Column(ranks[times.values].astype(np.int64), times.valid)
     return None

@@ -1,6 +1,8 @@
-"""Finds Jepsen's operations in other text: in prose, in Clojure code, at a REPL, or in Elle's account of an anomaly.
+"""Finds Jepsen's operations in other text: in prose, in Clojure code, at a REPL, or in Elle's
+account of an anomaly.
 
-A checker cites only a few operations of a history. They can prove a violation, but never that there is none.
+A checker cites only a few operations of a history. They can prove a violation, but never that there
+is none.
 """
 
 from __future__ import annotations
@@ -26,12 +28,18 @@ _TYPE = rb":type\s+:(?:invoke|ok|fail|info)\b"
 _TOKEN = re.compile(rb'[{}]|"(?:[^"\\\n]|\\.){0,2000}"|' + _TYPE)
 _RECORDED = re.compile(rb":(?:process|index)\s+(?:\d|:nemesis)|:value\s+\[\[:")
 """Tells a recorded operation from the templates in a test's source code."""
-_RESULTS = re.compile(rb":valid\?|:anomal|:cycles?\s|:(?:last-|previous-)?op\s+\{|:final-paths|\bT\d+ = [{#]")
+_RESULTS = re.compile(
+    rb":valid\?|:anomal|:cycles?\s|:(?:last-|previous-)?op\s+\{|:final-paths|\bT\d+ = [{#]"
+)
 _KNOSSOS = re.compile(rb":(?:final-paths|last-op|previous-ok|configs)\s")
 _INVOKED = re.compile(rb"before the invocation of (T\d+), at index (\d+)")
 _SUCCESSIONS = (
-    re.compile(r"T\d+ appended (?P<later>\w+) after T\d+ appended (?P<earlier>\w+) to (?:key )?:?(?P<key>\w+)"),
-    re.compile(r"T\d+ set key :?(?P<key>\w+) to (?P<earlier>\w+), and T\d+ set it to (?P<later>\w+), which came later"),
+    re.compile(
+        r"T\d+ appended (?P<later>\w+) after T\d+ appended (?P<earlier>\w+) to (?:key )?:?(?P<key>\w+)"
+    ),
+    re.compile(
+        r"T\d+ set key :?(?P<key>\w+) to (?P<earlier>\w+), and T\d+ set it to (?P<later>\w+), which came later"
+    ),
 )
 _IN_SESSION = re.compile(rb"process \d+ executed T|G[\w-]+-process\b")
 _LEVELS = re.compile(rb":consistency-models\s+\[([^\]]*)\]")
@@ -43,10 +51,12 @@ class Pasted:
 
     Attributes
     ----------
-    data: the text with the same lines, but blank except for the operations, their remains and ellipses.
+    data: the text with the same lines, but blank except for the operations, their remains and
+        ellipses.
     are_cited: whether they are those that a checker cites.
     test: what the text says about the test, in the form of the test's map.
-    successions: what Elle has seen in reads that it does not cite: a value, the one before it, and their key.
+    successions: what Elle has seen in reads that it does not cite: a value, the one before it, and
+        their key.
     """
 
     data: bytes
@@ -61,13 +71,20 @@ def has_operations(head: bytes) -> bool:
 
 
 def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
-    """Returns the operations of a text, if it has any. O(bytes). suspect: matches the remains of an operation.
+    """Returns the operations of a text, if it has any.
+
+    O(bytes). suspect: matches the remains of an operation.
 
     Raises
     ------
-    TracekitError: TK201 for the results of Knossos, whose operations are its attempts and not what happened.
+    TracekitError: TK201 for the results of Knossos, whose operations are its attempts and not what
+        happened.
     """
-    if len(data) > MAX_BYTES or re.search(rb"#_(?!=>)", data) or not (spans := _operations(_out_of_strings(data))):
+    if (
+        len(data) > MAX_BYTES
+        or re.search(rb"#_(?!=>)", data)
+        or not (spans := _operations(_out_of_strings(data)))
+    ):
         return None
     data, has_results = _out_of_strings(data), _RESULTS.search(data) is not None
     own = [span for span in spans if not has_results or not _is_cited(data, *span)]
@@ -77,7 +94,10 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
             "this is output from Knossos, not a history",
             at=str(path),
             found="the orders that it tried, without the operations before them",
-            help="name history.edn or history.txt from the test's store, or paste its lines around these operations",
+            help=(
+                "name history.edn or history.txt from the test's store, or paste its lines around "
+                "these operations"
+            ),
         )
     kept = re.compile((_TYPE if has_results else suspect.encode()) + b"|" + ELLIPSIS.encode())
     chosen = set(own or spans)
@@ -100,22 +120,36 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
         if not levels and _IN_SESSION.search(data) and not _INVOKED.search(data):
             levels = b":strong-session-serializable"
     test = b"{:consistency-models [%b]}" % levels if levels else b""
-    matches = (match for sentence in _SUCCESSIONS for match in sentence.finditer(data.decode("utf-8", "replace")))
-    return Pasted(bare, not own, test, [(match["later"], match["earlier"], match["key"]) for match in matches])
+    matches = (
+        match
+        for sentence in _SUCCESSIONS
+        for match in sentence.finditer(data.decode("utf-8", "replace"))
+    )
+    return Pasted(
+        bare, not own, test, [(match["later"], match["earlier"], match["key"]) for match in matches]
+    )
 
 
 def as_selection(trace: Trace, pasted: Pasted) -> Trace:
     """Keeps the operations that a checker cites from passing for a whole history."""
     declare = "name the test's history.edn"
     other = Alternative(
-        "the other operations matter too", "a checker cites only part of a history", declare, reverses=(PASS,)
+        "the other operations matter too",
+        "a checker cites only part of a history",
+        declare,
+        reverses=(PASS,),
     )
-    guess = Guess(Assumed.READER, "the cited operations are all that matter", "assumed", declare, [other])
+    guess = Guess(
+        Assumed.READER, "the cited operations are all that matter", "assumed", declare, [other]
+    )
     return _with_versions(replace(trace, inferred=(*trace.inferred, guess)), pasted.successions)
 
 
 def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Trace:
-    """Numbers the writes that Elle has ordered. Numbers order a whole key, so each key takes one chain of them."""
+    """Numbers the writes that Elle has ordered.
+
+    Numbers order a whole key, so each key takes one chain of them.
+    """
     txn = trace.columns.get("txn")
     numbers: dict[str, dict[str, int]] = {}
     if not successions or not isinstance(txn, ListColumn) or not isinstance(txn.items, Mapping):
@@ -129,7 +163,9 @@ def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Tra
     f, keys, values = (txn.items[name] for name in ("f", "key", "value"))
     versions = np.full(len(f), -1, np.int64)
     for step in np.flatnonzero(f.values != f.code("r")).tolist():
-        versions[step] = numbers.get(str(keys.at(step)).strip('"'), {}).get(str(values.at(step)).strip('"'), -1)
+        versions[step] = numbers.get(str(keys.at(step)).strip('"'), {}).get(
+            str(values.at(step)).strip('"'), -1
+        )
     steps = replace(txn, items={**txn.items, "version": Column(versions, versions >= 0)})
     note = Statement(Assumed.ORDER, "the order of writes is taken from Elle's explanation")
     return replace(trace, columns={**trace.columns, "txn": steps}, inferred=(*trace.inferred, note))
@@ -141,7 +177,9 @@ def _out_of_strings(data: bytes) -> bytes:
 
 
 def _operations(data: bytes) -> list[tuple[int, int]]:
-    """Returns the byte ranges of the outermost maps that are operations, except those in comments."""
+    """Returns the byte ranges of the outermost maps that are operations, except those in
+    comments.
+    """
     opened: list[int] = []
     typed: set[int] = set()
     spans: list[tuple[int, int]] = []
@@ -154,7 +192,11 @@ def _operations(data: bytes) -> list[tuple[int, int]]:
             while spans and spans[-1][0] > start:
                 spans.pop()
             spans.append((start, token.end()))
-    return [span for span in spans if _RECORDED.search(data, *span) and b";" not in _line_before(data, span[0])]
+    return [
+        span
+        for span in spans
+        if _RECORDED.search(data, *span) and b";" not in _line_before(data, span[0])
+    ]
 
 
 def _line_before(data: bytes, start: int) -> bytes:
@@ -162,14 +204,19 @@ def _line_before(data: bytes, start: int) -> bytes:
 
 
 def _is_cited(data: bytes, start: int, stop: int) -> bool:
-    """Whether an operation is a part of a checker's results. Those of a history each start a line and fit on it."""
+    """Whether an operation is a part of a checker's results.
+
+    Those of a history each start a line and fit on it.
+    """
     before = data[max(start - 200, 0) : start]
     is_value = re.search(rb"(?:T\d+ =|:[\w-]+)[\s\[(]*(?:#[\w.]+)?$", before) is not None
     return is_value or b"\n" in data[start:stop]
 
 
 def _with_invocations(data: bytes, spans: list[tuple[int, int]], bare: bytes) -> bytes:
-    """Writes each invocation that Elle's explanation mentions as an operation, on the line that mentions it."""
+    """Writes each invocation that Elle's explanation mentions as an operation, on the line that
+    mentions it.
+    """
     lines = bare.split(b"\n")
     seen = set()
     for mention in _INVOKED.finditer(data):

@@ -1,7 +1,9 @@
-"""Scans a Jepsen history into one column per key. The maps are EDN or JSON, one per line or in a list.
+"""Scans a Jepsen history into one column per key.
 
-Values stay text until the end, because only the complete history shows whether they are transactions or the pairs of
-jepsen.independent.
+The maps are EDN or JSON, one per line or in a list.
+
+Values stay text until the end, because only the complete history shows whether they are
+transactions or the pairs of jepsen.independent.
 """
 
 from __future__ import annotations
@@ -22,7 +24,17 @@ from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.formats.json_columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
 from tracekit.formats.pieces import Piece, Text
 from tracekit.history.canonical import json_text
-from tracekit.kernels.edn import GOOD, KNOWN, MAPS, MAX_KEYS, NO_MAP, OFFSET, OPEN, TOO_MANY, UNUSUAL
+from tracekit.kernels.edn import (
+    GOOD,
+    KNOWN,
+    MAPS,
+    MAX_KEYS,
+    NO_MAP,
+    OFFSET,
+    OPEN,
+    TOO_MANY,
+    UNUSUAL,
+)
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column
 
@@ -33,7 +45,8 @@ LOOK_BACK = 1000
 
 NAMED = ("process", "type", "f")
 MEANINGFUL = (*NAMED, "key", "index", "time")
-"""Other keys, such as an exception, may hold whatever Clojure prints. If that is not EDN, it is kept as a string."""
+"""Other keys, such as an exception, may hold whatever Clojure prints. If that is not EDN, it is
+kept as a string."""
 
 REASONS = {
     UNUSUAL: "a key that is not a string",
@@ -43,7 +56,9 @@ REASONS = {
     5: "duplicate key",
     TOO_MANY: f"the history has more than {MAX_KEYS} different keys",
 }
-_JSON_MAP = re.compile(rb'\{\s*(?:\}|"[^"\\]*(?:\\.[^"\\]*)*"\s*:\s*(?:["\[{\-0-9]|true|false|null))')
+_JSON_MAP = re.compile(
+    rb'\{\s*(?:\}|"[^"\\]*(?:\\.[^"\\]*)*"\s*:\s*(?:["\[{\-0-9]|true|false|null))'
+)
 TYPE = re.compile(rb':type\s+:(?:invoke|ok|fail|info)\b|"type"\s*:\s*"(?:invoke|ok|fail|info)"')
 _ONE_LINE = re.compile(rb"[ \t]{0,4}(?:#[\w./-]+ ?)?\{.*\},?\s*")
 
@@ -56,7 +71,8 @@ class _Batch(NamedTuple):
     spans: shape (n, 2): the byte range of each map in the piece.
     firsts, lasts: its first and last line in the piece, from 0.
     parts: by key, as it is written, the converted values.
-    values, sizes: the text of each map's `value` followed by one more byte, and how long that is, or 0.
+    values, sizes: the text of each map's `value` followed by one more byte, and how long that is,
+        or 0.
     """
 
     spans: NDArray[Any]
@@ -69,7 +85,11 @@ class _Batch(NamedTuple):
 
 
 class _Scanned(NamedTuple):
-    """The maps of one piece. keys: as they are written, in order of appearance. open: see `Maps`."""
+    """The maps of one piece.
+
+    keys: as they are written, in order of appearance.
+    open: see `Maps`.
+    """
 
     piece: Piece
     batches: list[_Batch]
@@ -77,7 +97,11 @@ class _Scanned(NamedTuple):
     open: int
 
     def count(self, *statuses: int) -> int:
-        return sum(int(np.count_nonzero(batch.status == status)) for batch in self.batches for status in statuses)
+        return sum(
+            int(np.count_nonzero(batch.status == status))
+            for batch in self.batches
+            for status in statuses
+        )
 
 
 class Maps:
@@ -90,12 +114,15 @@ class Maps:
     bad: the rows with an unreadable value, each with the reason.
     columns: by key, without its colon or quotes, except for `value`.
     names: the values of the keys in `NAMED` as plain strings. All are absent if no map has the key.
-    source, values: a text of nothing but those values, and their byte ranges in it, shape (n, 2), or -1. They stay
-        unparsed, because only the whole history shows what they mean.
-    open: how many brackets around the maps are never closed, without those that start a line such as ``[INFO] ready``.
+    source, values: a text of nothing but those values, and their byte ranges in it, shape (n, 2),
+        or -1. They stay unparsed, because only the whole history shows what they mean.
+    open: how many brackets around the maps are never closed, without those that start a line such
+        as ``[INFO] ready``.
     """
 
-    def __init__(self, text: Text, pieces: Iterable[_Scanned], source: Callable[[bytearray], Source]) -> None:
+    def __init__(
+        self, text: Text, pieces: Iterable[_Scanned], source: Callable[[bytearray], Source]
+    ) -> None:
         self.whole_text = text
         self.open = 0
         self.bad: dict[int, str] = {}
@@ -120,10 +147,14 @@ class Maps:
         self.status = np.concatenate([batch.status for _, batch in batches])
         self.lines = _shifted([(line, batch.firsts) for line, batch in batches])
         is_long = any(not np.array_equal(batch.firsts, batch.lasts) for _, batch in batches)
-        self.last_lines = _shifted([(line, batch.lasts) for line, batch in batches]) if is_long else self.lines
+        self.last_lines = (
+            _shifted([(line, batch.lasts) for line, batch in batches]) if is_long else self.lines
+        )
         self.values = _ranges(np.concatenate([batch.sizes for _, batch in batches]))
         self.columns = {
-            name: JsonColumn([b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]).report(self._note)
+            name: JsonColumn(
+                [b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]
+            ).report(self._note)
             for key, name in names.items()
             if any(key in batch.parts for _, batch in batches)
         }
@@ -135,16 +166,25 @@ class Maps:
     def _note(self, row: int, reason: str) -> None:
         self.bad.setdefault(row, reason)
 
-    def each(self, build: Callable[[JsonColumn], Column], columns: list[JsonColumn]) -> list[Column]:
+    def each(
+        self, build: Callable[[JsonColumn], Column], columns: list[JsonColumn]
+    ) -> list[Column]:
         """Builds columns, side by side if they are long."""
-        return parallel_map(build, columns) if len(self.status) >= MIN_SLICE else list(map(build, columns))
+        return (
+            parallel_map(build, columns)
+            if len(self.status) >= MIN_SLICE
+            else list(map(build, columns))
+        )
 
     def spans(self) -> Int64:
         """Returns the byte range of each map in the whole text, shape (n, 2)."""
         return _shifted([(offset, spans) for _, offset, spans in self._spans])
 
     def texts(self, rows: Int64) -> list[str]:
-        """Returns the source text of some maps, in one pass over the file. rows: ascending."""
+        """Returns the source text of some maps, in one pass over the file.
+
+        rows: ascending.
+        """
         wanted: dict[int, list[list[int]]] = {}
         for number, _, spans in self._spans:
             own = rows[rows < len(spans)]
@@ -153,7 +193,9 @@ class Maps:
                 wanted.setdefault(number, []).extend(spans[own].tolist())
         pieces = self.whole_text.again(wanted)
         return [
-            piece.data[slice(*span)].decode("utf-8", "replace") for piece in pieces for span in wanted[piece.number]
+            piece.data[slice(*span)].decode("utf-8", "replace")
+            for piece in pieces
+            for span in wanted[piece.number]
         ]
 
 
@@ -190,7 +232,10 @@ def is_json(data: bytes) -> bool:
 
 
 def scan(text: Text, *, as_json: bool | None = None) -> Maps:
-    """Scans all maps, piece by piece. as_json: by default, the first map decides."""
+    """Scans all maps, piece by piece.
+
+    as_json: by default, the first map decides.
+    """
     pieces = text.pieces(_between_operations, is_document=True)
     first = next(pieces)
     as_json = is_json(with_plain_spaces(first.data)) if as_json is None else as_json
@@ -204,12 +249,17 @@ def scan(text: Text, *, as_json: bool | None = None) -> Maps:
         return scanned
 
     def in_order() -> Iterator[_Scanned]:
-        """A piece names its keys by itself. If an earlier one has another spelling of a key, it is scanned again."""
+        """A piece names its keys by itself.
+
+        If an earlier one has another spelling of a key, it is scanned again.
+        """
         keys: list[str] = []
         for scanned in parallel_stream(scan_piece, chain([first], pieces)):
             keys = list(dict.fromkeys([*keys, *scanned.keys]))
             agrees = _names(scanned.keys).items() <= _names(keys).items()
-            yield scanned if agrees else _scan_lines(scanned.piece, source(scanned.piece.data), keys)
+            yield (
+                scanned if agrees else _scan_lines(scanned.piece, source(scanned.piece.data), keys)
+            )
             del keys[MAX_KEYS:]
 
     return Maps(text, in_order(), source)
@@ -220,7 +270,8 @@ def _source(data: bytes | bytearray, as_json: bool, kernel: Kernels) -> Source:
 
 
 def _between_operations(data: bytes) -> int:
-    """Returns an offset between two lines that are each a whole operation, so that no map goes on there, or 0.
+    """Returns an offset between two lines that are each a whole operation, so that no map goes on
+    there, or 0.
 
     A discard of anything but a map may cover such lines, so a piece that has one does not end.
     """
@@ -239,7 +290,9 @@ def _between_operations(data: bytes) -> int:
 
 
 def after_last_operation(data: bytes) -> int:
-    """Does what `_between_operations` does, but need not wait for the next line if the last one is not indented."""
+    """Does what `_between_operations` does, but need not wait for the next line if the last one is
+    not indented.
+    """
     end = data.rfind(b"\n") + 1
     last = data[data.rfind(b"\n", 0, max(end - 1, 0)) + 1 : end]
     has_discards = b"#" in data and b"#_" in data  # One byte is found fastest.
@@ -250,12 +303,17 @@ def after_last_operation(data: bytes) -> int:
 
 def is_operation(line: bytes) -> bool:
     """Whether a line is one whole operation."""
-    is_balanced = all(line.count(opening) == line.count(closing) for opening, closing in (b"{}", b"[]"))
+    is_balanced = all(
+        line.count(opening) == line.count(closing) for opening, closing in (b"{}", b"[]")
+    )
     return is_balanced and bool(_ONE_LINE.fullmatch(line) and TYPE.search(line))
 
 
 def _scan_piece(piece: Piece, source: Callable[[bytes], Source]) -> _Scanned:
-    """Scans a piece. The maps that the kernel cannot split are rewritten in a plain form and scanned again."""
+    """Scans a piece.
+
+    The maps that the kernel cannot split are rewritten in a plain form and scanned again.
+    """
     scanned = _scan_lines(piece, source(piece.data))
     for written in (_to_plain_form, _to_error):
         if source(b"").json or not scanned.count(UNUSUAL):
@@ -266,7 +324,10 @@ def _scan_piece(piece: Piece, source: Callable[[bytes], Source]) -> _Scanned:
 
 
 def _scan_lines(piece: Piece, source: Source, earlier: Sequence[str] = ()) -> _Scanned:
-    """Scans one map per line. If some map does not end on its line, tries across lines and keeps the better result."""
+    """Scans one map per line.
+
+    If some map does not end on its line, tries across lines and keeps the better result.
+    """
     scanned = _scan(piece, source, earlier, one_line=True)
     if any((batch.status > NO_MAP).any() for batch in scanned.batches):
         across = _scan(piece, source, earlier, one_line=False)
@@ -293,11 +354,17 @@ def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) 
         names = _names([*earlier, *written])
         own = {key: names[key] for key in written}
         batches.append(_batch(source, own, used, table[:, : state[MAPS]], spans[:, : state[MAPS]]))
-    return _Scanned(piece, batches, written, int(state[OPEN]) - _brackets_of_other_output(data, batches))
+    return _Scanned(
+        piece, batches, written, int(state[OPEN]) - _brackets_of_other_output(data, batches)
+    )
 
 
 def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans: Int64) -> _Batch:
-    """Converts what the kernel has found. names: by key, in its order. used: as bits, the keys that some map has."""
+    """Converts what the kernel has found.
+
+    names: by key, in its order.
+    used: as bits, the keys that some map has.
+    """
     parts = {}
     values = b""
     sizes = np.zeros(table.shape[1], np.int8)
@@ -311,13 +378,19 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
             sizes = narrow(own[:, 1] - own[:, 0])
             values = source.gather(own).buffers()[2]
         else:
-            parts[key] = Part.of(source, spans[number], is_remark=name not in MEANINGFUL and not source.json)
+            parts[key] = Part.of(
+                source, spans[number], is_remark=name not in MEANINGFUL and not source.json
+            )
     status = table[2].astype(np.int8)
-    return _Batch(narrow(table[:2]).T, status, narrow(table[3]), narrow(table[4]), parts, values, sizes)
+    return _Batch(
+        narrow(table[:2]).T, status, narrow(table[3]), narrow(table[4]), parts, values, sizes
+    )
 
 
 def _brackets_of_other_output(data: bytes, batches: list[_Batch]) -> int:
-    """Counts the brackets that only seem to open the list, because they start a line such as ``[INFO] ready``."""
+    """Counts the brackets that only seem to open the list, because they start a line such as
+    ``[INFO] ready``.
+    """
     opened = 0
     for start, end in _spans_of(batches, NO_MAP):
         before = data[data.rfind(b"\n", 0, start) + 1 : start]
@@ -351,7 +424,9 @@ def _name(key: str, known: list[str]) -> str:
 
 
 def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
-    """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line numbers."""
+    """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line
+    numbers.
+    """
     data = scanned.piece.data
     parts = []
     end = 0
@@ -372,7 +447,9 @@ def _to_plain_form(text: str) -> str:
 
 
 def _to_error(text: str) -> str:
-    """Replaces a map that is still unusual after rewriting, such as one with a zero byte in a keyword."""
+    """Replaces a map that is still unusual after rewriting, such as one with a zero byte in a
+    keyword.
+    """
     return '"the map cannot be read"'
 
 
@@ -385,7 +462,9 @@ def canonical_edn(text: str, *, exact: bool = False) -> str | None:
 
 
 def _canonical_json(text: str, *, exact: bool = False) -> str | None:
-    form = json.loads(text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.parse_fraction)
+    form = json.loads(
+        text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.parse_fraction
+    )
     write = exact_json.dumps if exact else json_text
     return None if form is None else write(form)
 

@@ -1,7 +1,8 @@
-"""What a test of Jepsen or Maelstrom recorded about itself: its workload, and the consistency models that it asked for.
+"""What a test of Jepsen or Maelstrom recorded about itself: its workload, and the consistency
+models that it asked for.
 
-Jepsen prints the command line and the test's map at the start of ``jepsen.log``. A store's folders are named
-``store/TEST/TIME/``, and Maelstrom names a test after its workload.
+Jepsen prints the command line and the test's map at the start of ``jepsen.log``. A store's folders
+are named ``store/TEST/TIME/``, and Maelstrom names a test after its workload.
 """
 
 from __future__ import annotations
@@ -28,20 +29,26 @@ MODELS = {
     "txn-rw-register": "rw-register", "rw-register": "rw-register", "wr": "rw-register",
     "g-set": "set-full", "set": "set-full", "queue": "total-queue", "g-counter": "counter", "pn-counter": "counter",
 }  # fmt: skip
-"""The models of the workloads whose names differ from ours. The calls of the other workloads show their models."""
+"""The models of the workloads whose names differ from ours. The calls of the other workloads show
+their models."""
 CONVERGING = ("broadcast", "g-counter", "pn-counter")
 """Maelstrom judges only the final reads of these workloads."""
 AT_LEAST = {
-    "read-committed": "cursor-stability monotonic-atomic-view monotonic-view monotonic-snapshot-read consistent-view "
-    "forward-consistent-view update-serializable strong-read-committed",
+    "read-committed": (
+        "cursor-stability monotonic-atomic-view monotonic-view monotonic-snapshot-read "
+        "consistent-view forward-consistent-view update-serializable strong-read-committed"
+    ),
     "read-atomic": "update-atomic prefix parallel-snapshot-isolation",
     "read-uncommitted": "strong-session-read-uncommitted strong-read-uncommitted",
 }
-"""Elle's models that no check decides, by a level that they imply. They can be violated, but never hold."""
+"""Elle's models that no check decides, by a level that they imply. They can be violated, but never
+hold."""
 _TIME = re.compile(r"\d{8}T\d{6}")
 
 
-def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start = Start.UNKNOWN) -> Trace:
+def with_test(
+    trace: Trace, path: Path, log: bytes | None = None, start: Start = Start.UNKNOWN
+) -> Trace:
     """Declares the model and the claims that the test recorded.
 
     log: the start of the test's log, if the history itself was read from it. start: see `Start`.
@@ -77,7 +84,11 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
         return trace
     recorded = ", ".join(filter(None, [workload, *levels, model if "=" in (model or "") else ""]))
     note = Statement(Assumed.MODEL, f"Jepsen test: {recorded} (from {name})")
-    return replace(trace, run=replace(trace.run.inferring(model), claims=claims), inferred=(*trace.inferred, note))
+    return replace(
+        trace,
+        run=replace(trace.run.inferring(model), claims=claims),
+        inferred=(*trace.inferred, note),
+    )
 
 
 def log_beside(history: Path) -> Path | None:
@@ -89,7 +100,9 @@ def log_beside(history: Path) -> Path | None:
 
 
 def _option(test: str, name: str, short: str = "") -> list[str]:
-    """Returns the names that the test's map gives for an option, or else those on its command line."""
+    """Returns the names that the test's map gives for an option, or else those on its command
+    line.
+    """
     if not test:
         return []
     in_map = rf"^ ?[ {{]:{re.escape(name)}\s+(?:#?[\[({{]([^\])}}]*)|(\S+))"
@@ -97,13 +110,17 @@ def _option(test: str, name: str, short: str = "") -> list[str]:
     for pattern in (in_map, rf"^lein run .*? (?:{flags})[ =](\S+)"):
         for match in re.finditer(pattern, test, re.MULTILINE):
             value = match[match.lastindex or 0]
-            if ":valid?" not in value and not value.startswith("nil"):  # the results have a key :workload too
+            # the results have a key :workload too
+            if ":valid?" not in value and not value.startswith("nil"):
                 return re.findall(r"[\w.+-]+", value)
     return []
 
 
 def _model(trace: Trace, workload: str) -> str | None:
-    """Returns the model of a workload if the calls fit it. Test suites use the same names for different workloads."""
+    """Returns the model of a workload if the calls fit it.
+
+    Test suites use the same names for different workloads.
+    """
     model = MODELS.get(workload, workload if workload_named(workload) else None)
     if model is None:
         return None
@@ -125,15 +142,26 @@ def _appends(trace: Trace) -> bool:
 
 def _with_options(trace: Trace, model: str | None, test: str, levels: list[str]) -> str | None:
     """Adds what Elle was told about single keys, and its own meaning of the weak levels."""
-    assumed = [keys for keys in ("linearizable", "sequential") if _option(test, f"{keys}-keys?") == ["true"]]
+    assumed = [
+        keys
+        for keys in ("linearizable", "sequential")
+        if _option(test, f"{keys}-keys?") == ["true"]
+    ]
     options = [f"keys={keys}" for keys in assumed[:1] if model != "list-append"]
     if {"isolation.read-committed", "isolation.read-atomic"} & set(_claims(levels) or ()):
-        options.append("levels=elle-session" if "strong-session-read-committed" in levels else "levels=elle")
+        options.append(
+            "levels=elle-session" if "strong-session-read-committed" in levels else "levels=elle"
+        )
     if options:
-        return f"{model or ('list-append' if _appends(trace) else 'rw-register')}:{','.join(options)}"
+        return (
+            f"{model or ('list-append' if _appends(trace) else 'rw-register')}:{','.join(options)}"
+        )
     return model
 
 
 def _claims(levels: list[str]) -> tuple[str, ...] | None:
     implied = [weaker for weaker, models in AT_LEAST.items() if set(levels) & set(models.split())]
-    return tuple(dict.fromkeys(f"isolation.{own_name(level)}" for level in (*levels, *implied))) or None
+    return (
+        tuple(dict.fromkeys(f"isolation.{own_name(level)}" for level in (*levels, *implied)))
+        or None
+    )

@@ -1,4 +1,6 @@
-"""Interprets the values in a Jepsen history as transactions, keys of jepsen.independent, or plain values."""
+"""Interprets the values in a Jepsen history as transactions, keys of jepsen.independent, or plain
+values.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +31,24 @@ def without(spans: Int64, rows: Bool) -> Int64:
     return kept
 
 
-def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dict[str, AnyColumn], Bool]:
-    """Returns the columns `txn` and `f` for values that are lists of ``[f key value]``, and the rows that have them.
+def transactions(
+    source: Source, spans: Int64, f: Column, bad: Bad
+) -> tuple[dict[str, AnyColumn], Bool]:
+    """Returns the columns `txn` and `f` for values that are lists of ``[f key value]``, and the
+    rows that have them.
 
-    The values of ``txn`` operations qualify. So do those of operations without an `f`, if all of them are such lists.
-    The same goes for `read` and `write` in a history without ``txn``, as in the long-fork workload.
+    The values of ``txn`` operations qualify. So do those of operations without an `f`, if all of
+    them are such lists. The same goes for `read` and `write` in a history without ``txn``, as in
+    the long-fork workload.
     """
-    named = f.present & (f.values == f.code("txn")) if f.texts is not None else np.zeros(len(f), np.bool_)
-    candidates = (spans[:, 0] >= 0) & (named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any()))
+    named = (
+        f.present & (f.values == f.code("txn"))
+        if f.texts is not None
+        else np.zeros(len(f), np.bool_)
+    )
+    candidates = (spans[:, 0] >= 0) & (
+        named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any())
+    )
     if not candidates.any():
         return {}, candidates
     counts, steps = _micro_operations(source, spans, candidates)
@@ -53,13 +65,16 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
     micro_f, key, value = (column.report(bad_part) for column in steps)
     items = {"f": micro_f.names(), "key": key.key(), "value": value.column()}
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
-    alike = f.present & isin(f.values, f.values[have])  # include the invocation or completion that has no value
+    # include the invocation or completion that has no value
+    alike = f.present & isin(f.values, f.values[have])
     named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.values))
     return {"txn": ListColumn(offsets, items, None if have.all() else have), "f": named_f}, have
 
 
 def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
-    """Returns the rows of `read` and `write` if their first value starts like a transaction, and no rows otherwise."""
+    """Returns the rows of `read` and `write` if their first value starts like a transaction, and no
+    rows otherwise.
+    """
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
     rows: Bool = f.present & isin(f.values, codes)
     return rows & starts_like(FIRST_STEP, source, spans, rows)
@@ -72,7 +87,9 @@ def starts_like(start: re.Pattern[bytes], source: Source, spans: Int64, rows: Bo
 
 
 def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, list[JsonColumn]]:
-    """Returns the number of steps in each of the rows, or -1, and the columns of the steps' three members."""
+    """Returns the number of steps in each of the rows, or -1, and the columns of the steps' three
+    members.
+    """
     counts = np.empty(len(spans), np.int64)
 
     def split(some: slice) -> list[Part]:
@@ -82,14 +99,22 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
         while total < 0:
             room *= 4
             parts = np.empty((3 * room, 2), np.int64)
-            total = source.kernel.micro_operations(source.data, source.json, own, counts[some], parts, source.stack)
+            total = source.kernel.micro_operations(
+                source.data, source.json, own, counts[some], parts, source.stack
+            )
         return _members((source, source, source.verbatim), parts[: 3 * total])
 
-    return counts, [JsonColumn(parts) for parts in zip(*parallel_map(split, row_ranges(len(spans))), strict=True)]
+    return counts, [
+        JsonColumn(parts)
+        for parts in zip(*parallel_map(split, row_ranges(len(spans))), strict=True)
+    ]
 
 
 def _members(sources: Sequence[Source], parts: Int64) -> list[Part]:
-    """Reads triples of values, whose byte ranges follow each other. Each of the three has its source."""
+    """Reads triples of values, whose byte ranges follow each other.
+
+    Each of the three has its source.
+    """
     members = (parts[k::3] for k in range(3))
     return [
         Part.of(source, own.copy()) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own))
@@ -98,7 +123,10 @@ def _members(sources: Sequence[Source], parts: Int64) -> list[Part]:
 
 
 class Split(NamedTuple):
-    """The values of jepsen.independent, without their keys. new: the last part of a cas ``[key old new]``."""
+    """The values of jepsen.independent, without their keys.
+
+    new: the last part of a cas ``[key old new]``.
+    """
 
     key: Column
     values: JsonColumn
@@ -106,14 +134,17 @@ class Split(NamedTuple):
     has_new: Bool
 
 
-def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool) -> Split | None:
+def independent(
+    source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool
+) -> Split | None:
     """Splits the values of a jepsen.independent history, or returns None for any other history.
 
-    Its tuples look like any vector, such as the ``[old new]`` of a cas, so the whole history has to decide:
+    Its tuples look like any vector, such as the ``[old new]`` of a cas, so the whole history has to
+    decide:
 
     - Every value is a pair whose first part is neither nil nor a collection.
-    - Some invocation other than a cas has nil as its second part, or there is a cas. Every cas has a key and two
-    values.
+    - Some invocation other than a cas has nil as its second part, or there is a cas. Every cas has
+      a key and two values.
     - Completions have the same keys as their invocations.
     """
     present = spans[:, 0] >= 0
@@ -142,11 +173,15 @@ def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int
     if len(splits) < len(row_ranges(len(spans))):
         return None
     keys, values, new = (JsonColumn(parts) for parts in zip(*splits, strict=True))
-    if (present & (keys.kind == NULL)).any() or not (present & (cas | (invoke & (values.kind == NULL)))).any():
+    if (present & (keys.kind == NULL)).any() or not (
+        present & (cas | (invoke & (values.kind == NULL)))
+    ).any():
         return None
     key = keys.key()
     open_row = np.full(int(process.max()) + 2, -1)
-    agree = source.kernel.keys_agree(process, invoke, present, key.values.astype(np.int64, copy=False), open_row)
+    agree = source.kernel.keys_agree(
+        process, invoke, present, key.values.astype(np.int64, copy=False), open_row
+    )
     return Split(key, values, new, has_new) if agree else None
 
 
@@ -170,7 +205,9 @@ def pair_values(values: Column, new: JsonColumn, both: Bool) -> Column:
 
 
 def _as_texts(column: Column) -> tuple[list[str], Int64]:
-    """Returns the distinct values as JSON, and each row's index among them, or -1 if it is absent."""
+    """Returns the distinct values as JSON, and each row's index among them, or -1 if it is
+    absent.
+    """
     if column.texts is not None:
         return column.texts.to_pylist(), column.values.astype(np.int64)
     distinct, places = factorize(column.values)

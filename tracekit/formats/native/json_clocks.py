@@ -1,4 +1,6 @@
-"""Vector clocks in JSON, either as objects keyed by process or as lists in the declared order of processes."""
+"""Vector clocks in JSON, either as objects keyed by process or as lists in the declared order of
+processes.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,10 @@ MANY_CLOCKS = 1 << 16
 
 
 class _Maps(NamedTuple):
-    """A batch of clocks with named components. The fields are those of `Entries`, but `component` indexes `names`."""
+    """A batch of clocks with named components.
+
+    The fields are those of `Entries`, but `component` indexes `names`.
+    """
 
     names: list[str]
     lengths: NDArray[Any]
@@ -42,7 +47,10 @@ class _Maps(NamedTuple):
 def build_columns(
     clocks: Mapping[str, Clocks], declared: Sequence[str], process: AnyColumn, at: str
 ) -> tuple[Sequence[str], dict[str, AnyColumn]]:
-    """Returns the components that all these columns share, and the columns. Raises like `Clocks.column`."""
+    """Returns the components that all these columns share, and the columns.
+
+    Raises like `Clocks.column`.
+    """
     components = declared
     for one in clocks.values():
         components = one.components(components, process)
@@ -51,7 +59,10 @@ def build_columns(
 
 
 class Clocks:
-    """Collects vector clocks in batches. `bad` is called with the overall row number of each invalid one."""
+    """Collects vector clocks in batches.
+
+    `bad` is called with the overall row number of each invalid one.
+    """
 
     def __init__(self, bad: Callable[[int, Any], object]) -> None:
         self.bad = bad
@@ -100,14 +111,21 @@ class Clocks:
             return pa.ListArray.from_arrays(offsets, pa.array(value), mask=pa.array(~cells.present))
         if cells.kinds != {OBJECT}:
             return None
-        clocks = read_usual_clocks(cells.text.data, cells.spans, kernels("json_clocks", cells.text.work))
+        clocks = read_usual_clocks(
+            cells.text.data, cells.spans, kernels("json_clocks", cells.text.work)
+        )
         if clocks.bad.any() or not {"", NEMESIS}.isdisjoint(clocks.names):
             return None
         lengths = narrow(cells.spread(clocks.lengths))
-        return _Maps(clocks.names, lengths, narrow(clocks.name), narrow(clocks.value), cells.present)
+        return _Maps(
+            clocks.names, lengths, narrow(clocks.name), narrow(clocks.value), cells.present
+        )
 
     def _batch(self, values: list[Any]) -> pa.Array | _Maps | None:
-        """Converts a batch of clocks. Returns None unless they are all valid objects or all valid lists."""
+        """Converts a batch of clocks.
+
+        Returns None unless they are all valid objects or all valid lists.
+        """
         kinds = set(map(type, values)) - {type(None)}
         if kinds == {dict}:
             maps = [value or {} for value in values]
@@ -115,7 +133,9 @@ class Clocks:
             if not _are_timestamps(numbers) or any("" in m or NEMESIS in m for m in maps):
                 return None
             codes = defaultdict[str, int](count().__next__)
-            component = np.fromiter(map(codes.__getitem__, chain.from_iterable(maps)), np.int64, len(numbers))
+            component = np.fromiter(
+                map(codes.__getitem__, chain.from_iterable(maps)), np.int64, len(numbers)
+            )
             return _Maps(
                 names=list(codes),
                 lengths=np.fromiter(map(len, maps), np.int64, len(maps)),
@@ -123,26 +143,34 @@ class Clocks:
                 value=np.fromiter(numbers, np.int64, len(numbers)),
                 present=np.fromiter((value is not None for value in values), np.bool_, len(values)),
             )
-        if kinds <= {list} and _are_timestamps(list(chain.from_iterable(v for v in values if v is not None))):
+        if kinds <= {list} and _are_timestamps(
+            list(chain.from_iterable(v for v in values if v is not None))
+        ):
             return pa.array(values, LISTS)
         return None
 
     def components(self, declared: Sequence[str], process: AnyColumn) -> list[str]:
-        """Returns the components: the declared ones, then processes with events, then any others that clocks name."""
+        """Returns the components: the declared ones, then processes with events, then any others
+        that clocks name.
+        """
         if not any(isinstance(batch, _Maps) for batch in self.batches):
             return list(declared)
         assert isinstance(process, Column), "process is text"
         owners = [] if process.texts is None else process.texts.to_pylist()
         named = (name for batch in self.batches if isinstance(batch, _Maps) for name in batch.names)
-        return [name for name in dict.fromkeys([*declared, *owners, *named]) if name not in ("", NEMESIS)]
+        return [
+            name
+            for name in dict.fromkeys([*declared, *owners, *named])
+            if name not in ("", NEMESIS)
+        ]
 
     def column(self, components: Sequence[str], at: str) -> AnyColumn:
         """Returns all clocks as lists in the order of `components`.
 
         Raises
         ------
-        TracekitError: TK106 if clocks are lists and nothing names their components, TK207 if there are too many
-            entries.
+        TracekitError: TK106 if clocks are lists and nothing names their components, TK207 if there
+            are too many entries.
         """
         lists = [batch for batch in self.batches if not isinstance(batch, _Maps)]
         if not components and any(batch.null_count < len(batch) for batch in lists):
@@ -150,11 +178,16 @@ class Clocks:
                 "TK106",
                 "vector clocks are recorded as lists, but their components are not named",
                 at=at,
-                want="a first line with tracekit.processes, a list of process names in the order of the components",
+                want=(
+                    "a first line with tracekit.processes, a list of process names in the order of "
+                    "the components"
+                ),
                 help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
             )
         if len(lists) == len(self.batches):
-            reader = ColumnReader(LISTS, self.count, sum(len(batch.values) for batch in lists), narrow=True)
+            reader = ColumnReader(
+                LISTS, self.count, sum(len(batch.values) for batch in lists), narrow=True
+            )
             for batch in lists:
                 reader.add(batch)
             return reader.finish()
@@ -165,7 +198,9 @@ class Clocks:
         ]
         place = {name: k for k, name in enumerate(components)}
         may_be_too_many = self.count * len(components) > MAX_ENTRIES
-        groups = [maps] if may_be_too_many or self.count < MANY_CLOCKS else [[batch] for batch in maps]
+        groups = (
+            [maps] if may_be_too_many or self.count < MANY_CLOCKS else [[batch] for batch in maps]
+        )
         parts = parallel_map(lambda group: _as_lists(group, place, at), groups)
         offsets = np.cumsum(np.concatenate([[0], *(lengths for lengths, _ in parts)]))
         kind = np.result_type(np.int32, *{values.dtype for _, values in parts})
@@ -174,15 +209,22 @@ class Clocks:
         return ListColumn(offsets, Column(values), None if present.all() else present)
 
     def _name_components(self, lists: pa.Array, components: Sequence[str], start: int) -> _Maps:
-        """Names the components of list clocks, in a file that mixes both forms. A list that is too long is invalid."""
+        """Names the components of list clocks, in a file that mixes both forms.
+
+        A list that is too long is invalid.
+        """
         clocks = lists.to_pylist()
         for place, clock in enumerate(clocks):
             if clock is not None and len(clock) > len(components):
                 self.bad(start + place, clock)
                 clocks[place] = None
-        named = self._batch([None if c is None else dict(zip(components, c, strict=False)) for c in clocks])
+        named = self._batch(
+            [None if c is None else dict(zip(components, c, strict=False)) for c in clocks]
+        )
         nothing = np.zeros(0, np.int64)
-        absent = _Maps([], np.zeros(len(clocks), np.int64), nothing, nothing, np.zeros(len(clocks), np.bool_))
+        absent = _Maps(
+            [], np.zeros(len(clocks), np.int64), nothing, nothing, np.zeros(len(clocks), np.bool_)
+        )
         return named if isinstance(named, _Maps) else absent
 
 
@@ -190,8 +232,13 @@ def _rows(batch: pa.Array | _Maps) -> int:
     return len(batch.present if isinstance(batch, _Maps) else batch)
 
 
-def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> tuple[NDArray[Any], NDArray[Any]]:
-    """Returns the lengths and the members of clocks as lists. place: the number of each component."""
+def _as_lists(
+    maps: list[_Maps], place: dict[str, int], at: str
+) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Returns the lengths and the members of clocks as lists.
+
+    place: the number of each component.
+    """
     lists = Entries(
         lengths=np.concatenate([m.lengths for m in maps], dtype=np.int64),
         component=np.concatenate(
@@ -214,4 +261,6 @@ def _with_integers(clock: Any) -> Any:
 def _are_timestamps(numbers: Iterable[Any]) -> bool:
     """Whether all values are valid clock entries."""
     numbers = list(numbers)
-    return set(map(type, numbers)) <= {int} and (not numbers or (min(numbers) >= 0 and max(numbers) <= MAX_TIMESTAMP))
+    return set(map(type, numbers)) <= {int} and (
+        not numbers or (min(numbers) >= 0 and max(numbers) <= MAX_TIMESTAMP)
+    )

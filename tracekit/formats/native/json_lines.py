@@ -1,4 +1,7 @@
-"""Splits the lines of a Recorder's log into fields in bulk. Only the odd lines become Python objects."""
+"""Splits the lines of a Recorder's log into fields in bulk.
+
+Only the odd lines become Python objects.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +40,8 @@ class Events(NamedTuple):
     Attributes
     ----------
     fields: in order of appearance.
-    others: the lines that are not events, the events next to them, and the first and the last event. That is all that
-        it takes to read the metadata and to tell which lines were torn.
+    others: the lines that are not events, the events next to them, and the first and the last
+        event. That is all that it takes to read the metadata and to tell which lines were torn.
     """
 
     numbers: Int64
@@ -49,9 +52,12 @@ class Events(NamedTuple):
 def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | None:
     """Returns the events of a piece, or None if it must be read line by line. O(bytes).
 
-    guarded: the fields that make a line ambiguous if it has two values for one. work: as for `kernels`.
+    guarded: the fields that make a line ambiguous if it has two values for one. work: as for
+        `kernels`.
     """
-    spans = np.stack([np.append(0, piece.feeds + 1), np.append(piece.feeds, len(piece.data))], axis=1)[: piece.lines]
+    spans = np.stack(
+        [np.append(0, piece.feeds + 1), np.append(piece.feeds, len(piece.data))], axis=1
+    )[: piece.lines]
     split = split_records(piece.data, spans, work)
     if split is None:
         return None
@@ -62,7 +68,9 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     lines = _lines_at(piece, spans, odd)
     repeated = repeated_keys(piece.texts().take(odd), guarded) if len(odd) else {}
     ambiguous = {lines.numbers[row]: name for row, name in repeated.items()}
-    is_event[odd] = [place not in repeated and _is_event(row) for place, row in enumerate(lines.rows)]
+    is_event[odd] = [
+        place not in repeated and _is_event(row) for place, row in enumerate(lines.rows)
+    ]
     places = np.flatnonzero(is_event)
     after = np.searchsorted(places, odd)
     near = np.clip(np.concatenate([[0, len(places)], after - 1, after]), 0, len(places) - 1)
@@ -70,7 +78,10 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     firsts = [has.argmax() for name in table.names if (has := table.has(name) & is_event).any()]
     examples = _lines_at(piece, spans, unique(np.array(firsts, np.int64))).rows
     rows = None if is_event.all() else places
-    fields = {name: table.column(name, rows) for name in dict.fromkeys(name for row in examples for name in row)}
+    fields = {
+        name: table.column(name, rows)
+        for name in dict.fromkeys(name for row in examples for name in row)
+    }
     return Events(places + piece.line, fields, others._replace(ambiguous=ambiguous))
 
 

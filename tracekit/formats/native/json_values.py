@@ -1,7 +1,7 @@
 """Builds a column of a trace from one field of many JSON objects, batch by batch.
 
-The column's type comes from the schema or from ``tracekit.columns``, or else is inferred from the values. A mix of
-integers and floats becomes floats. Any other mix becomes canonical JSON.
+The column's type comes from the schema or from ``tracekit.columns``, or else is inferred from the
+values. A mix of integers and floats becomes floats. Any other mix becomes canonical JSON.
 """
 
 from __future__ import annotations
@@ -28,13 +28,16 @@ from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import Type
 
 JSON = "json"
-"""Any JSON value. The column holds integers if all values are integers, and canonical JSON otherwise."""
+"""Any JSON value. The column holds integers if all values are integers, and canonical JSON
+otherwise."""
 
 KEY = "string or int64 or json"
-"""The column holds integers or strings if all values have that type, and canonical JSON otherwise."""
+"""The column holds integers or strings if all values have that type, and canonical JSON
+otherwise."""
 
 Want = str | Mapping[str, str] | None
-"""The name of a type, or the types of the members for a list of objects, or None to infer the type."""
+"""The name of a type, or the types of the members for a list of objects, or None to infer the
+type."""
 
 TRANSACTION: Mapping[str, str] = {"f": Type.TEXT, "key": KEY, "value": JSON, "version": Type.INT}
 
@@ -60,7 +63,10 @@ NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 
 
 class Batch(NamedTuple):
-    """Consecutive values. Integers may be narrow, and strings have a dictionary. encoded: whether these are JSON."""
+    """Consecutive values.
+
+    Integers may be narrow, and strings have a dictionary. encoded: whether these are JSON.
+    """
 
     array: pa.Array
     encoded: bool = False
@@ -76,12 +82,17 @@ class Batch(NamedTuple):
         return kind
 
     def as_type(self, kind: pa.DataType) -> pa.Array:
-        """Returns the values for a `ColumnReader` of some type. Integers become the nearest floats."""
+        """Returns the values for a `ColumnReader` of some type.
+
+        Integers become the nearest floats.
+        """
         return self.array if self.type == kind else self.array.cast(kind, safe=False)
 
 
 class Steps(NamedTuple):
-    """Consecutive lists of micro-operations: their lengths, which rows have one, and the values of each member."""
+    """Consecutive lists of micro-operations: their lengths, which rows have one, and the values of
+    each member.
+    """
 
     lengths: Int64
     present: Bool
@@ -89,12 +100,16 @@ class Steps(NamedTuple):
 
 
 class Values:
-    """Collects the values of one field. `bad` is called with the overall row number of each value of a wrong type.
+    """Collects the values of one field.
+
+    `bad` is called with the overall row number of each value of a wrong type.
 
     is_time: its integers may have been rounded to floats.
     """
 
-    def __init__(self, want: Want, bad: Callable[[int, Any], object], *, is_time: bool = False) -> None:
+    def __init__(
+        self, want: Want, bad: Callable[[int, Any], object], *, is_time: bool = False
+    ) -> None:
         self.is_time = is_time
         self.want = want
         self.bad = bad
@@ -116,7 +131,10 @@ class Values:
         self.count += len(batch.array)
 
     def convert(self, cells: Cells) -> Batch | None:
-        """Converts values as `add` would, without changing anything. Returns None for bad values and rare mixes."""
+        """Converts values as `add` would, without changing anything.
+
+        Returns None for bad values and rare mixes.
+        """
         want = self.want
         kinds = cells.kinds
         if isinstance(want, str) and want in ARROW:
@@ -124,7 +142,9 @@ class Values:
             return None if array is None else Batch(array)
         if kinds <= {INTEGER}:
             is_typed = kinds or want == Type.TEXT_OR_INT
-            return Batch(cells.array(cells.integers()) if is_typed else pa.nulls(len(cells.present)))
+            return Batch(
+                cells.array(cells.integers()) if is_typed else pa.nulls(len(cells.present))
+            )
         if want == Type.TEXT_OR_INT:
             return Batch(cells.strings()) if kinds <= {INTEGER, BIG, STRING} else None
         if kinds == {STRING} and want != JSON:
@@ -132,7 +152,11 @@ class Values:
         if want is None and kinds == {FLOAT, STRING}:
             return None
         inferred = _in_bulk(cells, None) if want is None else None
-        return Batch(cells.canonical(exact=want == JSON), encoded=True) if inferred is None else Batch(inferred)
+        return (
+            Batch(cells.canonical(exact=want == JSON), encoded=True)
+            if inferred is None
+            else Batch(inferred)
+        )
 
     def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
         want = self.want
@@ -144,10 +168,14 @@ class Values:
                     pass  # an integer does not fit in 64 bits
             if kinds == {str} and want in ("int64", "float64"):
                 values = without_separators(pa.array(values, pa.string())).to_pylist()
-            return pa.array(self._convert_each(values, lambda v: _convert(v, want, self.is_time)), ARROW[want]), False
+            return pa.array(
+                self._convert_each(values, lambda v: _convert(v, want, self.is_time)), ARROW[want]
+            ), False
         if want == Type.TEXT_OR_INT:
             if not kinds <= {int, str}:
-                values = self._convert_each(values, lambda v: v if type(v) in (int, str) else parse_integer(v))
+                values = self._convert_each(
+                    values, lambda v: v if type(v) in (int, str) else parse_integer(v)
+                )
                 kinds = _types_of(values) - {type(None)}
             if kinds <= {int} and _in_range(values):
                 return pa.array(values, pa.int64()), False
@@ -160,7 +188,9 @@ class Values:
         if inferred is not None:
             return inferred, False
         write = exact_json.dumps if want == JSON else json_text
-        return pa.array(self._convert_each(values, partial(_unless_too_deep, write)), pa.string()), True
+        return pa.array(
+            self._convert_each(values, partial(_unless_too_deep, write)), pa.string()
+        ), True
 
     def _convert_each(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
         fitted = [None if v is None else fit(v) for v in values]
@@ -186,13 +216,17 @@ class Values:
             if not pa.types.is_list(target) and any(b.type == EMPTY for b in self.batches):
                 return self._as_json()
         elif not kinds:
-            target = ARROW["list<int64>"] if any(b.type == EMPTY for b in self.batches) else pa.string()
+            target = (
+                ARROW["list<int64>"] if any(b.type == EMPTY for b in self.batches) else pa.string()
+            )
         else:
             return self._as_json()
         return self._joined(target, (b.as_type(target) for b in self.batches))
 
     def _as_json(self) -> AnyColumn:
-        return self._joined(pa.string(), (b.array if b.encoded else _json_of(b) for b in self.batches))
+        return self._joined(
+            pa.string(), (b.array if b.encoded else _json_of(b) for b in self.batches)
+        )
 
     def _joined(self, kind: pa.DataType, arrays: Iterable[pa.Array]) -> AnyColumn:
         reader = ColumnReader(kind, self.count)
@@ -202,7 +236,10 @@ class Values:
 
 
 class Objects:
-    """Collects a field that holds lists of micro-operations. Each is an object, or a list of its members."""
+    """Collects a field that holds lists of micro-operations.
+
+    Each is an object, or a list of its members.
+    """
 
     def __init__(self, members: Mapping[str, str], bad: Callable[[int, Any], object]) -> None:
         self.bad = bad
@@ -230,14 +267,19 @@ class Objects:
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
         for place, value in enumerate(values):
-            if value is not None and not (type(value) is list and all(type(v) in (dict, list) for v in value)):
+            if value is not None and not (
+                type(value) is list and all(type(v) in (dict, list) for v in value)
+            ):
                 self.bad(self.count + place, value)
                 values[place] = None
         lengths = np.array([len(value or ()) for value in values], np.int64)
         self._add_rows(lengths, np.array([value is not None for value in values], np.bool_))
         self._ends = np.cumsum(lengths)
         parts = list(chain.from_iterable(value for value in values if value is not None))
-        parts = [part if type(part) is dict else dict(zip(self.members, part, strict=False)) for part in parts]
+        parts = [
+            part if type(part) is dict else dict(zip(self.members, part, strict=False))
+            for part in parts
+        ]
         for name, member in self.members.items():
             self._first_step = member.count
             member.add([part.get(name) for part in parts])
@@ -249,7 +291,10 @@ class Objects:
             member.extend(batch.members[name])
 
     def convert(self, cells: Cells) -> Steps | None:
-        """Does what `Values.convert` does. The micro-operations must be all objects or all lists."""
+        """Does what `Values.convert` does.
+
+        The micro-operations must be all objects or all lists.
+        """
         if not cells.kinds <= {LIST}:
             return None
         lengths, steps = cells.elements()
@@ -258,37 +303,61 @@ class Objects:
         if steps.kinds <= {LIST}:
             sizes, parts = steps.elements()
             firsts = np.cumsum(sizes) - sizes
-            columns = [parts.at(firsts + place, sizes > place) for place in range(len(self.members))]
-        elif steps.kinds == {OBJECT} and (table := cells.text.objects(steps.spans)) and table.good.all():
+            columns = [
+                parts.at(firsts + place, sizes > place) for place in range(len(self.members))
+            ]
+        elif (
+            steps.kinds == {OBJECT}
+            and (table := cells.text.objects(steps.spans))
+            and table.good.all()
+        ):
             columns = [table.column(name) for name in self.members]
         else:
             return None
-        batches = (member.convert(column) for member, column in zip(self.members.values(), columns, strict=True))
-        members = {name: batch for name, batch in zip(self.members, batches, strict=True) if batch is not None}
+        batches = (
+            member.convert(column)
+            for member, column in zip(self.members.values(), columns, strict=True)
+        )
+        members = {
+            name: batch
+            for name, batch in zip(self.members, batches, strict=True)
+            if batch is not None
+        }
         return Steps(lengths, cells.present, members) if len(members) == len(columns) else None
 
     def column(self) -> AnyColumn:
         """Returns all values as a column."""
         offsets = np.cumsum(np.concatenate(self.lengths))
         items = {name: member.column() for name, member in self.members.items()}
-        items = {name: item for name, item in items.items() if name != "version" or item.present.any()}
+        items = {
+            name: item for name, item in items.items() if name != "version" or item.present.any()
+        }
         assert all(isinstance(item, Column) for item in items.values()), "members are scalars"
         present = np.concatenate(self.present)
         return ListColumn(offsets, items, None if present.all() else present)  # type: ignore[arg-type]  # as asserted
 
 
 def _in_bulk(cells: Cells, want: str | None) -> pa.Array | None:
-    """Converts values to a type in `ARROW`, or to the first that fits. Returns None unless all are written as such."""
+    """Converts values to a type in `ARROW`, or to the first that fits.
+
+    Returns None unless all are written as such.
+    """
     kinds = cells.kinds
     if not kinds and want:
         return pa.nulls(len(cells.present), ARROW[want])
     if kinds == {LIST} and (want is None or want.startswith("list<")):
         lengths, items = cells.elements()
-        inner = None if LIST in items.kinds or not items.present.all() else _in_bulk(items, want and want[5:-1])
+        inner = (
+            None
+            if LIST in items.kinds or not items.present.all()
+            else _in_bulk(items, want and want[5:-1])
+        )
         if inner is None:
             return None
         offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
-        return pa.ListArray.from_arrays(offsets, inner.cast(Batch(inner).type), mask=pa.array(~cells.present))
+        return pa.ListArray.from_arrays(
+            offsets, inner.cast(Batch(inner).type), mask=pa.array(~cells.present)
+        )
     if not kinds:
         return pa.nulls(0)
     if kinds == {INTEGER} and want in (None, "int64"):
@@ -353,8 +422,12 @@ def _in_range(values: Iterable[Any]) -> bool:
 
 def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     """Infers the type of floats, booleans or uniform lists. Returns None for any other mix."""
-    if kinds <= {int, float} or (kinds == {float, str} and all(type(v) is not str or v in NOT_FINITE for v in values)):
-        return pa.array([None if v is None else _convert(v, "float64") for v in values], pa.float64())
+    if kinds <= {int, float} or (
+        kinds == {float, str} and all(type(v) is not str or v in NOT_FINITE for v in values)
+    ):
+        return pa.array(
+            [None if v is None else _convert(v, "float64") for v in values], pa.float64()
+        )
     if kinds == {bool}:
         return pa.array(values, pa.bool_())
     if kinds != {list}:
@@ -366,8 +439,14 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     if inner == {int} and _in_range(members):
         return pa.array(values, ARROW["list<int64>"])
     if inner <= {int, float}:
-        return pa.array([None if v is None else list(map(float, v)) for v in values], ARROW["list<float64>"])
-    return pa.array(values, ARROW[f"list<{_LISTS[inner.pop()]}>"]) if inner in ({str}, {bool}) else None
+        return pa.array(
+            [None if v is None else list(map(float, v)) for v in values], ARROW["list<float64>"]
+        )
+    return (
+        pa.array(values, ARROW[f"list<{_LISTS[inner.pop()]}>"])
+        if inner in ({str}, {bool})
+        else None
+    )
 
 
 _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}
@@ -382,5 +461,7 @@ def _json_of(batch: Batch) -> pa.Array:
         encoded = array.dictionary_encode()
         quoted = pa.array([json_text(text) for text in encoded.dictionary.to_pylist()], pa.string())
         return quoted.take(encoded.indices)
-    values = (json.dumps(v) if type(v) is float and not math.isfinite(v) else v for v in array.to_pylist())
+    values = (
+        json.dumps(v) if type(v) is float and not math.isfinite(v) else v for v in array.to_pylist()
+    )
     return pa.array([None if v is None else json_text(v) for v in values], pa.string())

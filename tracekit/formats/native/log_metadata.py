@@ -22,14 +22,15 @@ CONTRADICTION = "a line of metadata that contradicts an earlier one"
 
 
 class Metadata:
-    """Collects the metadata of one file, which may be several concatenated logs (``cat n1.jsonl n2.jsonl``).
+    """Collects the metadata of one file, which may be several concatenated logs
+    (``cat n1.jsonl n2.jsonl``).
 
     Attributes
     ----------
     sections: the number of header lines. Each starts a log.
     headers, ends: the numbers of those lines, and of the lines that say whether a log is complete.
-    run, processes, columns, set_aside: what the headers declare. The first declaration counts, and one that differs is
-    skipped.
+    run, processes, columns, set_aside: what the headers declare. The first declaration counts, and
+        one that differs is skipped.
     closed, typed: whether all processes, and all columns, are declared.
     complete: whether every log ends with a line that says that nothing is missing.
     """
@@ -70,8 +71,14 @@ class Metadata:
         return () if self.sections else (f"schema version {VERSION} (not declared)",)
 
     def add_history(self, trace: Trace) -> Trace:
-        """Adds what was skipped or not understood in the input from which this file was converted."""
-        return replace(trace, set_aside=self.set_aside + trace.set_aside, accounts=(*self.accounts, *trace.accounts))
+        """Adds what was skipped or not understood in the input from which this file was
+        converted.
+        """
+        return replace(
+            trace,
+            set_aside=self.set_aside + trace.set_aside,
+            accounts=(*self.accounts, *trace.accounts),
+        )
 
     def event(self) -> None:
         """Notes an event, which reopens a log that was closed."""
@@ -82,14 +89,20 @@ class Metadata:
         self._ended = complete is True
         self.ends.append(line)
         if not isinstance(complete, bool):
-            self.rejects.add(line, "tracekit.complete is neither true nor false", str(complete), "tracekit.complete")
+            self.rejects.add(
+                line,
+                "tracekit.complete is neither true nor false",
+                str(complete),
+                "tracekit.complete",
+            )
 
     def begin(self, row: dict[str, Any], line: int) -> None:
         """Reads a header line.
 
         Raises
         ------
-        TracekitError: TK107 if a declaration is malformed, TK108 if the schema is newer than this version reads.
+        TracekitError: TK107 if a declaration is malformed, TK108 if the schema is newer than this
+            version reads.
         """
         at = f"{self.at}, line {line}"
         version = row.get("tracekit.version", VERSION)
@@ -121,7 +134,9 @@ class Metadata:
     def _take_processes(self, value: Any, at: str) -> None:
         names = isinstance(value, list) and all(isinstance(p, str) and p for p in value)
         if not names or len(set(value)) != len(value):
-            raise _malformed("processes", value, 'a list of distinct names, such as ["n1", "n2"]', at)
+            raise _malformed(
+                "processes", value, 'a list of distinct names, such as ["n1", "n2"]', at
+            )
         self.processes = value
 
     def _take_columns(self, value: Any, at: str) -> None:
@@ -142,13 +157,17 @@ class Metadata:
             )
             self.set_aside = SetAsides({str(k): int(v) for k, v in value["counts"].items()}, first)
         except (ValueError, KeyError, TypeError, AttributeError, OverflowError):
-            raise _malformed("set_aside", value, '{"counts": {reason: count}, "first": [...]}', at) from None
+            raise _malformed(
+                "set_aside", value, '{"counts": {reason: count}, "first": [...]}', at
+            ) from None
 
     def _take_accounts(self, value: Any, at: str) -> None:
         try:
             self.accounts += accounts_from_json(value)
         except ValueError:
-            raise _malformed("accounts", value, "a list like `inputs` in the JSON result", at) from None
+            raise _malformed(
+                "accounts", value, "a list like `inputs` in the JSON result", at
+            ) from None
 
 
 class NativeLog(NamedTuple):
@@ -175,5 +194,9 @@ class NativeLog(NamedTuple):
 
 def _malformed(name: str, value: Any, want: str, at: str) -> TracekitError:
     return TracekitError(
-        "TK107", f"the metadata entry tracekit.{name} is malformed", at=at, found=str(value)[:80], want=want
+        "TK107",
+        f"the metadata entry tracekit.{name} is malformed",
+        at=at,
+        found=str(value)[:80],
+        want=want,
     )

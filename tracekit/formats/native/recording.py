@@ -1,7 +1,9 @@
-"""The recorder's logs: JSON Lines with the schema's column names, one event per line (docs/guides/recording.md).
+"""The recorder's logs: JSON Lines with the schema's column names, one event per line
+(docs/guides/recording.md).
 
-The file needs no footer, and a last line that was only partly written is skipped. A line with ``tracekit.version``
-holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing before it is missing.
+The file needs no footer, and a last line that was only partly written is skipped. A line with
+``tracekit.version`` holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing
+before it is missing.
 """
 
 from __future__ import annotations
@@ -67,18 +69,22 @@ EXAMPLE = '{"process":"n1","kind":"send","message":"n1:0","lamport":1,"vclock":{
 BATCH = 1 << 11
 """Lines parsed at once. A batch that fits the processor's cache takes half the time."""
 MAX_FIELDS = 1000
-"""The maximum number of distinct fields in a file. Further ones are skipped, unless tracekit knows them."""
+"""The maximum number of distinct fields in a file. Further ones are skipped, unless tracekit knows
+them."""
 MIN_BULK = 1 << 16
-"""From this size on, an excerpt of a long log is parsed in bulk, since the kernels have to be loaded only once."""
+"""From this size on, an excerpt of a long log is parsed in bulk, since the kernels have to be
+loaded only once."""
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
 
 DOCUMENT = re.compile(rb'\s*(?:\[\s*\{\s*"|\{\s*\n\s*"|\x1e\{)')
-"""Matches the start of JSON that is not one object per line: an array, indented objects, or RFC 7464's records."""
+"""Matches the start of JSON that is not one object per line: an array, indented objects, or RFC
+7464's records."""
 
 NOT_JSON = "the line is not a JSON object"
 
 TYPES: dict[str, Want] = {"value": JSON, "key": KEY, "txn": TRANSACTION}
-"""Columns that differ between JSON and Parquet: in JSON, values appear directly instead of as encoded strings."""
+"""Columns that differ between JSON and Parquet: in JSON, values appear directly instead of as
+encoded strings."""
 
 
 Field = Values | Objects | Clocks
@@ -91,20 +97,23 @@ def can_read(path: Path, head: bytes) -> bool:
     for line in first_lines(head, 20):
         row = parse_object(line)
         if row is not None:
-            return is_header(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
+            return is_header(row) or (
+                isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS
+            )
     return False
 
 
 def read(path: Path) -> list[Trace]:
     """Reads the file as one log. O(bytes).
 
-    `source` and `line` are added, unless the file declares its columns. Unless it declares its processes in
-    ``tracekit.processes``, a process that is mentioned but has no events counts as not recorded.
+    `source` and `line` are added, unless the file declares its columns. Unless it declares its
+    processes in ``tracekit.processes``, a process that is mentioned but has no events counts as not
+    recorded.
 
     Raises
     ------
-    TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list clocks, TK107 or TK108
-        for bad metadata, TK207 if the vector clocks are too large.
+    TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list
+        clocks, TK107 or TK108 for bad metadata, TK207 if the vector clocks are too large.
     """
     return [read_excerpt(path, Excerpt()).whole()]
 
@@ -115,7 +124,9 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     with collector_paused():
         log.parse()
     if not log.count and not log.metadata.sections:
-        raise wrong_format(path, NAME, first_line(next(log.text.again([0])).data), f"events such as  {EXAMPLE}")
+        raise wrong_format(
+            path, NAME, first_line(next(log.text.again([0])).data), f"events such as  {EXAMPLE}"
+        )
     return log.trace()
 
 
@@ -128,7 +139,9 @@ def _open(path: Path, excerpt: Excerpt) -> tuple[Text, Ledger]:
 
         records = split_documents(*split_lines(read_bytes(path)), REQUIRED, str(path))
         if records:
-            excerpt.require_whole("JSON that is not one object per line", "write one object per line")
+            excerpt.require_whole(
+                "JSON that is not one object per line", "write one object per line"
+            )
             text = Text(path, one_per_line(records[1]))
     ledger = Ledger(path.name, NAME, text, excerpt=excerpt)
     if records:
@@ -158,7 +171,9 @@ class _Log:
         first = next(pieces)
         dotted = {key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', first.data[:HEAD])}
         guarded = {*FIELD, *filter(find_field, dotted)}
-        split = partial(_split, guarded=guarded, size=self._size(), declared=self._first_declarations(first))
+        split = partial(
+            _split, guarded=guarded, size=self._size(), declared=self._first_declarations(first)
+        )
         for piece, events, converted in parallel_stream(split, chain([first], pieces)):
             if events is None:
                 self._parse_line_by_line(piece, guarded)
@@ -175,7 +190,9 @@ class _Log:
         return max(self.text.size, min(earlier, json_cells.BULK_FROM))
 
     def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
-        """Returns the types in the first line, so that pieces can be converted before it is their turn."""
+        """Returns the types in the first line, so that pieces can be converted before it is their
+        turn.
+        """
         metadata = Metadata(str(self.path), Rejects(""))
         line = piece.data[: piece.data.find(b"\n") + 1]
         row = parse_object(line) if self._size() >= json_cells.BULK_FROM else None
@@ -185,7 +202,9 @@ class _Log:
         return metadata.columns
 
     def _parse_line_by_line(self, piece: Piece, guarded: set[str]) -> None:
-        ambiguous = {row + piece.line: key for row, key in repeated_keys(piece.texts(), guarded).items()}
+        ambiguous = {
+            row + piece.line: key for row, key in repeated_keys(piece.texts(), guarded).items()
+        }
         texts = piece.data.split(b"\n")[: piece.lines]
         for start in range(0, len(texts), BATCH):
             rows: list[Any] = parse_lines(texts[start : start + BATCH])
@@ -195,21 +214,29 @@ class _Log:
                 self.metadata.event()
                 self.last = rows[-1]
             else:
-                rows, numbers = self._separate_events(Lines(numbers, texts[start : start + BATCH], rows, ambiguous))
+                rows, numbers = self._separate_events(
+                    Lines(numbers, texts[start : start + BATCH], rows, ambiguous)
+                )
             names = dict.fromkeys(name for keys in dict.fromkeys(map(tuple, rows)) for name in keys)
             self._add(np.array(numbers, np.int64), names, partial(_values_of, rows), {})
 
     def _add_in_bulk(self, events: Events, converted: Converted) -> None:
-        self._add(events.numbers, events.fields, lambda name: events.fields[name].parsed(), converted)
+        self._add(
+            events.numbers, events.fields, lambda name: events.fields[name].parsed(), converted
+        )
 
     def _separate_events(self, lines: Lines) -> tuple[list[dict[str, Any]], list[int]]:
-        """Returns the events and their line numbers, and handles the metadata and the bad lines among them."""
+        """Returns the events and their line numbers, and handles the metadata and the bad lines
+        among them.
+        """
         events: list[dict[str, Any]] = []
         numbers: list[int] = []
         for number, line, row in zip(lines.numbers, lines.texts, lines.rows, strict=True):
             if row is None and not line.strip():
                 continue
-            if (is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
+            if (is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(
+                line.decode()
+            ):
                 raise TracekitError(
                     "TK107",
                     "the metadata is nested too deeply",
@@ -222,7 +249,9 @@ class _Log:
                 continue
             self._classify_bad_line(row)
             if number in lines.ambiguous:
-                self.rejects.add(number, REPEATED_KEY.format(lines.ambiguous[number]), line.decode())
+                self.rejects.add(
+                    number, REPEATED_KEY.format(lines.ambiguous[number]), line.decode()
+                )
             elif COMPLETE in row and len(row) == 1:
                 self.metadata.end(row[COMPLETE], number)
             elif is_header(row):
@@ -237,25 +266,37 @@ class _Log:
     def _classify_bad_line(self, following: dict[str, Any] | None) -> None:
         """Decides whether the last bad line was torn, which means that it hides no event.
 
-        It was if the file ends in it (`following` is None), if a crash or a restart follows it, or if the next event
-        continues the sequence numbers of the previous one.
+        It was if the file ends in it (`following` is None), if a crash or a restart follows it, or
+        if the next event continues the sequence numbers of the previous one.
         """
         if self.torn is None:
             return
         number, line = self.torn
         self.torn = None
-        if line.lstrip().startswith(b"{") and too_deep(text := line.decode("utf-8", "replace")):  # It may be whole.
+        # It may be whole.
+        if line.lstrip().startswith(b"{") and too_deep(text := line.decode("utf-8", "replace")):
             self.rejects.add(number, TOO_DEEP, text)
             return
-        torn = not self.text.ends_with_feed if following is None else following.get("kind") in ("crash", "restart")
+        torn = (
+            not self.text.ends_with_feed
+            if following is None
+            else following.get("kind") in ("crash", "restart")
+        )
         torn = torn or (following is not None and _continues(self.last, following))
         self.rejects.doubt([] if torn else [number])
         self.rejects.add(number, TORN if torn else NOT_JSON, line.decode("utf-8", "replace"))
 
     def _add(
-        self, numbers: Int64, names: Iterable[str], values: Callable[[str], list[Any]], converted: Converted
+        self,
+        numbers: Int64,
+        names: Iterable[str],
+        values: Callable[[str], list[Any]],
+        converted: Converted,
     ) -> None:
-        """Adds a batch of events, given their lines and fields. values: parses a field that is not converted."""
+        """Adds a batch of events, given their lines and fields.
+
+        values: parses a field that is not converted.
+        """
         done = self.count
         self.count = self.count + len(numbers)
         self.lines.append(numbers)
@@ -280,7 +321,10 @@ class _Log:
         def bad(row: int, value: Any) -> None:
             batch = bisect_right(self.starts, row) - 1
             self.rejects.add(
-                int(self.lines[batch][row - self.starts[batch]]), f"{name} is not a valid {shown}", quote(value), name
+                int(self.lines[batch][row - self.starts[batch]]),
+                f"{name} is not a valid {shown}",
+                quote(value),
+                name,
             )
 
         want = self.wants[name] = _want(name, self.metadata.columns)
@@ -298,16 +342,24 @@ class _Log:
     def _skip_extra_field(self, name: str, values: list[Any], numbers: Int64) -> None:
         for value, number in zip(values, numbers.tolist(), strict=True):
             if value is not None:
-                self.rejects.add(number, f"more than {MAX_FIELDS} different fields", quote(value), name)
+                self.rejects.add(
+                    number, f"more than {MAX_FIELDS} different fields", quote(value), name
+                )
 
     def trace(self) -> NativeLog:
         """Builds the trace."""
         metadata = self.metadata
         at = str(self.path)
         names = list(dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)))
-        clocks = {name: field for name in VECTORS if isinstance(field := self.fields.pop(name, None), Clocks)}
+        clocks = {
+            name: field
+            for name in VECTORS
+            if isinstance(field := self.fields.pop(name, None), Clocks)
+        }
         names = [name for name in names if name not in clocks]
-        built = (parallel_map if self.text.size >= json_cells.BULK_FROM else map)(self._column, names)
+        built = (parallel_map if self.text.size >= json_cells.BULK_FROM else map)(
+            self._column, names
+        )
         columns = {
             name: column
             for name, column in zip(names, built, strict=True)
@@ -318,7 +370,9 @@ class _Log:
         if "value" in columns and "value" not in metadata.columns:
             columns |= value_columns(columns["value"])
         if metadata.typed:
-            columns = {name: columns[name] for name in metadata.columns if name in columns} | columns
+            columns = {
+                name: columns[name] for name in metadata.columns if name in columns
+            } | columns
         lines = np.concatenate([np.empty(0, np.int64), *self.lines])
         del clocks, vectors, self.lines[:]
         self.text.release()
@@ -334,7 +388,9 @@ class _Log:
         )
         trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
         if metadata.typed:
-            trace = replace(trace, columns={k: column for k, column in trace.columns.items() if k not in added})
+            trace = replace(
+                trace, columns={k: column for k, column in trace.columns.items() if k not in added}
+            )
         return NativeLog(trace, metadata, lines, has_own_lines=not added, is_closed=metadata.closed)
 
     def _column(self, name: str) -> AnyColumn:
@@ -350,14 +406,24 @@ class _Log:
         """Returns `source` and `line` columns, unless the events have their own."""
         if "source" in columns or "line" in columns:
             return {}
-        return {"source": constant(self.path.name, len(lines)), "line": Column(self.rejects.line_of(lines))}
+        return {
+            "source": constant(self.path.name, len(lines)),
+            "line": Column(self.rejects.line_of(lines)),
+        }
 
 
 def _split(
     piece: Piece, guarded: set[str], size: int, declared: Mapping[str, Want]
 ) -> tuple[Piece, Events | None, Converted]:
-    """Does the work on a piece that does not depend on the pieces before it. size: that of the file."""
-    events = split_events(piece, guarded, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
+    """Does the work on a piece that does not depend on the pieces before it.
+
+    size: that of the file.
+    """
+    events = (
+        split_events(piece, guarded, size // BYTES_PER_STEP)
+        if size >= json_cells.BULK_FROM
+        else None
+    )
     converted: Converted = {}
     for name, cells in events.fields.items() if events else ():
         want = _want(name, declared)
@@ -372,7 +438,11 @@ def _values_of(rows: list[dict[str, Any]], name: str) -> list[Any]:
 def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Field:
     if name in VECTORS:
         return Clocks(bad)
-    return Objects(want, bad) if isinstance(want, dict) else Values(want, bad, is_time=name.endswith("_ns"))
+    return (
+        Objects(want, bad)
+        if isinstance(want, dict)
+        else Values(want, bad, is_time=name.endswith("_ns"))
+    )
 
 
 def _ignore(row: int, value: Any) -> None:
@@ -384,9 +454,14 @@ def _want(name: str, declared: Mapping[str, Want]) -> Want:
 
 
 def _same_type(one: Want, other: Want) -> bool:
-    """Whether two types are the same. The order of members matters, since a micro-operation may be a list."""
+    """Whether two types are the same.
+
+    The order of members matters, since a micro-operation may be a list.
+    """
     return (
-        list(one.items()) == list(other.items()) if isinstance(one, dict) and isinstance(other, dict) else one == other
+        list(one.items()) == list(other.items())
+        if isinstance(one, dict) and isinstance(other, dict)
+        else one == other
     )
 
 

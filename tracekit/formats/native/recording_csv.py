@@ -93,7 +93,10 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
-    """Returns the first row that has the required columns. It may be below a title. limit: the bytes to look at."""
+    """Returns the first row that has the required columns.
+
+    It may be below a title. limit: the bytes to look at.
+    """
     lines = first_lines(data[:limit], 2 * MAX_TITLE_LINES)
     texts = [line.decode("utf-8", "replace").removeprefix("\ufeff") for line in lines]
     for number, text in enumerate(texts[:MAX_TITLE_LINES], 1):
@@ -101,40 +104,57 @@ def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
             cells = cells_of(text, delimiter)
             if not set(REQUIRED) <= set(map(letters_of, cells)):
                 continue
-            names = schema_spelling([cell.strip() for cell in cells], [*FIELD, *domain_fields(), CSV_ESCAPED])
+            names = schema_spelling(
+                [cell.strip() for cell in cells], [*FIELD, *domain_fields(), CSV_ESCAPED]
+            )
             if CSV_ESCAPED in names:
                 names = spreadsheet.unescape(pa.array(names)).to_pylist()
             if set(REQUIRED) <= set(names):
                 rows = texts[number:]
                 padded = _is_padded(text, rows, delimiter, names)
-                return Header(number, delimiter, names, padded, has_final_delimiter(rows, delimiter, len(names)))
+                return Header(
+                    number,
+                    delimiter,
+                    names,
+                    padded,
+                    has_final_delimiter(rows, delimiter, len(names)),
+                )
     return None
 
 
 def _is_padded(header: str, rows: list[str], delimiter: str, names: list[str]) -> bool:
-    """Whether a table has spaces where they cannot be data. Most writers do not quote a value that ends in one."""
+    """Whether a table has spaces where they cannot be data.
+
+    Most writers do not quote a value that ends in one.
+    """
     cells = cells_of(header, delimiter, keep_padding=True)
     for row in rows:
         by_name = zip(names, cells_of(row, delimiter, keep_padding=True), strict=False)
-        cells += [cell for name, cell in by_name if name in ("kind", "f") and cell.strip(' "').isalpha()]
+        cells += [
+            cell for name, cell in by_name if name in ("kind", "f") and cell.strip(' "').isalpha()
+        ]
     return any(cell != cell.strip() for cell in cells)
 
 
 def read(path: Path) -> list[Trace]:
     """Reads the file's execution. O(bytes).
 
-    If neither the schema nor a domain gives a column's type, it is inferred from all cells: numbers, booleans, JSON
-    lists, or else strings.
+    If neither the schema nor a domain gives a column's type, it is inferred from all cells:
+    numbers, booleans, JSON lists, or else strings.
 
     Raises
     ------
-    TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of list clocks.
+    TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of
+        list clocks.
     """
     return [read_excerpt(path, Excerpt()).whole()]
 
 
 def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
-    """Reads a file that holds the header and some rows of a table. Raises TracekitError like `read`."""
+    """Reads a file that holds the header and some rows of a table.
+
+    Raises TracekitError like `read`.
+    """
     header, text = _open(path)
     excerpt.keep.append(header.line)
     rejects = Ledger(path.name, NAME, text, excerpt=excerpt)
@@ -142,7 +162,9 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
     metadata = Metadata(str(path), rejects)
-    clocks = {name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)}
+    clocks = {
+        name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
+    }
     build = partial(_column, fields, text.size)
     names = list(fields)
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
@@ -159,16 +181,23 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     has_own_lines = bool({"source", "line"} & columns.keys())
     if not has_own_lines:
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
-    trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False)
+    trace = assemble(
+        columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False
+    )
     trace = rejects.close(trace, Clues(by_words=True), rows=lines)
     return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)
 
 
 def _open(path: Path) -> tuple[Header, Text]:
-    """Returns the header and the text. Raises TracekitError TK201 if there is no header, or it repeats a name."""
+    """Returns the header and the text.
+
+    Raises TracekitError TK201 if there is no header, or it repeats a name.
+    """
     with open_binary(path) as stream:
         start = read_block(stream, MAX_HEADER, path)
-        head = as_utf8(start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start)
+        head = as_utf8(
+            start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start
+        )
     header = find_header(with_line_feeds(head), len(head))
     if header is None:
         raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
@@ -186,7 +215,10 @@ def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Le
 
     def split(piece: Piece) -> tuple[list[tuple[pa.Array, Any]], Int64, OddLines]:
         table, lines, odd = split_rows(piece, header, rejects.source)
-        columns = [cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks() for cells in table.columns]
+        columns = [
+            cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks()
+            for cells in table.columns
+        ]
         if CSV_ESCAPED in header.names:
             columns = [spreadsheet.unescape(cells) for cells in columns]
         pairs = zip(fields.values(), columns, strict=True)
@@ -243,7 +275,10 @@ def _type(name: str) -> Type | None:
 
 
 def _collector(name: str, bad: Bad) -> Field:
-    """Returns what collects a column. One of unknown type is collected as integers or strings, and then inferred."""
+    """Returns what collects a column.
+
+    One of unknown type is collected as integers or strings, and then inferred.
+    """
     if name in VECTORS:
         return Clocks(bad)
     if name == "txn":
@@ -252,7 +287,10 @@ def _collector(name: str, bad: Bad) -> Field:
 
 
 def _convert(field: Field, cells: pa.Array, size: int) -> Any:
-    """Converts cells in bulk for `_add`, or returns None. size: that of the file."""
+    """Converts cells in bulk for `_add`, or returns None.
+
+    size: that of the file.
+    """
     want = field.want if isinstance(field, Values) else None
     if want in (Type.INT, Type.TEXT_OR_INT) and (numbers := plain_integers(cells)) is not None:
         return Batch(_narrowed(numbers))
@@ -260,8 +298,14 @@ def _convert(field: Field, cells: pa.Array, size: int) -> Any:
         return None
     if want in (Type.TEXT, Type.TEXT_OR_INT):
         encoded = cells.dictionary_encode()
-        return Batch(pa.DictionaryArray.from_arrays(_narrowed(encoded.indices), encoded.dictionary, safe=False))
-    values = Cells.in_strings(cells, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
+        return Batch(
+            pa.DictionaryArray.from_arrays(
+                _narrowed(encoded.indices), encoded.dictionary, safe=False
+            )
+        )
+    values = (
+        Cells.in_strings(cells, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
+    )
     return None if values is None else field.convert(values)
 
 
@@ -301,13 +345,24 @@ def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
     kind = _type(name)
     if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
         return column
-    texts = column.texts if column.valid is None else pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
+    texts = (
+        column.texts
+        if column.valid is None
+        else pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
+    )
     inferred = _infer_column(texts, only_integers=kind is not None, size=size)
-    return column if inferred is None else inferred.take(np.where(column.present, column.values, len(texts) - 1))
+    return (
+        column
+        if inferred is None
+        else inferred.take(np.where(column.present, column.values, len(texts) - 1))
+    )
 
 
 def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn | None:
-    """Tries integers, then floats, booleans and lists unless `only_integers`. Returns None if the cells are strings."""
+    """Tries integers, then floats, booleans and lists unless `only_integers`.
+
+    Returns None if the cells are strings.
+    """
     kinds = [(INTEGER, pa.int64())]
     if not only_integers:
         kinds += [(NUMBER, pa.float64()), ("^(true|false)$", pa.bool_())]
@@ -327,7 +382,9 @@ def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn 
 
 
 def _all_match(cells: pa.Array, expression: str) -> bool:
-    return all(pc.all(pc.match_substring_regex(some, expression)).as_py() for some in (cells[:1], cells))
+    return all(
+        pc.all(pc.match_substring_regex(some, expression)).as_py() for some in (cells[:1], cells)
+    )
 
 
 def _parse_cells(cells: pa.Array, bad: Bad) -> list[Any]:

@@ -1,4 +1,7 @@
-"""A table that already has columns: Parquet or a data frame. Only nested columns, and rows to quote, become JSON."""
+"""A table that already has columns: Parquet or a data frame.
+
+Only nested columns, and rows to quote, become JSON.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,10 @@ SAMPLE = 10_000
 
 
 class ArrowTable(Table):
-    """Each row means what it would mean as a JSON object. at: the location to name in errors."""
+    """Each row means what it would mean as a JSON object.
+
+    at: the location to name in errors.
+    """
 
     typed = True
     has_lines = False
@@ -79,7 +85,9 @@ class ArrowTable(Table):
         if is_text(cells.type):
             return Values.of_texts(cells).without_unused()
         if cells.type == pa.int64() or (cells.type == pa.float64() and _are_small(cells)):
-            is_varied_data = name in self.needs.verbatim and len(cells[:SAMPLE].unique()) > SAMPLE // 10
+            is_varied_data = (
+                name in self.needs.verbatim and len(cells[:SAMPLE].unique()) > SAMPLE // 10
+            )
             return Values.of_numbers(cells, bulk=is_bulk or is_varied_data)
         return None
 
@@ -95,12 +103,16 @@ def _are_small(numbers: pa.Array) -> bool:
 def require_rows(table: pa.Table, at: str) -> None:
     """Raises TracekitError TK201 if a table is empty, and like `validate_columns`."""
     if not table.num_rows or not table.num_columns:
-        raise TracekitError("TK201", "the table is empty", at=at, want="a row for each event or operation")
+        raise TracekitError(
+            "TK201", "the table is empty", at=at, want="a row for each event or operation"
+        )
     validate_columns(table.column_names, at)
 
 
 def _simplify(column: pa.ChunkedArray) -> pa.Array:
-    """Spells times with all their digits, widens numbers, and removes those that JSON cannot say."""
+    """Spells times with all their digits, widens numbers, and removes those that JSON cannot
+    say.
+    """
     array = plain(_in_one_chunk(column))
     kind = array.type
     if pa.types.is_timestamp(kind):
@@ -147,12 +159,16 @@ def _json_values(array: pa.Array, at: str) -> pa.Array:
             session.register("log", pa.table({"cell": array}))
             return session.sql("SELECT to_json(cell) FROM log").to_arrow_table()[0].combine_chunks()
         except duckdb.Error as error:
-            raise TracekitError("TK104", "a column has a type that cannot be read", at=at, found=str(error)) from None
+            raise TracekitError(
+                "TK104", "a column has a type that cannot be read", at=at, found=str(error)
+            ) from None
 
 
 @cache
 def _database() -> Any:
-    """Returns one in-memory database for all tables, since opening it takes longer than reading a small one."""
+    """Returns one in-memory database for all tables, since opening it takes longer than reading a
+    small one.
+    """
     import duckdb
 
     return duckdb.connect()

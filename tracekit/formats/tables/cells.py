@@ -20,14 +20,19 @@ _SPACES = np.isin(np.arange(256), list(b"\t\n\f\r "))
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]{0,999})(?:\.[0-9]+(?:[eE][-+]?[0-9]+)?|[eE][-+][0-9]+)?")
 
 
-def build_columns(build: Callable[[str], Values], names: Collection[str], rows: int) -> dict[str, Values]:
+def build_columns(
+    build: Callable[[str], Values], names: Collection[str], rows: int
+) -> dict[str, Values]:
     """Builds a column for each name. Long ones are built in parallel."""
     columns = parallel_map(build, list(names)) if rows > SLICE else map(build, names)
     return dict(zip(names, columns, strict=True))
 
 
 def column_of(cells: pa.Array | pa.ChunkedArray, *, is_bulk: bool, keeps_spaces: bool) -> Values:
-    """Builds a column of strings. An empty cell is absent. is_bulk: see `Values.of_bulk`."""
+    """Builds a column of strings. An empty cell is absent.
+
+    is_bulk: see `Values.of_bulk`.
+    """
     build = Values.of_bulk if is_bulk else Values.of_texts
     values = build(cells)
     text, offsets = bytes_of(values.distinct)
@@ -42,7 +47,9 @@ def column_of(cells: pa.Array | pa.ChunkedArray, *, is_bulk: bool, keeps_spaces:
 
 
 def plain_integers(cells: pa.Array) -> pa.Array | None:
-    """Converts cells if there are some and all are integers that would be written in the same way again."""
+    """Converts cells if there are some and all are integers that would be written in the same way
+    again.
+    """
     text, bounds = bytes_of(cells)
     characters = text[bounds[0] : bounds[-1]]
     if not len(characters) or characters.max() > ord("9") or characters.min() < ord("-"):
@@ -59,12 +66,17 @@ def plain_integers(cells: pa.Array) -> pa.Array | None:
 
 
 def number_or_text(text: str, *, exact: bool = False) -> Any:
-    """Parses a number, and returns any other string unchanged: ``007`` and ``1e5`` may be names. exact: see `parse`."""
+    """Parses a number, and returns any other string unchanged: ``007`` and ``1e5`` may be names.
+
+    exact: see `parse`.
+    """
     return parse(text, exact=exact) if _NUMBER.fullmatch(text) else text
 
 
 def as_names(cells: Values) -> Values:
-    """Types a column of keys or ids: integers if all cells are whole numbers, and otherwise the strings."""
+    """Types a column of keys or ids: integers if all cells are whole numbers, and otherwise the
+    strings.
+    """
     numbers = _as_integers(cells)
     if numbers is not None:
         return numbers
@@ -87,7 +99,9 @@ def are_decimals(cells: Values) -> bool:
     decimal = r"^(?:-?(?:0|[1-9]\d{0,99})\.\d+(?:[eE][-+]?\d\d?)?|0|-?[1-9]\d{0,99})$"
     if not cells.is_text or not matching(cells.distinct[:1], decimal).all():
         return False
-    return bool((bytes_of(cells.distinct)[0] == ord(".")).any() and matching(cells.distinct, decimal).all())
+    return bool(
+        (bytes_of(cells.distinct)[0] == ord(".")).any() and matching(cells.distinct, decimal).all()
+    )
 
 
 def as_values(cells: Values) -> Values:
@@ -111,7 +125,10 @@ def _as_integers(cells: Values) -> Values | None:
 
 
 def _parse_all(cells: Values, *, exact: bool) -> list[Any] | None:
-    """Parses every cell as JSON, or returns None. JSON would drop the spaces that were quoted around a number."""
+    """Parses every cell as JSON, or returns None.
+
+    JSON would drop the spaces that were quoted around a number.
+    """
     if cells.is_text and matching(cells.distinct, r"^\s|\s$").any():
         return None
     try:

@@ -61,7 +61,10 @@ class Header(NamedTuple):
 
     @property
     def notation(self) -> Notation | None:
-        """How numbers are usually written. Spreadsheets use semicolons where the comma is the decimal mark."""
+        """How numbers are usually written.
+
+        Spreadsheets use semicolons where the comma is the decimal mark.
+        """
         return EITHER_MARK if self.delimiter == ";" else None
 
     @property
@@ -86,7 +89,9 @@ def has_final_delimiter(lines: Sequence[str], delimiter: str, columns: int) -> b
 
 
 def between_rows(header: Header) -> Callable[[bytes], int]:
-    """Returns a function that finds where the next piece can end: after the header, and outside quotes."""
+    """Returns a function that finds where the next piece can end: after the header, and outside
+    quotes.
+    """
     above = header.line
 
     def cut(data: bytes) -> int:
@@ -95,9 +100,9 @@ def between_rows(header: Header) -> Callable[[bytes], int]:
         start = len(data) - len(rest[-1]) if len(rest) > above else len(data)
         if b'"' in data:
             kernel = kernels("csv_rows", len(data) // BYTES_PER_STEP)
-            end: int = kernel.rows(data, start, ord(header.delimiter), int(header.padded), np.empty((0, 2), np.int64))[
-                1
-            ]
+            end: int = kernel.rows(
+                data, start, ord(header.delimiter), int(header.padded), np.empty((0, 2), np.int64)
+            )[1]
         else:
             end = after_last_line(data) if start < len(data) else 0
         above = 0 if end else above
@@ -112,7 +117,8 @@ class OddLines(NamedTuple):
     Attributes
     ----------
     wrong: the line and the text of each row with the wrong number of cells.
-    used: the further lines of cells with line breaks, and the copies of the header that concatenating files leaves.
+    used: the further lines of cells with line breaks, and the copies of the header that
+        concatenating files leaves.
     swallowed: those further lines that look like rows. A stray quote can make a cell of whole rows.
     empty: the lines that hold nothing.
     """
@@ -129,7 +135,8 @@ def account_for(pieces: list[OddLines], header: Header, rejects: Rejects) -> Non
     for odd in pieces:
         rejects.use(odd.used)
         rejects.ignore(odd.empty)
-        fragments = Counter(line for line, _ in odd.wrong)  # A carriage return may have cut a row in two.
+        # A carriage return may have cut a row in two.
+        fragments = Counter(line for line, _ in odd.wrong)
         for line, text in odd.wrong:
             if fragments[line] == 1 and is_prose(text, header.delimiter, len(header.names)):
                 rejects.doubt([line])
@@ -144,9 +151,13 @@ def split_table(data: bytes, header: Header, rejects: Rejects) -> tuple[pa.Table
     delimiter = header.delimiter
     if not delimiter.isascii():
         table, lines = split_table(
-            data.replace(delimiter.encode(), STAND_IN.encode()), header._replace(delimiter=STAND_IN), rejects
+            data.replace(delimiter.encode(), STAND_IN.encode()),
+            header._replace(delimiter=STAND_IN),
+            rejects,
         )
-        return pa.table([pc.replace_substring(cells, STAND_IN, delimiter) for cells in table], header.names), lines
+        return pa.table(
+            [pc.replace_substring(cells, STAND_IN, delimiter) for cells in table], header.names
+        ), lines
     split = partial(split_rows, header=header, source=rejects.source)
     pieces = Text(Path(rejects.source), data).pieces(between_rows(header))
     tables, numbers, others = zip(*parallel_stream(split, pieces), strict=True)
@@ -171,9 +182,13 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
     except MemoryError:  # Arrow's is one of its own errors too.
         raise
     except pa.ArrowException as error:
-        raise wrong_format(Path(source), "csv", str(error).splitlines()[0], "a header and rows") from None
+        raise wrong_format(
+            Path(source), "csv", str(error).splitlines()[0], "a header and rows"
+        ) from None
     lines, long_rows = _lines_of_rows(piece, header, above, start, len(table) + len(wrong))
-    listed = [(int(lines[row]), text) for row, text in wrong.items() if not re.search(EMPTY_ROW, text)]
+    listed = [
+        (int(lines[row]), text) for row, text in wrong.items() if not re.search(EMPTY_ROW, text)
+    ]
     lines = np.delete(lines, list(wrong)) if wrong else lines
     further, swallowed = _further_lines(piece, long_rows, header)
     if header.final_delimiter:
@@ -190,7 +205,11 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         headers[0] |= _is_row_of_units([cells[0].as_py() or "" for cells in table.columns])
     dropped = headers | isin(lines, empty)
     if dropped.any():
-        table, lines, further = table.filter(~dropped), lines[~dropped], np.append(further, lines[headers])
+        table, lines, further = (
+            table.filter(~dropped),
+            lines[~dropped],
+            np.append(further, lines[headers]),
+        )
     return table, lines, OddLines(listed, further, _with_texts(piece, swallowed), empty)
 
 
@@ -212,15 +231,21 @@ def _without_padding(piece: Piece, start: int, delimiter: str) -> Piece:
     if not any(space.encode() in piece.data for space in f"{spaces}\r"):
         return piece
     edge = rf"(?:^|$|[\r\n\x{ord(delimiter):02x}])"
-    if not matching(slices(piece.data, np.array([start])), rf"{edge}[{spaces}]|[{spaces}]{edge}|\r[^\n]").any():
+    if not matching(
+        slices(piece.data, np.array([start])), rf"{edge}[{spaces}]|[{spaces}]{edge}|\r[^\n]"
+    ).any():
         return piece
     out = np.empty(len(piece.data), np.uint8)
-    size = kernels("csv_rows", len(out) // BYTES_PER_STEP).remove_padding(piece.data[start:], ord(delimiter), out)
+    size = kernels("csv_rows", len(out) // BYTES_PER_STEP).remove_padding(
+        piece.data[start:], ord(delimiter), out
+    )
     return piece.with_data(piece.data[:start] + out[:size].tobytes())
 
 
 def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
-    """Returns the rows that have the right number of cells, and the text of the others by their position."""
+    """Returns the rows that have the right number of cells, and the text of the others by their
+    position.
+    """
     wrong: dict[int, str] = {}
     names = [*header.names, ""][: header.width]
 
@@ -228,14 +253,17 @@ def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
         wrong[row.number - 2] = row.text
         return "skip"
 
-    # With a line above them, the rows may be none, and may start with a byte-order mark that Arrow would drop.
+    # With a line above them, the rows may be none, and may start with a byte-order mark that Arrow
+    # would drop.
     text = b"".join([b"-\n", data, b"" if bytes(data[-1:]) == b"\n" else b"\n"])
     table = pyarrow.csv.read_csv(
         pa.BufferReader(text),
         pyarrow.csv.ReadOptions(
             use_threads=False, block_size=min(len(text), 2**31 - 1), column_names=names, skip_rows=1
         ),
-        pyarrow.csv.ParseOptions(delimiter=header.delimiter, newlines_in_values=True, invalid_row_handler=handle),
+        pyarrow.csv.ParseOptions(
+            delimiter=header.delimiter, newlines_in_values=True, invalid_row_handler=handle
+        ),
         pyarrow.csv.ConvertOptions(
             check_utf8=False,
             column_types=dict.fromkeys(names, pa.string()),
@@ -247,7 +275,9 @@ def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
     return table, wrong
 
 
-def _lines_of_rows(piece: Piece, header: Header, above: int, start: int, rows: int) -> tuple[Int64, Int64]:
+def _lines_of_rows(
+    piece: Piece, header: Header, above: int, start: int, rows: int
+) -> tuple[Int64, Int64]:
     """Returns the first line of each row, and the first and last line of those that have several.
 
     above, start: the lines and bytes before the first row.
@@ -255,7 +285,8 @@ def _lines_of_rows(piece: Piece, header: Header, above: int, start: int, rows: i
     spans = np.empty((rows, 2), np.int64)
     first = piece.line + above
     shares_lines = b"\r" in piece.data and piece.data.count(b"\r") > piece.data.count(b"\r\n")
-    if rows == piece.lines - above and not shares_lines:  # Then no line is left to be blank or to continue a row.
+    # Then no line is left to be blank or to continue a row.
+    if rows == piece.lines - above and not shares_lines:
         return np.arange(first, first + rows), spans[:0]
     kernel = kernels("csv_rows", len(piece.data) // BYTES_PER_STEP)
     count, _ = kernel.rows(piece.data, start, ord(header.delimiter), 0, spans)
@@ -264,7 +295,9 @@ def _lines_of_rows(piece: Piece, header: Header, above: int, start: int, rows: i
 
 
 def _further_lines(piece: Piece, spans: Int64, header: Header) -> tuple[Int64, Int64]:
-    """Returns the lines of long rows, except first and blank ones, and those of them that look like rows."""
+    """Returns the lines of long rows, except first and blank ones, and those of them that look like
+    rows.
+    """
     sizes = spans[:, 1] - spans[:, 0]
     lines = np.repeat(spans[:, 1] + 1 - np.cumsum(sizes), sizes) + np.arange(sizes.sum())
     if not len(lines):
@@ -276,16 +309,23 @@ def _further_lines(piece: Piece, spans: Int64, header: Header) -> tuple[Int64, I
 
 
 def _copies_of_header(table: pa.Table, lines: Int64, source: str) -> Bool:
-    """Finds the headers that concatenating files leaves. They are looked for in a column with few values."""
+    """Finds the headers that concatenating files leaves.
+
+    They are looked for in a column with few values.
+    """
     is_header = np.zeros(len(table), np.bool_)
     names = [letters_of(name) for name in table.column_names]
     named = [place for place, name in enumerate(names) if name][:PROBED]
     if len(named) < 2:
         return is_header
-    probe = min((table.column(place) for place in named), key=lambda cells: len(cells[:SAMPLE].unique()))
+    probe = min(
+        (table.column(place) for place in named), key=lambda cells: len(cells[:SAMPLE].unique())
+    )
     words = probe.unique().drop_null()
     words = words.filter(matching(words, r"\pL"))
-    headings = pa.array([word for word in words.to_pylist() if letters_of(word) in names], pa.string())
+    headings = pa.array(
+        [word for word in words.to_pylist() if letters_of(word) in names], pa.string()
+    )
     if not len(headings):
         return is_header
 
@@ -293,7 +333,9 @@ def _copies_of_header(table: pa.Table, lines: Int64, source: str) -> Bool:
     rows = np.flatnonzero(numbers_of(pc.is_in(probe, headings).combine_chunks()))
     for place in named:
         encoded = table.column(place).take(rows).combine_chunks().fill_null("").dictionary_encode()
-        is_heading = np.array([letters_of(word) in names for word in encoded.dictionary.to_pylist()], np.bool_)
+        is_heading = np.array(
+            [letters_of(word) in names for word in encoded.dictionary.to_pylist()], np.bool_
+        )
         rows = rows[is_heading[numbers_of(encoded.indices)]]
     for row in rows.tolist():
         cells = [letters_of(column[row].as_py() or "") for column in table.columns]

@@ -1,4 +1,6 @@
-"""JSON values that stay in their text, so that a whole column of them is converted without an object for each."""
+"""JSON values that stay in their text, so that a whole column of them is converted without an
+object for each.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,10 @@ NOT_FOR_ORJSON = rf"\d{{20}}|-\d{{19}}|{UNUSUAL_NUMBER}"
 
 
 class JsonText:
-    """A text with JSON in it. work: as for `kernels`."""
+    """A text with JSON in it.
+
+    work: as for `kernels`.
+    """
 
     def __init__(self, data: Any, work: int) -> None:
         self.data = data
@@ -39,7 +44,10 @@ class JsonText:
         self.source = Source(data, edn.VALID_JSON, kernels("edn", work), str)
 
     def objects(self, spans: Int64) -> Members | None:
-        """Splits the objects in some byte ranges. Returns None if they have too many keys, or spell one in two ways."""
+        """Splits the objects in some byte ranges.
+
+        Returns None if they have too many keys, or spell one in two ways.
+        """
         rows = len(spans)
         room = 8
         known = -1
@@ -51,10 +59,15 @@ class JsonText:
             good = np.empty(rows, np.bool_)
             kind = np.zeros((room, rows), np.int8)
             cells = np.empty((room, rows, 3), np.int64)
-            known = self.kernel.members(self.data, self.source.words, spans, self.source.stack, keys, good, kind, cells)
+            known = self.kernel.members(
+                self.data, self.source.words, spans, self.source.stack, keys, good, kind, cells
+            )
         if not good.all():
             kind[:known, ~good] = ABSENT
-        names = {orjson.loads(self.data[start:end]): key for key, (start, end) in enumerate(keys[:known, :2].tolist())}
+        names = {
+            orjson.loads(self.data[start:end]): key
+            for key, (start, end) in enumerate(keys[:known, :2].tolist())
+        }
         return Members(self, names, good, kind[:known], cells) if len(names) == known else None
 
     def values(self, spans: Int64, listed: bool) -> tuple[Int64, Int8, Int64]:
@@ -63,12 +76,17 @@ class JsonText:
         counts = np.empty(len(spans), np.int64)
         kind = np.empty(room, np.int8)
         cells = np.empty((room, 3), np.int64)
-        total = self.kernel.elements(self.data, spans, self.source.stack, int(listed), counts, kind, cells)
+        total = self.kernel.elements(
+            self.data, spans, self.source.stack, int(listed), counts, kind, cells
+        )
         return counts, kind[:total], cells[:total]
 
 
 class Members(NamedTuple):
-    """Objects that are split by key. names: the keys' numbers, in order of appearance. The rest is the kernel's."""
+    """Objects that are split by key. names: the keys' numbers, in order of appearance.
+
+    The rest is the kernel's.
+    """
 
     text: JsonText
     names: dict[str, int]
@@ -78,12 +96,20 @@ class Members(NamedTuple):
 
     def has(self, name: str) -> Bool:
         """Returns which objects have a key, even if its value is null."""
-        return self.kind[self.names[name]] != ABSENT if name in self.names else np.zeros(len(self.good), np.bool_)
+        return (
+            self.kind[self.names[name]] != ABSENT
+            if name in self.names
+            else np.zeros(len(self.good), np.bool_)
+        )
 
     def column(self, name: str, rows: Int64 | None = None) -> Cells:
         """Returns the values of one key, in some rows or in all."""
         if name not in self.names:
-            return Cells.of(self.text, np.zeros(len(self.good if rows is None else rows), np.int8), self.cells[0])
+            return Cells.of(
+                self.text,
+                np.zeros(len(self.good if rows is None else rows), np.int8),
+                self.cells[0],
+            )
         return Cells.of(self.text, self.kind[self.names[name]], self.cells[self.names[name]], rows)
 
 
@@ -92,7 +118,8 @@ class Cells(NamedTuple):
 
     Attributes
     ----------
-    present: which rows have a value other than null. The other arrays have an entry for each of those.
+    present: which rows have a value other than null. The other arrays have an entry for each of
+        those.
     kind, cells: as in kernels/json_values.py.
     """
 
@@ -112,9 +139,14 @@ class Cells(NamedTuple):
 
     @classmethod
     def in_strings(cls, strings: pa.StringArray, work: int) -> Cells | None:
-        """Reads a value from each string that is not null. Returns None unless the kernel accepts them all."""
+        """Reads a value from each string that is not null.
+
+        Returns None unless the kernel accepts them all.
+        """
         _, offsets, data = strings.buffers()
-        bounds = np.frombuffer(offsets, np.int32)[strings.offset :][: len(strings) + 1].astype(np.int64)
+        bounds = np.frombuffer(offsets, np.int32)[strings.offset :][: len(strings) + 1].astype(
+            np.int64
+        )
         text = JsonText(data.to_pybytes() if data else b"", work)
         _, kind, cells = text.values(np.stack([bounds[:-1], bounds[1:]], axis=1), listed=False)
         kind[numbers_of(strings.is_null())] = ABSENT
@@ -137,7 +169,9 @@ class Cells(NamedTuple):
         return spans
 
     def spread(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Given a number for each value, returns one for each row, which is 0 where the row has no value."""
+        """Given a number for each value, returns one for each row, which is 0 where the row has no
+        value.
+        """
         if len(values) == len(self.present):
             return values
         spread = np.zeros(len(self.present), values.dtype)
@@ -146,13 +180,22 @@ class Cells(NamedTuple):
 
     def array(self, values: NDArray[Any]) -> pa.Array:
         """Does the same with nulls."""
-        return pa.array(self.spread(values), mask=None if len(values) == len(self.present) else ~self.present)
+        return pa.array(
+            self.spread(values), mask=None if len(values) == len(self.present) else ~self.present
+        )
 
-    def coded(self, texts: pa.Array, change: Callable[[pa.Array], pa.Array] | None = None) -> pa.DictionaryArray:
-        """Given a string for each value, returns one or null for each row. change: applied to the distinct strings."""
+    def coded(
+        self, texts: pa.Array, change: Callable[[pa.Array], pa.Array] | None = None
+    ) -> pa.DictionaryArray:
+        """Given a string for each value, returns one or null for each row.
+
+        change: applied to the distinct strings.
+        """
         encoded = texts.dictionary_encode()
         distinct = (change(encoded.dictionary) if change else encoded.dictionary).cast(pa.string())
-        return pa.DictionaryArray.from_arrays(self.array(narrow(numbers_of(encoded.indices))), distinct, safe=False)
+        return pa.DictionaryArray.from_arrays(
+            self.array(narrow(numbers_of(encoded.indices))), distinct, safe=False
+        )
 
     def integers(self) -> NDArray[Any]:
         """Returns the numbers of integers or booleans, in as few bytes as possible."""
@@ -173,10 +216,17 @@ class Cells(NamedTuple):
     def texts(self) -> pa.StringArray:
         """Returns each row's JSON as it is written, or null."""
         texts = self.text.source.gather(self.spans).cast(pa.string())
-        return texts if len(texts) == len(self.present) else texts.take(self.array(np.arange(len(texts))))
+        return (
+            texts
+            if len(texts) == len(self.present)
+            else texts.take(self.array(np.arange(len(texts))))
+        )
 
     def canonical(self, *, exact: bool = False) -> pa.DictionaryArray:
-        """Converts values of any type to canonical JSON. exact: numbers keep their spelling."""
+        """Converts values of any type to canonical JSON.
+
+        exact: numbers keep their spelling.
+        """
         spans = self.spans
         kind, _, texts = self.text.source._replace(exact=exact).canonical(spans, as_numbers=False)
         if len(texts) < len(kind):
@@ -198,7 +248,10 @@ class Cells(NamedTuple):
         return Cells(self.text, self.spread(is_kept), self.kind[is_kept], self.cells[is_kept])
 
     def at(self, rows: Int64, exists: Bool) -> Cells:
-        """Returns the values in some rows, but none where `exists` is false. Those rows are not looked at."""
+        """Returns the values in some rows, but none where `exists` is false.
+
+        Those rows are not looked at.
+        """
         present = exists.copy()
         present[exists] = self.present[rows[exists]]
         places = (np.cumsum(self.present) - 1)[rows[present]]
@@ -221,4 +274,7 @@ def unescape(texts: pa.Array) -> pa.Array:
     data = texts.buffers()[2]
     if not data or b"\\" not in data.to_pybytes():
         return texts
-    return pa.array(orjson.loads(b'["%b"]' % b'","'.join(texts.cast(pa.large_binary()).to_pylist())), pa.string())
+    return pa.array(
+        orjson.loads(b'["%b"]' % b'","'.join(texts.cast(pa.large_binary()).to_pylist())),
+        pa.string(),
+    )

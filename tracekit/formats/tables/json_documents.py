@@ -1,4 +1,6 @@
-"""Splits JSON that is not one object per line into records: arrays, indented objects, and pages of an export."""
+"""Splits JSON that is not one object per line into records: arrays, indented objects, and pages of
+an export.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +26,15 @@ _NEXT_RECORD = re.compile(r'\n(?=[ \t]*[{\[]|[^\s}"])|(?<=\}),\s*(?=\{)|\Z')
 _STRING_OR_ARRAY = re.compile(r'"(?:[^"\\]++|\\.)*+"|\[(?=\s*\{)')
 
 
-def split_documents(lines: Int64, texts: pa.Array, names: Collection[str], at: str) -> tuple[Int64, pa.Array] | None:
-    """Returns every record with its line, or None if the text is JSON Lines. Text that is not JSON is a record too.
+def split_documents(
+    lines: Int64, texts: pa.Array, names: Collection[str], at: str
+) -> tuple[Int64, pa.Array] | None:
+    """Returns every record with its line, or None if the text is JSON Lines.
 
-    names: the keys that a row may have. An object with none of them stands for the rows in its arrays.
+    Text that is not JSON is a record too.
+
+    names: the keys that a row may have. An object with none of them stands for the rows in its
+        arrays.
 
     Raises TracekitError TK117 if a record is too deep to tell whether it has rows inside.
     """
@@ -41,16 +48,26 @@ def split_documents(lines: Int64, texts: pa.Array, names: Collection[str], at: s
         hint = "write one event on each line, for example with jq -c"
         raise TracekitError("TK117", str(error), at=at, help=hint) from None
     if len(ranges) == 1 and not names:
-        ranges = list(_rows_inside(text, *ranges[0], _keys_of_only_array(_parse(text[slice(*ranges[0])])))) or ranges
+        ranges = (
+            list(
+                _rows_inside(text, *ranges[0], _keys_of_only_array(_parse(text[slice(*ranges[0])])))
+            )
+            or ranges
+        )
     pieces = [text[start:end] for start, end in ranges]
     if not pieces or pieces == [line.strip() for line in written if line.strip()]:
         return None
     ends = np.cumsum([len(line) + 1 for line in written])
-    return lines[np.searchsorted(ends, [start for start, _ in ranges], side="right")], pa.array(pieces, texts.type)
+    return lines[np.searchsorted(ends, [start for start, _ in ranges], side="right")], pa.array(
+        pieces, texts.type
+    )
 
 
 def one_per_line(records: pa.Array) -> bytes:
-    """Returns records as JSON Lines. A carriage return is white space between values, and an error within a string."""
+    """Returns records as JSON Lines.
+
+    A carriage return is white space between values, and an error within a string.
+    """
     return joined_lines(pc.replace_substring(records, "\n", "\r"))
 
 
@@ -76,8 +93,12 @@ def _parse(text: str) -> Any:
         return None
 
 
-def _pieces(text: str, position: int, names: Collection[str], *, one_array: bool = False) -> Iterator[tuple[int, int]]:
-    """Yields ranges that cover all the text, apart from white space, commas, and the brackets around records."""
+def _pieces(
+    text: str, position: int, names: Collection[str], *, one_array: bool = False
+) -> Iterator[tuple[int, int]]:
+    """Yields ranges that cover all the text, apart from white space, commas, and the brackets
+    around records.
+    """
     depth = 0
     while depth or not one_array or text[position] == "[":
         start = _GAP.match(text, position).end()  # type: ignore[union-attr]  # it matches nothing as well
@@ -96,7 +117,11 @@ def _pieces(text: str, position: int, names: Collection[str], *, one_array: bool
         except ValueError:
             position = _end_of_unreadable(text, start)
             value = None
-        yield from _rows_inside(text, start, position, names) if _is_page(value, names) else [(start, position)]
+        yield from (
+            _rows_inside(text, start, position, names)
+            if _is_page(value, names)
+            else [(start, position)]
+        )
 
 
 def _end_of_unreadable(text: str, start: int) -> int:
@@ -113,13 +138,19 @@ def _is_page(value: Any, names: Collection[str]) -> bool:
     waiting = list(value.values())
     while waiting:
         inner = waiting.pop()
-        if isinstance(inner, list) and any(isinstance(row, dict) and row.keys() & names for row in inner):
+        if isinstance(inner, list) and any(
+            isinstance(row, dict) and row.keys() & names for row in inner
+        ):
             return True
-        waiting += inner.values() if isinstance(inner, dict) else inner if isinstance(inner, list) else ()
+        waiting += (
+            inner.values() if isinstance(inner, dict) else inner if isinstance(inner, list) else ()
+        )
     return False
 
 
-def _rows_inside(text: str, start: int, end: int, names: Collection[str]) -> Iterator[tuple[int, int]]:
+def _rows_inside(
+    text: str, start: int, end: int, names: Collection[str]
+) -> Iterator[tuple[int, int]]:
     """Yields the members of all arrays of objects in a page."""
     while names and (match := _STRING_OR_ARRAY.search(text, start, end)):
         start = match.end()
@@ -133,7 +164,11 @@ def _keys_of_only_array(whole: Any) -> set[str]:
     """Returns the keys of the rows in an object's only array of objects, even if it is nested."""
     keys: set[str] = set()
     while isinstance(whole, dict):
-        lists = [v for v in whole.values() if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)]
+        lists = [
+            v
+            for v in whole.values()
+            if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)
+        ]
         if len(lists) != 1:
             break
         keys = {key for row in lists[0] for key in row}

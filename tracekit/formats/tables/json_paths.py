@@ -1,4 +1,7 @@
-"""Extracts the JSON at some paths from many records. It stays text, so that nothing is rounded or respelled."""
+"""Extracts the JSON at some paths from many records.
+
+It stays text, so that nothing is rounded or respelled.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,10 @@ class Extracted(NamedTuple):
 
 
 def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str] = ()) -> Extracted:
-    """Follows routes into each record. guarded: the keys that must not be repeated. O(bytes)."""
+    """Follows routes into each record.
+
+    guarded: the keys that must not be repeated. O(bytes).
+    """
     _, offsets = bytes_of(records)
     size = int(offsets[-1] - offsets[0])
     cuts = np.searchsorted(offsets, np.arange(offsets[0] + PIECE, offsets[-1], PIECE))
@@ -53,17 +59,27 @@ def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str]
     batches = [records[start:end] for start, end in pairwise(bounds)]
     parts = parallel_map(partial(_extract_batch, routes, guarded, size), batches)
     return Extracted(
-        [pa.chunked_array(chunks) for chunks in zip(*(part.columns for part in parts), strict=True)],
+        [
+            pa.chunked_array(chunks)
+            for chunks in zip(*(part.columns for part in parts), strict=True)
+        ],
         np.concatenate([part.is_object for part in parts]),
         {key for part in parts for key in part.keys},
-        {start + row: key for start, part in zip(bounds, parts, strict=False) for row, key in part.repeated.items()},
+        {
+            start + row: key
+            for start, part in zip(bounds, parts, strict=False)
+            for row, key in part.repeated.items()
+        },
     )
 
 
 def extract_strings(records: pa.Array, routes: Sequence[Route]) -> list[pa.Array]:
     """Returns the strings at some routes. Other values stay JSON."""
     columns = extract(records, routes).columns
-    return [pa.concat_arrays([_unquote(chunk).cast(pa.large_string()) for chunk in one.chunks]) for one in columns]
+    return [
+        pa.concat_arrays([_unquote(chunk).cast(pa.large_string()) for chunk in one.chunks])
+        for one in columns
+    ]
 
 
 def _unquote(values: pa.Array) -> pa.Array:
@@ -72,7 +88,9 @@ def _unquote(values: pa.Array) -> pa.Array:
     return pc.replace_with_mask(values, is_string, unescape(insides))
 
 
-def _extract_batch(routes: Sequence[Route], guarded: Collection[str], size: int, records: pa.Array) -> Extracted:
+def _extract_batch(
+    routes: Sequence[Route], guarded: Collection[str], size: int, records: pa.Array
+) -> Extracted:
     text, offsets = bytes_of(records)
     spans = np.stack([offsets[:-1], offsets[1:]], axis=1) - offsets[0]
     data = text[offsets[0] : offsets[-1]].tobytes()
@@ -80,7 +98,10 @@ def _extract_batch(routes: Sequence[Route], guarded: Collection[str], size: int,
     if split is None or any(map(too_deep, records.take(split.refused).to_pylist())):
         rows = _parse_each(records)
         keys = set[str]().union(*filter(None, rows))
-        columns = [_follow_each(rows, route) if route[0].name in keys else _nulls(len(rows)) for route in routes]
+        columns = [
+            _follow_each(rows, route) if route[0].name in keys else _nulls(len(rows))
+            for route in routes
+        ]
         is_object = np.array([row is not None for row in rows], np.bool_)
         return Extracted(columns, is_object, keys, repeated_keys(records, guarded))
 
@@ -89,7 +110,9 @@ def _extract_batch(routes: Sequence[Route], guarded: Collection[str], size: int,
     columns = [roots[route[0].name].follow(route[1:]) for route in routes]
     keys = {name for name in members.names if members.has(name).any()}
     repeated = repeated_keys(records.take(split.refused), guarded) if len(split.refused) else {}
-    return Extracted(columns, members.good, keys, {int(split.refused[row]): key for row, key in repeated.items()})
+    return Extracted(
+        columns, members.good, keys, {int(split.refused[row]): key for row, key in repeated.items()}
+    )
 
 
 def _parse_each(records: pa.Array) -> list[dict[str, Any] | None]:
@@ -115,7 +138,10 @@ def _nulls(rows: int) -> pa.Array:
 
 
 class _Node:
-    """The values at the end of a route. They are split only once, however many routes lead through them."""
+    """The values at the end of a route.
+
+    They are split only once, however many routes lead through them.
+    """
 
     def __init__(self, cells: Cells) -> None:
         self.cells = cells
@@ -137,13 +163,19 @@ class _Node:
         is_list, lengths, elements = self._elements
         offsets = np.append(0, np.cumsum(lengths))
         if step.place == COUNT:
-            return _nulls(len(lengths)) if rest else pa.array(lengths, mask=~is_list).cast(pa.string())
+            return (
+                _nulls(len(lengths)) if rest else pa.array(lengths, mask=~is_list).cast(pa.string())
+            )
         if step.place == EACH:
             members = self._child(step, lambda: elements).follow(rest).fill_null("null")
-            lists = pa.LargeListArray.from_arrays(pa.array(offsets), members, mask=pa.array(~is_list))
+            lists = pa.LargeListArray.from_arrays(
+                pa.array(offsets), members, mask=pa.array(~is_list)
+            )
             return pc.binary_join_element_wise("[", pc.binary_join(lists, ","), "]", "")
         index = int(step.place)
-        return self._child(step, partial(elements.at, offsets[:-1] + index, lengths > index)).follow(rest)
+        return self._child(
+            step, partial(elements.at, offsets[:-1] + index, lengths > index)
+        ).follow(rest)
 
     def _child(self, step: Step, find: Callable[[], Cells]) -> _Node:
         if step not in self._children:
@@ -152,7 +184,10 @@ class _Node:
 
     @cached_property
     def _members(self) -> Members | None:
-        """The members of the objects, with a row for each row. None if the kernel cannot split them all."""
+        """The members of the objects, with a row for each row.
+
+        None if the kernel cannot split them all.
+        """
         objects = self.cells.of_kind(OBJECT)
         spans = np.zeros((len(objects.present), 2), np.int64)
         spans[objects.present] = objects.spans

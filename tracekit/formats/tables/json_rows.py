@@ -1,7 +1,8 @@
 """Decides what a JSON record is, and splits many of them at once.
 
-The kernel splits strict JSON. Whatever it refuses goes to `parse_object`, which also takes what loggers and `printf`
-write in its place, so a record means the same in a small file and in a large one.
+The kernel splits strict JSON. Whatever it refuses goes to `parse_object`, which also takes what
+loggers and `printf` write in its place, so a record means the same in a small file and in a large
+one.
 """
 
 from __future__ import annotations
@@ -25,14 +26,17 @@ from tracekit.trace.columns import matching, numbers_of
 REPEATED_KEY = "the object has two different values for {}"
 MAX_KEYS = 40
 
-_SLOPPY = re.compile(r'(?i)"(?:[^"\\]++|\\.)*+"?|(?<![\s,\[{])\s*+,\s*+(?=[\]}]|\Z)|-?\b(?:nan|inf(?:inity)?)\b')
+_SLOPPY = re.compile(
+    r'(?i)"(?:[^"\\]++|\\.)*+"?|(?<![\s,\[{])\s*+,\s*+(?=[\]}]|\Z)|-?\b(?:nan|inf(?:inity)?)\b'
+)
 _SURROGATE = re.compile(r"(?i)\\ud[89ab]\w\w\\ud[c-f]\w\w|(?P<lone>\\ud[89a-f]\w\w)|\\.")
 
 
 def parse_object(line: bytes) -> dict[str, Any] | None:
     """Parses a record, or returns None unless it is a JSON object.
 
-    It may have NaN, a comma after its last member or after itself, tabs in strings, and halves of surrogate pairs.
+    It may have NaN, a comma after its last member or after itself, tabs in strings, and halves of
+    surrogate pairs.
     """
     if not line.lstrip().startswith(b"{"):
         return None
@@ -50,7 +54,10 @@ def parse_object(line: bytes) -> dict[str, Any] | None:
 
 
 def _escape_lone_surrogate(escape: re.Match[str]) -> str:
-    """A column cannot hold half of a pair, so its escape becomes text. Different halves stay different."""
+    """A column cannot hold half of a pair, so its escape becomes text.
+
+    Different halves stay different.
+    """
     return f"\\{escape[0]}" if escape["lone"] else escape[0]
 
 
@@ -71,7 +78,10 @@ def _repair(token: re.Match[str]) -> str:
 
 
 def is_start_of_object(line: str) -> bool:
-    """Whether a line opens an object and ends inside it. One that closes it may hold a whole record."""
+    """Whether a line opens an object and ends inside it.
+
+    One that closes it may hold a whole record.
+    """
     brackets = re.sub(r'"(?:[^"\\]++|\\.)*+"?|[^{}]', "", line)
     depths = accumulate(1 if bracket == "{" else -1 for bracket in brackets)
     return line.lstrip().startswith("{") and all(depths) and not line.rstrip().endswith("}")
@@ -95,7 +105,10 @@ def _spell(numeral: exact_json.Numeral) -> orjson.Fragment:
 
 
 def write_json(value: Any) -> bytes:
-    """Writes a parsed value as strict JSON, with its numbers as they were spelled. Raises RecursionError."""
+    """Writes a parsed value as strict JSON, with its numbers as they were spelled.
+
+    Raises RecursionError.
+    """
     try:
         return orjson.dumps(value, default=_spell)
     except TypeError:  # An integer has more than 64 bits, or the value is very deep.
@@ -103,32 +116,44 @@ def write_json(value: Any) -> bytes:
 
 
 def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:
-    """Finds the JSON objects that give one of the keys two values, of which parsers silently keep either. O(bytes)."""
+    """Finds the JSON objects that give one of the keys two values, of which parsers silently keep
+    either. O(bytes).
+    """
     quoted = [re.escape(json.dumps(key, ensure_ascii=False)) for key in sorted(keys)[:MAX_KEYS]]
     between = r"(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*"
     expression = "|".join(rf"{key} ?:{between}{key} ?:" for key in quoted)
     repeated: dict[int, str] = {}
-    for row in np.flatnonzero(numbers_of(match_regex(objects, expression))).tolist() if keys else ():
+    for row in (
+        np.flatnonzero(numbers_of(match_regex(objects, expression))).tolist() if keys else ()
+    ):
         try:
             pairs = json.loads(_as_strict_json(objects[row].as_py()), object_pairs_hook=tuple)
         except (ValueError, RecursionError):
             continue
         last = dict(pairs) if isinstance(pairs, tuple) else {}
-        key = next((key for key, value in (pairs if last else ()) if key in keys and value != last[key]), None)
+        key = next(
+            (key for key, value in (pairs if last else ()) if key in keys and value != last[key]),
+            None,
+        )
         if key:
             repeated[row] = key
     return repeated
 
 
 class Split(NamedTuple):
-    """Records that are split by key. refused: those that are not strict JSON objects, or that repeat a key."""
+    """Records that are split by key.
+
+    refused: those that are not strict JSON objects, or that repeat a key.
+    """
 
     members: Members
     refused: Int64
 
 
 def split_records(data: bytes, spans: Int64, work: int) -> Split | None:
-    """Splits the records in some byte ranges. Returns None if they must be parsed one by one. O(bytes).
+    """Splits the records in some byte ranges.
+
+    Returns None if they must be parsed one by one. O(bytes).
 
     work: as for `kernels`.
     """

@@ -32,14 +32,21 @@ class JsonTable(Table):
         return self.columns[path]
 
     def load(self, paths: Iterable[str], guarded: Collection[str] = ()) -> Extracted:
-        """Loads several columns in one pass. A row that is not an object has no values. guarded: as for `extract`."""
-        routes = {path: list(dict.fromkeys(_routes(path))) for path in paths if path not in self.columns}
+        """Loads several columns in one pass.
+
+        A row that is not an object has no values. guarded: as for `extract`.
+        """
+        routes = {
+            path: list(dict.fromkeys(_routes(path))) for path in paths if path not in self.columns
+        }
         every_route = list(dict.fromkeys(route for choices in routes.values() for route in choices))
         extracted = extract(self.texts, every_route, guarded)
         found = dict(zip(every_route, extracted.columns, strict=True))
 
         def build(path: str) -> Values:
-            choices = [found[route] for route in routes[path] if found[route].null_count < len(self)]
+            choices = [
+                found[route] for route in routes[path] if found[route].null_count < len(self)
+            ]
             bulk = path in self.needs.bulk
             exact = path in self.needs.verbatim
             parsed = (Values.of_json(texts, bulk, exact=exact) for texts in choices)
@@ -54,7 +61,10 @@ class JsonTable(Table):
 
 
 def _routes(path: str) -> Iterator[Route]:
-    """Yields a path's readings, most likely first. A name may contain dots, as in ``{"tags": {"db.key": 1}}``."""
+    """Yields a path's readings, most likely first.
+
+    A name may contain dots, as in ``{"tags": {"db.key": 1}}``.
+    """
     yield (Step(path),)
     steps = steps_of(path)
     names = [step.name for step in takewhile(lambda step: step.place is None, steps)]
@@ -73,7 +83,9 @@ def load_embedded(table: Table, paths: Sequence[str]) -> None:
         names = {path: path.partition(".")[2] for path in paths if path.startswith(f"{outer}.")}
         verbatim = {name for path, name in names.items() if path in table.needs.verbatim}
         inner = columns_in(whole.distinct, Needs(list(names.values()), verbatim=verbatim))
-        table.columns |= {path: inner[name].take(whole.codes).only(whole.present) for path, name in names.items()}
+        table.columns |= {
+            path: inner[name].take(whole.codes).only(whole.present) for path, name in names.items()
+        }
 
 
 def columns_in(records: pa.Array, needs: Needs) -> dict[str, Values]:

@@ -20,7 +20,9 @@ COUNT = "#"
 
 
 class Step(NamedTuple):
-    """One step of a path: to the member `name` of an object, or to a `place` in a list: an index, EACH or COUNT."""
+    """One step of a path: to the member `name` of an object, or to a `place` in a list: an index,
+    EACH or COUNT.
+    """
 
     name: str
     place: str | None = None
@@ -33,7 +35,8 @@ class Needs(NamedTuple):
     ----------
     paths: the columns that it needs. Loading others later is slower.
     bulk: those whose codes are never compared; see `Values.of_bulk`.
-    verbatim: those that hold recorded data, which keeps the spelling of its numbers and the spaces inside its quotes.
+    verbatim: those that hold recorded data, which keeps the spelling of its numbers and the spaces
+        inside its quotes.
     """
 
     paths: Sequence[str] = ()
@@ -47,8 +50,9 @@ NO_NEEDS = Needs()
 class Table:
     """The rows of a log, stored by column.
 
-    A path leads into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (all of them, as a list) and
-    ``ents[#]`` (their number). A column whose name is the whole path takes precedence.
+    A path leads into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (all of
+    them, as a list) and ``ents[#]`` (their number). A column whose name is the whole path takes
+    precedence.
 
     Attributes
     ----------
@@ -64,7 +68,9 @@ class Table:
     notation: Notation | None = None
     """How its numbers are usually written, if its delimiter shows that."""
 
-    def __init__(self, lines: Int64, texts: pa.Array, columns: dict[str, Values], needs: Needs = NO_NEEDS) -> None:
+    def __init__(
+        self, lines: Int64, texts: pa.Array, columns: dict[str, Values], needs: Needs = NO_NEEDS
+    ) -> None:
         self.lines = lines
         self.columns = columns
         self.needs = needs
@@ -98,7 +104,9 @@ class Table:
             steps = steps_of(path)
             whole = self.columns.get(steps[0].name if steps else "", Values.absent(len(self)))
             exact = path in self.needs.verbatim
-            self.columns[path] = whole.map(lambda value: follow(_parse_embedded(value, exact), steps[1:]))
+            self.columns[path] = whole.map(
+                lambda value: follow(_parse_embedded(value, exact), steps[1:])
+            )
         return self.columns[path]
 
     def take(self, rows: Int64) -> Self:
@@ -110,14 +118,21 @@ class Table:
         return table
 
     def select(self, rows: Bool) -> Self:
-        """Does what `take` does for a mask, and forgets the values that only the other rows have."""
+        """Does what `take` does for a mask, and forgets the values that only the other rows
+        have.
+        """
         places = np.flatnonzero(rows)
         table = self.take(places)
-        table.columns = {path: values.only(rows).take(places) for path, values in self.columns.items()}
+        table.columns = {
+            path: values.only(rows).take(places) for path, values in self.columns.items()
+        }
         return table
 
     def matching(self, condition: Mapping[str, Collection[str]]) -> Bool:
-        """Returns the rows that have one of the given values in each column. ``*`` matches any value."""
+        """Returns the rows that have one of the given values in each column.
+
+        ``*`` matches any value.
+        """
         rows = np.ones(len(self), np.bool_)
         for name, wanted in condition.items():
             rows &= self.column(name).matching(wanted)
@@ -154,6 +169,10 @@ def follow(value: Any, steps: Sequence[Step]) -> Any:
 def _parse_embedded(value: Any, exact: bool) -> Any:
     """Parses a string that holds a JSON object or array, and returns anything else unchanged."""
     try:
-        return parse(value, exact=exact) if isinstance(value, str) and value[:1] in ("{", "[") else value
+        return (
+            parse(value, exact=exact)
+            if isinstance(value, str) and value[:1] in ("{", "[")
+            else value
+        )
     except (ValueError, RecursionError):
         return value

@@ -15,7 +15,8 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
 
-# Every column costs a few bytes per event, so only the most frequent attributes that fit `MAX_CELLS` are kept.
+# Every column costs a few bytes per event, so only the most frequent attributes that fit
+# `MAX_CELLS` are kept.
 MIN_COLUMNS = 64
 MAX_COLUMNS = 1000
 MAX_CELLS = 1 << 26
@@ -51,13 +52,17 @@ class Attributes:
 
     def columns(self, place: NDArray[np.int64], events: int) -> dict[str, AnyColumn]:
         """Returns the columns for a trace. `place` gives each span's event, or -1."""
-        frequent = sorted(self.packed, key=lambda name: (-sum(map(len, self.packed[name][0])), name))
+        frequent = sorted(
+            self.packed, key=lambda name: (-sum(map(len, self.packed[name][0])), name)
+        )
         kept = min(max(MAX_CELLS // max(events, 1), MIN_COLUMNS), MAX_COLUMNS)
         if len(frequent) > kept:
             rest = count(len(frequent) - kept, "rarer one")
             sentence = f"only the {kept} most frequent span attributes are kept ({rest} dropped)"
             self.inferred = (Statement(Assumed.READER, sentence, left_out=tuple(frequent[kept:])),)
-        return {column_name(name): self._column(name, place, events) for name in sorted(frequent[:kept])}
+        return {
+            column_name(name): self._column(name, place, events) for name in sorted(frequent[:kept])
+        }
 
     def _column(self, name: str, place: NDArray[np.int64], events: int) -> AnyColumn:
         at, arrays = self.packed[name]
@@ -78,7 +83,8 @@ class Attributes:
 def column_name(name: str) -> str:
     """Returns an attribute's name, with a prefix if tracekit would give it a meaning.
 
-    That is so for columns of the schema, fields of protocols, and message fields, which must not change in transit.
+    That is so for columns of the schema, fields of protocols, and message fields, which must not
+    change in transit.
     """
     domain, _, rest = name.partition(".")
     taken = name in FIELD or domain in vocabularies() or rest.startswith("message_")
@@ -86,11 +92,17 @@ def column_name(name: str) -> str:
 
 
 def _array(values: list[Any]) -> pa.Array:
-    """Returns an array of scalars if all have one type. Otherwise values become strings, as JSON where necessary."""
+    """Returns an array of scalars if all have one type.
+
+    Otherwise values become strings, as JSON where necessary.
+    """
     try:
         array = pa.array(values)
         if array.type in TYPES:
             return array
     except (pa.ArrowException, TypeError, ValueError, OverflowError):
         pass
-    return pa.array([value if isinstance(value, str | None) else json_text(value) for value in values], pa.string())
+    return pa.array(
+        [value if isinstance(value, str | None) else json_text(value) for value in values],
+        pa.string(),
+    )

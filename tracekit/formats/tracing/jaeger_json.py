@@ -1,6 +1,8 @@
-"""Jaeger's JSON, from its UI or its API: traces with their spans and the processes that recorded them.
+"""Jaeger's JSON, from its UI or its API: traces with their spans and the processes that recorded
+them.
 
-See `jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.go. Times are in microseconds.
+See `jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.go. Times are in
+microseconds.
 """
 
 from __future__ import annotations
@@ -34,7 +36,11 @@ INSTANCE = ("service.instance.id", "hostname", "host.name", "ip")
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the file starts with Jaeger's field names."""
     start = head.lstrip(b"\xef\xbb\xbf \t\r\n")
-    return start.startswith((b"{", b"[")) and b'"traceID"' in start and _SPANS.search(start) is not None
+    return (
+        start.startswith((b"{", b"["))
+        and b'"traceID"' in start
+        and _SPANS.search(start) is not None
+    )
 
 
 def read(path: Path) -> list[Trace]:
@@ -45,7 +51,8 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
-    owners: defaultdict[tuple[int, str], int] = defaultdict(count().__next__)  # numbers each (run, process id)
+    # numbers each (run, process id)
+    owners: defaultdict[tuple[int, str], int] = defaultdict(count().__next__)
     places_of_run: dict[int, dict[str, int]] = {}
 
     def document(value: Any, line: int) -> None:
@@ -53,7 +60,9 @@ def read(path: Path) -> list[Trace]:
         for trace in traces if isinstance(traces, list) else ():
             processes = trace.get("processes") if isinstance(trace, dict) else None
             if isinstance(processes, dict) and isinstance(trace.get("spans"), list):
-                places = {name: spans.place(*_process(process)) for name, process in processes.items()}
+                places = {
+                    name: spans.place(*_process(process)) for name, process in processes.items()
+                }
                 places_of_run.update({run: places for run in trace["spans"] if type(run) is int})
 
     with collector_paused():
@@ -61,7 +70,9 @@ def read(path: Path) -> list[Trace]:
             _add(spans, records, owners)
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
-    spans.resolve_places(np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64))
+    spans.resolve_places(
+        np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64)
+    )
     return [spans.trace(path, "Jaeger", NAME)]
 
 
@@ -69,7 +80,9 @@ def _process(process: Any) -> tuple[str, str]:
     if not isinstance(process, dict):
         return "", ""
     tags = _tags(process)
-    return str(process.get("serviceName") or ""), next((str(tags[name]) for name in INSTANCE if name in tags), "")
+    return str(process.get("serviceName") or ""), next(
+        (str(tags[name]) for name in INSTANCE if name in tags), ""
+    )
 
 
 def _tags(value: dict[str, Any]) -> dict[str, Any]:
@@ -85,17 +98,23 @@ def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], in
     parents = []
     for k, value in enumerate(values, first):
         references = value.get("references")
-        known = [r for r in references if isinstance(r, dict)] if isinstance(references, list) else []
+        known = (
+            [r for r in references if isinstance(r, dict)] if isinstance(references, list) else []
+        )
         known.sort(key=lambda reference: reference.get("refType") != "CHILD_OF")
         parent = next((r for r in known if r.get("traceID") in (None, value.get("traceID"))), None)
         parents.append(parent.get("spanID") if parent else value.get("parentSpanID"))
-        spans.links += [(k, str(r.get("traceID")), str(r.get("spanID"))) for r in known if r is not parent]
+        spans.links += [
+            (k, str(r.get("traceID")), str(r.get("spanID"))) for r in known if r is not parent
+        ]
         for name, tag in tags[k - first].items():
             if name != "span.kind":
                 spans.attributes.add(name, [k], [tag])
     start = [microseconds(value.get("startTime")) for value in values]
     took = [microseconds(value.get("duration")) for value in values]
-    failed = [tag.get("error") in (True, "true") or tag.get("otel.status_code") == "ERROR" for tag in tags]
+    failed = [
+        tag.get("error") in (True, "true") or tag.get("otel.status_code") == "ERROR" for tag in tags
+    ]
     spans.add(
         trace=[value.get("traceID") for value in values],
         id=[value.get("spanID") for value in values],
@@ -106,7 +125,10 @@ def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], in
         start=start,
         end=[None if a is None or b is None else a + b for a, b in zip(start, took, strict=True)],
         failed=np.where(failed, 1, -1),
-        place=[owners[run, str(v.get("processID"))] for run, v in zip(records.run.tolist(), values, strict=True)],
+        place=[
+            owners[run, str(v.get("processID"))]
+            for run, v in zip(records.run.tolist(), values, strict=True)
+        ],
         line=records.line,
     )
 

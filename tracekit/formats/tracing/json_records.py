@@ -1,4 +1,6 @@
-"""Streams the records in long JSON arrays block by block, so that a gigabyte document is never in memory at once."""
+"""Streams the records in long JSON arrays block by block, so that a gigabyte document is never in
+memory at once.
+"""
 
 from __future__ import annotations
 
@@ -25,14 +27,21 @@ from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 from tracekit.trace.trace import NO_EVENT
 
-# Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast.
+# Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five
+# times as fast.
 BLOCK = 1 << 22
 BATCH = 1 << 16
 TRUNCATED = "the document is cut off"
 NOT_JSON = "not JSON"
 STRAY = "a record outside the lists that the format defines"
 SPAN_KEYS = (b'"spanId"', b'"spanID"', b'"span_id"', b'"traceId"')
-OTHER_SIGNALS = ("resourceMetrics", "resourceLogs", "resourceProfiles", "resource_metrics", "resource_logs")
+OTHER_SIGNALS = (
+    "resourceMetrics",
+    "resourceLogs",
+    "resourceProfiles",
+    "resource_metrics",
+    "resource_logs",
+)
 """OpenTelemetry's metrics and logs may be in the same file, and refer to spans."""
 STRINGS = re.compile(rb'"(?:[^"\\]|\\.)*"?', re.DOTALL)
 CLOSING = {b"{": b"}", b"[": b"]"}
@@ -47,7 +56,8 @@ class Batch(Generic[T]):
     Attributes
     ----------
     values: the parsed objects.
-    run: int64, shape (n,): the run of adjacent records that each belongs to. Its number replaces it in the document.
+    run: int64, shape (n,): the run of adjacent records that each belongs to. Its number replaces it
+        in the document.
     line: int64, shape (n,): the line on which each record starts, counted from 1.
     """
 
@@ -68,20 +78,23 @@ def read_records(
     *,
     may_be_unclosed: bool = False,
 ) -> Iterator[Records]:
-    """Yields batches of the objects in all arrays named `key`, and skips what is invalid or truncated. O(bytes).
+    """Yields batches of the objects in all arrays named `key`, and skips what is invalid or
+    truncated. O(bytes).
 
     Parameters
     ----------
     key: an empty key selects the arrays that are not inside an object.
-    document: called at the end of each document with its value and line. The records in it are replaced by the numbers
-        of their runs: ``{"spans": [0, 1]}``.
+    document: called at the end of each document with its value and line. The records in it are
+        replaced by the numbers of their runs: ``{"spans": [0, 1]}``.
     may_be_unclosed: a document that lacks its end is not reported.
 
     Raises
     ------
     TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged.
     """
-    return read_batches(path, key, document, rejects, loads, BATCH, block, may_be_unclosed=may_be_unclosed)
+    return read_batches(
+        path, key, document, rejects, loads, BATCH, block, may_be_unclosed=may_be_unclosed
+    )
 
 
 def read_batches(
@@ -120,7 +133,11 @@ class _Reader:
     """Consumes text, and keeps the unparsed records and the document around them."""
 
     def __init__(
-        self, key: bytes, document: Callable[[Any, int], object], rejects: Rejects, may_be_unclosed: bool
+        self,
+        key: bytes,
+        document: Callable[[Any, int], object],
+        rejects: Rejects,
+        may_be_unclosed: bool,
     ) -> None:
         self.key = np.frombuffer(key, np.uint8)
         self.document = document
@@ -137,12 +154,21 @@ class _Reader:
 
     def take(self, text: bytes) -> bytes:
         """Scans more text, and returns the tail that must be scanned again with the next block."""
-        # Allocating for the worst case is free, because pages that are never written are never mapped.
+        # Allocating for the worst case is free, because pages that are never written are never
+        # mapped.
         runs = np.empty((len(text) + 2, 3), np.int64)
         lines = np.empty(len(text) // 2 + 1, np.int64)
         self.state[PLACE] = 0
         kernel = kernels("json_records", work=len(text)).record_runs
-        run_count = kernel(np.frombuffer(text, np.uint8), self.key, int(self.by_line), BATCH, self.state, runs, lines)
+        run_count = kernel(
+            np.frombuffer(text, np.uint8),
+            self.key,
+            int(self.by_line),
+            BATCH,
+            self.state,
+            runs,
+            lines,
+        )
         done = records = 0
         for start, end, held in runs[:run_count].tolist():
             self.around += text[done:start]
@@ -152,7 +178,9 @@ class _Reader:
                 continue
             self.around += b"%d" % self.runs
             self.safe = len(self.around)
-            self.waiting.append((text[start:end], self.runs, lines[records : records + held].copy()))
+            self.waiting.append(
+                (text[start:end], self.runs, lines[records : records + held].copy())
+            )
             records += held
             self.rejects.total += held
             self.runs += 1
@@ -204,7 +232,9 @@ class _Reader:
         self.broken_line = line if is_json else self.broken_line
 
     def _count_others(self, text: bytes, value: Any, line: int, *, has_records: bool) -> None:
-        """Counts the records that a document has outside the arrays that were read, by the keys that every one has."""
+        """Counts the records that a document has outside the arrays that were read, by the keys
+        that every one has.
+        """
         other_signal = isinstance(value, dict) and not value.keys().isdisjoint(OTHER_SIGNALS)
         strays = 0 if other_signal else max(text.count(key) for key in self.marks)
         for _ in range(strays):
@@ -219,7 +249,9 @@ class _Reader:
         if self.around.strip():
             self._close(torn=True)
 
-    def parse_waiting(self, parse: Callable[[bytes], T | None], batch: int, last: bool = False) -> Iterator[Batch[T]]:
+    def parse_waiting(
+        self, parse: Callable[[bytes], T | None], batch: int, last: bool = False
+    ) -> Iterator[Batch[T]]:
         """Parses the waiting runs in full batches. With `last`, also parses the remainder."""
         first = 0
         size = 0
@@ -250,14 +282,19 @@ class _Reader:
 
 
 def _split_records(piece: bytes, records: int) -> list[bytes | None]:
-    """Splits a run into records. An invalid record is None, and all are if their boundaries are unclear."""
+    """Splits a run into records.
+
+    An invalid record is None, and all are if their boundaries are unclear.
+    """
     count = piece.count(b"}")
     runs = np.empty((2 * count + 2, 3), np.int64)
     lines = np.empty(count + 1, np.int64)
     state = np.zeros(6, np.int64)
     text = b"[" + piece + b"]"
     kernel = kernels("json_records", work=len(text)).record_runs
-    run_count = kernel(np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines)
+    run_count = kernel(
+        np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines
+    )
     texts = [as_utf8(text[start:end]) for start, end, held in runs[:run_count].tolist() if held > 0]
     if len(texts) == records:
         return [text if loads(b"[%b]" % text) else None for text in texts]
@@ -286,6 +323,8 @@ def _close_brackets(text: bytes) -> bytes:
 
 
 def _is_by_line(text: bytes) -> bool:
-    """Whether each line is a document, judged by the first line being a whole document or not JSON at all."""
+    """Whether each line is a document, judged by the first line being a whole document or not JSON
+    at all.
+    """
     first, _, rest = text.lstrip().partition(b"\n")
     return bool(rest.strip()) and (first[:1] not in (b"{", b"[") or loads(first) is not None)

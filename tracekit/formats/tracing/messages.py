@@ -1,4 +1,6 @@
-"""Reads many protobuf or JSON messages of one type, a field at a time, without creating an object per message."""
+"""Reads many protobuf or JSON messages of one type, a field at a time, without creating an object
+per message.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,10 @@ from tracekit.trace.columns import numbers_of
 
 
 class Field(NamedTuple):
-    """A field's name in JSON and its number in protobuf. For an enumeration, `values` has the numbers by name."""
+    """A field's name in JSON and its number in protobuf.
+
+    For an enumeration, `values` has the numbers by name.
+    """
 
     name: str
     number: int
@@ -29,14 +34,19 @@ class Field(NamedTuple):
 
 
 class ProtobufMessages:
-    """Messages that the protobuf library has validated. A column has a row per message, null if it is absent."""
+    """Messages that the protobuf library has validated.
+
+    A column has a row per message, null if it is absent.
+    """
 
     def __init__(self, data: bytes, starts: Int64, stops: Int64) -> None:
         self.data = data
         self.starts = starts
         self.stops = stops
         table = np.empty((4, int((stops - starts).sum()) // 2), np.int64)
-        self.table = table[:, : kernels("fields", work=len(data)).protobuf_fields(data, starts, stops, table)]
+        self.table = table[
+            :, : kernels("fields", work=len(data)).protobuf_fields(data, starts, stops, table)
+        ]
 
     def __len__(self) -> int:
         return len(self.starts)
@@ -70,7 +80,10 @@ class ProtobufMessages:
 
 
 class JsonMessages:
-    """The same interface for JSON objects. They are the given `rows` of a table of all fields in the text."""
+    """The same interface for JSON objects.
+
+    They are the given `rows` of a table of all fields in the text.
+    """
 
     def __init__(self, data: bytes, table: Int64, rows: Int64) -> None:
         self.data = data
@@ -85,20 +98,27 @@ class JsonMessages:
     def parse(cls, text: bytes) -> JsonMessages | None:
         """Returns the elements of an array, or None if its structure is broken. O(bytes)."""
         text = as_utf8(text)
-        # Allocating for the worst case is free, because pages that are never written are never mapped.
+        # Allocating for the worst case is free, because pages that are never written are never
+        # mapped.
         table = np.empty((4, len(text)), np.int64)
-        field_count = kernels("fields", work=len(text)).json_fields(text, table, np.empty(len(text), np.int64))
+        field_count = kernels("fields", work=len(text)).json_fields(
+            text, table, np.empty(len(text), np.int64)
+        )
         return (
             None
             if field_count < 0
-            else cls(text, table[:, :field_count], np.flatnonzero(table[OWNER, :field_count] < 0)[1:])
+            else cls(
+                text, table[:, :field_count], np.flatnonzero(table[OWNER, :field_count] < 0)[1:]
+            )
         )
 
     def __len__(self) -> int:
         return len(self.starts)
 
     def _find(self, field: Field, first: bytes) -> tuple[Int64, Int64]:
-        """Returns the owners and rows of the field's values that start with one of the characters in `first`."""
+        """Returns the owners and rows of the field's values that start with one of the characters
+        in `first`.
+        """
         rows = np.flatnonzero(self.table[KEY] == name_hash(field.name.encode(), 0, len(field.name)))
         owners = self.place[self.table[OWNER][rows]]
         wanted = isin(np.arange(256), list(first))
@@ -114,10 +134,14 @@ class JsonMessages:
         """Returns strings, and numbers as they are written."""
         owners, rows = self._find(field, b'"-0123456789')
         quoted = self.bytes[self.table[START][rows]] == ord('"')
-        texts = _slices(self.data, self.table[START][rows] + quoted, self.table[STOP][rows] - quoted)
+        texts = _slices(
+            self.data, self.table[START][rows] + quoted, self.table[STOP][rows] - quoted
+        )
         if b"\\" in texts.buffers()[2].to_pybytes():
             escaped = pc.match_substring(texts, "\\")
-            plain = [loads(f'"{text}"'.encode()) or text for text in texts.filter(escaped).to_pylist()]
+            plain = [
+                loads(f'"{text}"'.encode()) or text for text in texts.filter(escaped).to_pylist()
+            ]
             texts = pc.replace_with_mask(texts, escaped, pa.array(plain, pa.string()))
         return spread(texts, owners, len(self))
 
@@ -132,7 +156,10 @@ class JsonMessages:
         return pa.array(numbers, pa.int64()).take(coded.indices)
 
     def ids(self, field: Field) -> pa.Array:
-        """Returns ids in hexadecimal. Ids have 8 or 16 bytes, so those in base64 can be recognized by their padding."""
+        """Returns ids in hexadecimal.
+
+        Ids have 8 or 16 bytes, so those in base64 can be recognized by their padding.
+        """
         texts = self.texts(field)
         if not numbers_of(pc.ends_with(texts, "=").fill_null(False)).any():
             return texts
@@ -146,11 +173,18 @@ def spread(values: pa.Array, owners: Int64, size: int) -> pa.Array:
     """Returns the last value of each of `size` owners, or null if it has none."""
     place = np.full(size, -1)
     place[owners] = np.arange(len(owners))
-    return values if len(owners) == size and (place >= 0).all() else values.take(pa.array(place, mask=place < 0))
+    return (
+        values
+        if len(owners) == size and (place >= 0).all()
+        else values.take(pa.array(place, mask=place < 0))
+    )
 
 
 def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
-    """Returns ascending ranges of the data as strings. They and the gaps between them form one array."""
+    """Returns ascending ranges of the data as strings.
+
+    They and the gaps between them form one array.
+    """
     offsets = np.append(np.stack([starts, stops], axis=1), len(data)).astype(np.int32)
     every = pa.StringArray.from_buffers(len(offsets) - 1, pa.py_buffer(offsets), pa.py_buffer(data))
     return every.take(np.arange(0, len(every), 2))
@@ -158,7 +192,11 @@ def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
 
 def _integer(text: str) -> int | None:
     number = loads(text.encode())
-    return int(number) if type(number) in (int, float) and number % 1 == 0 and -(2**63) <= number < 2**63 else None
+    return (
+        int(number)
+        if type(number) in (int, float) and number % 1 == 0 and -(2**63) <= number < 2**63
+        else None
+    )
 
 
 def _hexadecimal(text: str) -> str:

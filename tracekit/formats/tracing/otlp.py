@@ -1,6 +1,7 @@
 """The meaning of OpenTelemetry's spans, in either encoding.
 
-See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
+trace/v1/trace.proto.
 """
 
 from __future__ import annotations
@@ -47,7 +48,10 @@ BATCH = 1 << 21
 
 
 def occurs_in(path: Path, pattern: re.Pattern[bytes]) -> bool:
-    """Whether a short pattern occurs anywhere in a file. A collector may write many logs before its first span."""
+    """Whether a short pattern occurs anywhere in a file.
+
+    A collector may write many logs before its first span.
+    """
     with suppress(TracekitError), closing(open_stream(path)) as stream:
         tail = b""
         while block := read_block(stream, BATCH, path):
@@ -63,20 +67,32 @@ def service_of(named: Mapping[str, str]) -> tuple[str, str]:
     return named.get("service.name", ""), instance
 
 
-def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: Callable[[bytes], Any]) -> None:
-    """Adds Span messages. `decode` converts an AnyValue to Python, and is used for the rarer types of attribute."""
+def add_spans(
+    spans: Spans, batch: Messages, place: Int64, line: Int64, decode: Callable[[bytes], Any]
+) -> None:
+    """Adds Span messages.
+
+    `decode` converts an AnyValue to Python, and is used for the rarer types of attribute.
+    """
     _add_attributes(spans, batch, decode)
     states = batch.texts(STATE)
     stated = np.flatnonzero(numbers_of(pc.not_equal(states.fill_null(""), "")))
     if len(stated):
         spans.attributes.add_array(TRACE_STATE, spans.count + stated, states.take(stated))
     owners, links = batch.children(LINKS)
-    linked = zip((spans.count + owners).tolist(), links.ids(TRACE).to_pylist(), links.ids(ID).to_pylist(), strict=True)
+    linked = zip(
+        (spans.count + owners).tolist(),
+        links.ids(TRACE).to_pylist(),
+        links.ids(ID).to_pylist(),
+        strict=True,
+    )
     spans.links += [(owner, trace, span) for owner, trace, span in linked if trace and span]
     owners, status = batch.children(STATUS)
     error = spread(status.texts(MESSAGE), owners, len(batch))
     code = numbers_of(spread(status.integers(CODE), owners, len(batch)).fill_null(0))
-    kind, start, end = (numbers_of(batch.integers(field).fill_null(0)) for field in (KIND, START, END))
+    kind, start, end = (
+        numbers_of(batch.integers(field).fill_null(0)) for field in (KIND, START, END)
+    )
     spans.add_columns(
         {
             "trace": batch.ids(TRACE),
@@ -109,6 +125,8 @@ def _add_attributes(spans: Spans, batch: Messages, decode: Callable[[bytes], Any
         column = next((some for typed in usual if not (some := typed.take(rows)).null_count), None)
         if column is None:
             places = zip(values.starts[rows].tolist(), values.stops[rows].tolist(), strict=True)
-            spans.attributes.add(name, owners[rows].tolist(), [decode(values.data[a:b]) for a, b in places])
+            spans.attributes.add(
+                name, owners[rows].tolist(), [decode(values.data[a:b]) for a, b in places]
+            )
         else:
             spans.attributes.add_array(name, owners[rows], column)

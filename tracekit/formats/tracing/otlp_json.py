@@ -1,8 +1,10 @@
-"""OpenTelemetry's spans as OTLP/JSON: one request per line, as the collector's file exporter writes, or one document.
+"""OpenTelemetry's spans as OTLP/JSON: one request per line, as the collector's file exporter
+writes, or one document.
 
-See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "JSON
-Protobuf Encoding": ids are hexadecimal, enumerations are numbers, and long integers are strings. Writers that use
-protobuf's own JSON mapping have base64 and names instead. Tempo writes ``batches`` for ``resourceSpans``.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
+docs/specification.md, "JSON Protobuf Encoding": ids are hexadecimal, enumerations are numbers, and
+long integers are strings. Writers that use protobuf's own JSON mapping have base64 and names
+instead. Tempo writes ``batches`` for ``resourceSpans``.
 """
 
 from __future__ import annotations
@@ -35,13 +37,17 @@ _SPANS = re.compile(rb'"resource(?:S|_s)pans"\s*:')
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file starts with OTLP's name for spans, or with its logs or metrics and has spans later."""
+    """Whether the file starts with OTLP's name for spans, or with its logs or metrics and has spans
+    later.
+    """
     start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:4096]
     if not start.startswith(b"{"):
         return False
     if any(f'"{name}"'.encode() in start for name in RESOURCES):
         return True
-    return any(f'"{name}"'.encode() in start[:64] for name in OTHER_SIGNALS) and occurs_in(path, _SPANS)
+    return any(f'"{name}"'.encode() in start[:64] for name in OTHER_SIGNALS) and occurs_in(
+        path, _SPANS
+    )
 
 
 def read(path: Path) -> list[Trace]:
@@ -63,7 +69,9 @@ def read(path: Path) -> list[Trace]:
                     place_of_run.update(dict.fromkeys(_numbers(scope.get("spans")), place))
 
     with collector_paused():
-        for records in read_batches(path, "spans", document, spans.rejects, JsonMessages.parse, BATCH):
+        for records in read_batches(
+            path, "spans", document, spans.rejects, JsonMessages.parse, BATCH
+        ):
             add_spans(spans, records.values, records.run, records.line, _decode)
             runs = max(runs, int(records.run.max(initial=-1)) + 1)
     if not spans.count:
@@ -82,7 +90,8 @@ def _numbers(value: Any) -> list[int]:
 
 def _resources(document: Any) -> Iterable[dict[str, Any]]:
     if isinstance(document, dict):
-        document = document.get("trace") or document.get("result", document)  # from Tempo's API v2, Jaeger's API v3
+        # from Tempo's API v2, Jaeger's API v3
+        document = document.get("trace") or document.get("result", document)
     if isinstance(document, dict):
         for name in RESOURCES:
             yield from _objects(document.get(name))
@@ -97,7 +106,10 @@ def _process(resource: Any) -> tuple[str, str]:
 
 
 def _decode(text: bytes) -> Any:
-    """A value that is nested too deeply stays a string. Cutting it would make different values equal."""
+    """A value that is nested too deeply stays a string.
+
+    Cutting it would make different values equal.
+    """
     written = text.decode("utf-8", "replace")
     return written if too_deep(written) else value_of(loads(text))
 
@@ -113,7 +125,10 @@ def value_of(value: Any) -> Any:
     if kind == "arrayValue" and isinstance(inner, dict):
         return [value_of(entry) for entry in _objects(inner.get("values"))]
     if kind == "kvlistValue" and isinstance(inner, dict):
-        return {str(entry.get("key")): value_of(entry.get("value")) for entry in _objects(inner.get("values"))}
+        return {
+            str(entry.get("key")): value_of(entry.get("value"))
+            for entry in _objects(inner.get("values"))
+        }
     return inner
 
 

@@ -1,10 +1,11 @@
 """OpenTelemetry's spans as protobuf export requests.
 
-The requests are either concatenated as they were sent over HTTP, or each prefixed with a four-byte length, as the
-collector's file exporter writes them.
+The requests are either concatenated as they were sent over HTTP, or each prefixed with a four-byte
+length, as the collector's file exporter writes them.
 
-See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto. Its classes
-parse only whole messages, so this module walks the outer messages itself, and parses a file of any size in pieces.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
+trace/v1/trace.proto. Its classes parse only whole messages, so this module walks the outer messages
+itself, and parses a file of any size in pieces.
 """
 
 from __future__ import annotations
@@ -36,12 +37,14 @@ RESOURCE_SPANS = 1
 RESOURCE = 1
 SCOPE_SPANS = 2
 SPANS = 2
-# Bytes of spans parsed at once, and the size above which a single span's length is considered damaged.
+# Bytes of spans parsed at once, and the size above which a single span's length is considered
+# damaged.
 PIECE = 1 << 20
 MAX_SPAN = 1 << 28
 DAMAGED = "the protobuf message at this byte is damaged"
 LOSS = "tracekit.spans_lost"
-"""The attribute of an empty resource, with which tracekit's receiver notes that it has refused spans."""
+"""The attribute of an empty resource, with which tracekit's receiver notes that it has refused
+spans."""
 _REQUEST = re.compile(rb"(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]", re.DOTALL)
 _ATTRIBUTE = re.compile(rb"\n[\x01-\x40][a-z][a-z._]+\x12[\x02-\xff][\x01\n]")
 _IDS = re.compile(rb"\n\x10.{16}\x12\x08|\x12\x08.{8}\n\x10", re.DOTALL)
@@ -51,11 +54,14 @@ def can_read(path: Path, head: bytes) -> bool:
     """Whether the file begins like an export request, and a trace id and a span id follow."""
     if not _REQUEST.match(head):
         return False
-    return bool(_IDS.search(head)) or (_ATTRIBUTE.search(head) is not None and occurs_in(path, _IDS))
+    return bool(_IDS.search(head)) or (
+        _ATTRIBUTE.search(head) is not None and occurs_in(path, _IDS)
+    )
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads all requests in the file as one execution, and skips damaged parts, noting their offsets. O(bytes).
+    """Reads all requests in the file as one execution, and skips damaged parts, noting their
+    offsets. O(bytes).
 
     Raises
     ------
@@ -96,7 +102,9 @@ class _Reader:
                     if number == RESOURCE_SPANS:
                         self._resource(size)
                     else:
-                        self._skip(self.offset, "a part of the request at this byte has an unknown type")
+                        self._skip(
+                            self.offset, "a part of the request at this byte has an unknown type"
+                        )
         except _Damaged:
             self._skip(self.offset, "the file is cut off or damaged from this byte on")
         self._flush()
@@ -111,7 +119,10 @@ class _Reader:
                 for resource in self._parse(Resource, size):
                     named = {entry.key: str(_value(entry.value)) for entry in resource.attributes}
                     if LOSS in named:
-                        self._skip(self.offset - size, "the receiver refused a request, so spans are missing")
+                        self._skip(
+                            self.offset - size,
+                            "the receiver refused a request, so spans are missing",
+                        )
                     self.places[-1] = self.spans.place(*service_of(named))
             elif number == SCOPE_SPANS and size <= PIECE:
                 self._scope(self._take(size))
@@ -121,7 +132,10 @@ class _Reader:
                         self._scope(_as_field(SPANS, self._take(part)))
 
     def _scope(self, data: bytes) -> None:
-        """Gathers a scope's spans. Logs and metrics come in the same outer messages, and are ignored."""
+        """Gathers a scope's spans.
+
+        Logs and metrics come in the same outer messages, and are ignored.
+        """
         from google.protobuf.message import DecodeError
         from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
@@ -139,7 +153,9 @@ class _Reader:
             self._gather(scope)
 
     def _fields(self, length: int) -> Iterator[tuple[int, int]]:
-        """Yields the number and size of each field of a message, and skips whatever the caller does not read."""
+        """Yields the number and size of each field of a message, and skips whatever the caller does
+        not read.
+        """
         end = self.offset + length
         while self.offset < end:
             tag = self._varint()
@@ -180,7 +196,8 @@ class _Reader:
         return data
 
     def _gather(self, scope: ScopeSpans) -> None:
-        scope.DiscardUnknownFields()  # after this, serializing writes only fields of the right types
+        # after this, serializing writes only fields of the right types
+        scope.DiscardUnknownFields()
         self.spans.rejects.total += len(scope.spans)
         self.waiting += scope.SerializeToString()
         self.owners += [len(self.places) - 1] * len(scope.spans)
@@ -202,7 +219,13 @@ class _Reader:
 def _as_field(number: int, data: bytes) -> bytes:
     """Encodes a message as a field of another. The length is padded to five bytes."""
     return (
-        bytes([number << 3 | 2, *(len(data) >> shift & 0x7F | 0x80 for shift in range(0, 28, 7)), len(data) >> 28])
+        bytes(
+            [
+                number << 3 | 2,
+                *(len(data) >> shift & 0x7F | 0x80 for shift in range(0, 28, 7)),
+                len(data) >> 28,
+            ]
+        )
         + data
     )
 
@@ -215,7 +238,10 @@ def _count_other_signals(data: bytes) -> int:
 
     with suppress(DecodeError):
         logs = ScopeLogs.FromString(data).log_records
-        if all(log.time_unix_nano or log.observed_time_unix_nano or log.body.WhichOneof("value") for log in logs):
+        if all(
+            log.time_unix_nano or log.observed_time_unix_nano or log.body.WhichOneof("value")
+            for log in logs
+        ):
             return len(logs)
     with suppress(DecodeError):
         metrics = ScopeMetrics.FromString(data).metrics
@@ -238,7 +264,10 @@ def _value(value: AnyValue) -> Any:
 
 FORMAT = Format(
     name=NAME,
-    summary="OpenTelemetry spans as protobuf, from tracekit record otlp or the collector's file exporter",
+    summary=(
+        "OpenTelemetry spans as protobuf, from tracekit record otlp or the collector's file "
+        "exporter"
+    ),
     can_read=can_read,
     read=read,
     example=EXAMPLE,

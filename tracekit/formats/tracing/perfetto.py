@@ -1,4 +1,6 @@
-"""The JSON of Chrome's and Perfetto's trace viewers. Threads become processes, slices spans, and flows messages.
+"""The JSON of Chrome's and Perfetto's trace viewers.
+
+Threads become processes, slices spans, and flows messages.
 
 See "Trace Event Format", Chromium project. Times are in microseconds, on one clock.
 """
@@ -52,12 +54,16 @@ PHASES = {
     "f": (IN,),
     **dict.fromkeys("iIRbne", (INSTANT,)),
 }
-"""The entries for each phase. Asynchronous slices (b, n, e) may change threads, so their parts become instants."""
+"""The entries for each phase. Asynchronous slices (b, n, e) may change threads, so their parts
+become instants."""
 OTHER_PHASES = tuple("MCPNODVvc()STpF=")
-"""Metadata, counters, samples, objects, memory dumps and deprecated phases, which order no events."""
+"""Metadata, counters, samples, objects, memory dumps and deprecated phases, which order no
+events."""
 VERBS = {"b": "begins ", "e": "ends "}
 OPEN_END = 1 << 62
-ENTRY = np.dtype([(name, np.int64) for name in ("what", "thread", "time", "end", "name", "flow", "line")])
+ENTRY = np.dtype(
+    [(name, np.int64) for name in ("what", "thread", "time", "end", "name", "flow", "line")]
+)
 _START = re.compile(rb"(?:\xef\xbb\xbf)?\s*([\[{])")
 _PHASE = re.compile(rb'"ph"\s*:\s*"\w"')
 
@@ -65,7 +71,11 @@ _PHASE = re.compile(rb'"ph"\s*:\s*"\w"')
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the file begins with trace events, in a list or under ``traceEvents``."""
     start = _START.match(head)
-    return bool(start and (b'"pid"' if start[1] == b"[" else b'"traceEvents"') in head and _PHASE.search(head))
+    return bool(
+        start
+        and (b'"pid"' if start[1] == b"[" else b'"traceEvents"') in head
+        and _PHASE.search(head)
+    )
 
 
 def read(path: Path) -> list[Trace]:
@@ -81,12 +91,16 @@ def read(path: Path) -> list[Trace]:
     bare = head.lstrip().startswith(b"[")
     with collector_paused():
         key = "" if bare else "traceEvents"  # the format allows a bare list that is never closed
-        for records in read_records(path, key, lambda value, line: None, log.rejects, may_be_unclosed=bare):
+        for records in read_records(
+            path, key, lambda value, line: None, log.rejects, may_be_unclosed=bare
+        ):
             log.add(records)
     entries = np.concatenate([np.empty(0, ENTRY), *log.entries])
     if (entries["what"] == END).all():
         raise wrong_format(path, NAME, first_line(head), f"trace events, as in  {EXAMPLE}")
-    return [replace(_trace(path, log, entries), accounts=(count_records(log.rejects, NAME, log.used),))]
+    return [
+        replace(_trace(path, log, entries), accounts=(count_records(log.rejects, NAME, log.used),))
+    ]
 
 
 class _Log:
@@ -113,7 +127,9 @@ class _Log:
                 else:
                     self.rejects.ignored += 1
             except (KeyError, TypeError, ValueError, OverflowError):
-                self.rejects.add(line, "the trace event lacks a field, or has one of the wrong type")
+                self.rejects.add(
+                    line, "the trace event lacks a field, or has one of the wrong type"
+                )
         self.entries.append(np.array(entries, ENTRY))
 
     def _entries(self, event: dict[str, Any], line: int) -> list[tuple[int, ...]]:
@@ -142,7 +158,10 @@ class _Log:
         return [(what, self.threads[where], time, end, label, flow, line) for what in parts]
 
     def processes(self) -> list[str]:
-        """Names each thread, as in ``Browser/IO``. Threads that would share a name get their ids appended."""
+        """Names each thread, as in ``Browser/IO``.
+
+        Threads that would share a name get their ids appended.
+        """
         names = []
         users = defaultdict[str, int](int)
         for pid, tid in self.threads:
@@ -165,7 +184,10 @@ def _nanoseconds(microseconds: Any) -> int:
 
 @immutable
 class _Slices:
-    """Slices as `ENTRY` records. Each comes after its parent, the slice that encloses it (-1 if none does)."""
+    """Slices as `ENTRY` records.
+
+    Each comes after its parent, the slice that encloses it (-1 if none does).
+    """
 
     entries: Any
     parent: Int64
@@ -187,23 +209,32 @@ class _Slices:
 
 
 def _events(entries: Any, slices: _Slices) -> tuple[Any, Int64]:
-    """Returns all events as `ENTRY` records in time order, and the slice that each starts or ends, or -1."""
+    """Returns all events as `ENTRY` records in time order, and the slice that each starts or ends,
+    or -1.
+    """
     points = entries[entries["what"] >= INSTANT]
     begins = slices.entries.copy()
     ended = np.flatnonzero(begins["end"] < OPEN_END)[::-1]  # inner slices end first
     ends = begins[ended]
-    # At equal times, slices end, then slices start, then a thread's other events follow in file order, and empty slices
-    # end last.
+    # At equal times, slices end, then slices start, then a thread's other events follow in file
+    # order, and empty slices end last.
     written = ordinals(combined(factorize(points["time"])[1], points["thread"]), points["line"])
-    tie_break = np.concatenate([np.full(len(begins), -1), np.where(ends["end"] > ends["time"], -2, OPEN_END), written])
+    tie_break = np.concatenate(
+        [np.full(len(begins), -1), np.where(ends["end"] > ends["time"], -2, OPEN_END), written]
+    )
     begins["what"], ends["what"], ends["time"] = BEGIN, END, ends["end"]
     events = np.concatenate([begins, ends, points])
     order = order_by(events["time"], tie_break, events["what"])
-    return events[order], np.concatenate([np.arange(len(begins)), ended, np.full(len(points), -1)])[order]
+    return events[order], np.concatenate([np.arange(len(begins)), ended, np.full(len(points), -1)])[
+        order
+    ]
 
 
 def _flows(events: Any) -> tuple[Int64, Int64]:
-    """Returns the rows of sends and receives. Ids are reused, so a flow comes from the latest start with its id."""
+    """Returns the rows of sends and receives.
+
+    Ids are reused, so a flow comes from the latest start with its id.
+    """
     rows = np.flatnonzero(events["what"] >= OUT)
     rows = rows[order_by(events["flow"][rows])]
     out = events["what"][rows] == OUT
@@ -230,7 +261,10 @@ def _trace(path: Path, log: _Log, entries: Any) -> Trace:
     columns: dict[str, AnyColumn] = {
         "process": coded(processes, events["thread"]),
         "kind": coded([kind.label for kind in Kind], kind),
-        "name": coded(["span.start", "span.end", *names], np.select([begins, ends], [0, 1], events["name"] + 2)),
+        "name": coded(
+            ["span.start", "span.end", *names],
+            np.select([begins, ends], [0, 1], events["name"] + 2),
+        ),
         "time_ns": Column(events["time"].copy()),
         "message": Column(message, message >= 0),
         "peer": coded(processes, peer),
@@ -239,15 +273,24 @@ def _trace(path: Path, log: _Log, entries: Any) -> Trace:
     }
     ids = pa.array(np.arange(len(slices.parent)) + 1).cast(pa.string())
     parent, root, start = (
-        np.append(of, -1)[span] for of in (slices.parent, roots(slices.parent)[0], slices.entries["time"])
+        np.append(of, -1)[span]
+        for of in (slices.parent, roots(slices.parent)[0], slices.entries["time"])
     )
-    for name, codes in (("span.id", span), ("span.parent", np.where(begins, parent, -1)), ("span.trace", root)):
+    for name, codes in (
+        ("span.id", span),
+        ("span.parent", np.where(begins, parent, -1)),
+        ("span.trace", root),
+    ):
         columns[name] = Column(codes.astype(np.int32), codes >= 0, ids)
     columns["span.name"] = coded(names, np.where(span >= 0, events["name"], -1))
     columns["span.duration_ns"] = Column(events["time"] - start, ends)
     loose = int((events["what"] >= OUT).sum()) - 2 * len(sends)
-    inferred = [f"{count(loose, 'flow event')} without a matching end, not used to order events"] * (loose > 0)
-    inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects ignored"] * (log.skipped > 0)
+    inferred = [
+        f"{count(loose, 'flow event')} without a matching end, not used to order events"
+    ] * (loose > 0)
+    inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects ignored"] * (
+        log.skipped > 0
+    )
     return assemble(
         columns,
         at=str(path),

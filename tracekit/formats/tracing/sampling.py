@@ -20,7 +20,8 @@ from tracekit.trace.trace import Trace
 TRACE_STATE = "w3c.tracestate"
 """Jaeger and Zipkin keep a span's trace state under this name."""
 _THRESHOLD = re.compile(r"(?:^|[,\s])ot=(?:[^,]*;)?(?:th:0*[1-9a-f]|p:[1-9])")
-"""OpenTelemetry's rejection threshold, or the older exponent of the probability. Zero keeps every span."""
+"""OpenTelemetry's rejection threshold, or the older exponent of the probability. Zero keeps every
+span."""
 SIGNS: dict[str, Callable[[str], bool]] = {
     "sampler.type": lambda kind: kind in ("ratelimiting", "lowerbound"),
     "sampler.param": lambda probability: 0 < float(probability) < 1,
@@ -29,16 +30,23 @@ SIGNS: dict[str, Callable[[str], bool]] = {
     "sampleRate": lambda one_in: float(one_in) > 1,
     TRACE_STATE: lambda state: _THRESHOLD.search(state) is not None,
 }
-"""The attributes in which samplers describe themselves, each with a test of whether spans are dropped."""
+"""The attributes in which samplers describe themselves, each with a test of whether spans are
+dropped."""
 
 
 def stated_sampling(trace: Trace) -> str | None:
-    """Returns the attribute by which some span says that it was sampled, such as ``sampler.param is 0.1``."""
+    """Returns the attribute by which some span says that it was sampled, such as
+    ``sampler.param is 0.1``.
+    """
     for name, drops_some in SIGNS.items():
         column = trace.get(column_name(name))
         if column is None:
             continue
-        values = column.texts.to_pylist() if column.texts is not None else np.unique(column.values[column.present])
+        values = (
+            column.texts.to_pylist()
+            if column.texts is not None
+            else np.unique(column.values[column.present])
+        )
         for value in map(str, values):
             with suppress(ValueError):
                 if drops_some(value):
@@ -47,11 +55,17 @@ def stated_sampling(trace: Trace) -> str | None:
 
 
 def why_incomplete(spans: SpanTable) -> str | None:
-    """Says why spans must be missing, if they show it. The caller of a server or a consumer need not be traced."""
+    """Says why spans must be missing, if they show it.
+
+    The caller of a server or a consumer need not be traced.
+    """
     if stated := stated_sampling(spans.trace):
         return f"the spans are sampled ({stated})"
     request = spans.text("span.trace").fill_null("")
-    ids, parents = (pc.binary_join_element_wise(request, spans.text(f"span.{name}"), " ") for name in ("id", "parent"))
+    ids, parents = (
+        pc.binary_join_element_wise(request, spans.text(f"span.{name}"), " ")
+        for name in ("id", "parent")
+    )
     orphans = numbers_of(pc.and_(parents.is_valid(), pc.invert(pc.is_in(parents, ids))))
     orphans = orphans & ~isin(spans.kinds(), (SpanKind.SERVER, SpanKind.CONSUMER))
     return (

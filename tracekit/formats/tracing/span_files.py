@@ -1,4 +1,7 @@
-"""Merges several files of one traced system. A call's two ends may be in different files, so messages are rematched."""
+"""Merges several files of one traced system.
+
+A call's two ends may be in different files, so messages are rematched.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,9 @@ DIGITS = {"trace": 32, "id": 16, "parent": 16}
 
 
 def merge_traced(traces: Sequence[Trace], always: bool = True) -> list[Trace]:
-    """Merges all files of spans into one trace, and all logs with traceparents into another. O(n log n).
+    """Merges all files of spans into one trace, and all logs with traceparents into another.
+
+    O(n log n).
 
     always: if false, merge only if some request appears in two of the files.
     """
@@ -36,7 +41,9 @@ def merge_traced(traces: Sequence[Trace], always: bool = True) -> list[Trace]:
 
 
 def _only_spans(trace: Trace) -> bool:
-    return "span.kind" in trace and bool(trace.named("span.start", "span.end", "span.send", "span.receive").all())
+    return "span.kind" in trace and bool(
+        trace.named("span.start", "span.end", "span.send", "span.receive").all()
+    )
 
 
 def _share_requests(traces: Sequence[Trace]) -> bool:
@@ -47,7 +54,9 @@ def _share_requests(traces: Sequence[Trace]) -> bool:
 def _requests(trace: Trace) -> pa.Array:
     """Returns the distinct trace ids that a file contains or links to."""
     columns = (trace.get(name) for name in ("span.trace", "span.links"))
-    texts = pa.chunked_array([c.texts for c in columns if c is not None and c.texts is not None], pa.string())
+    texts = pa.chunked_array(
+        [c.texts for c in columns if c is not None and c.texts is not None], pa.string()
+    )
     ids = pc.replace_substring_regex(pc.list_flatten(pc.split_pattern(texts, " ")), "-.*", "")
     return pc.unique(pc.ascii_lpad(ids, DIGITS["trace"], "0"))
 
@@ -59,14 +68,20 @@ def _merge_spans(traces: Sequence[Trace]) -> Trace:
         _add(spans, SpanTable(trace))
     merged = spans.trace(Path(name), "")
     whole = {"start": True, "end": True}
-    declared = all(trace.run.coverage.get(process) == whole for trace in traces for process in trace.processes)
+    declared = all(
+        trace.run.coverage.get(process) == whole for trace in traces for process in trace.processes
+    )
     return replace(
         merged,
-        run=replace(traces[0].run, coverage=dict.fromkeys(merged.processes, whole) if declared else {}),
+        run=replace(
+            traces[0].run, coverage=dict.fromkeys(merged.processes, whole) if declared else {}
+        ),
         set_aside=sum((trace.set_aside for trace in (*traces, merged)), SetAsides()),
         accounts=tuple(account for trace in traces for account in trace.accounts),
         complete=all(trace.complete for trace in traces),
-        inferred=tuple(dict.fromkeys(phrase for trace in (*traces, merged) for phrase in trace.inferred)),
+        inferred=tuple(
+            dict.fromkeys(phrase for trace in (*traces, merged) for phrase in trace.inferred)
+        ),
     )
 
 
@@ -74,16 +89,30 @@ def _add(spans: Spans, table: SpanTable) -> None:
     names = ("span.service", "span.instance")
     instance = combined(*(text_codes(table.trace, name, table.starts) for name in names))
     first = np.unique(instance, return_index=True)[1]
-    named = zip(*(table.text(name).take(first).fill_null("").to_pylist() for name in names), strict=True)
+    named = zip(
+        *(table.text(name).take(first).fill_null("").to_pylist() for name in names), strict=True
+    )
     places = np.array([spans.place(*both) for both in named], np.int64)
-    numbers = {"kind": table.kinds(), "failed": table.failed(), "place": places[instance], "line": table.lines()}
-    numbers |= {name: numbers_of(times.fill_null(NO_TIME)) for name, times in zip(TIMES, table.times(), strict=True)}
+    numbers = {
+        "kind": table.kinds(),
+        "failed": table.failed(),
+        "place": places[instance],
+        "line": table.lines(),
+    }
+    numbers |= {
+        name: numbers_of(times.fill_null(NO_TIME))
+        for name, times in zip(TIMES, table.times(), strict=True)
+    }
     for name, array in table.attributes().items():
-        spans.attributes.add_array(name, spans.count + np.flatnonzero(numbers_of(array.is_valid())), array.drop_null())
+        spans.attributes.add_array(
+            name, spans.count + np.flatnonzero(numbers_of(array.is_valid())), array.drop_null()
+        )
     spans.links += [
         (spans.count + owner, trace.zfill(DIGITS["trace"]), span.zfill(DIGITS["id"]))
         for owner, trace, span in table.links()
     ]
     spans.sources.append(table.text("source"))
-    text = {name: pc.ascii_lpad(table.text(f"span.{name}"), DIGITS.get(name, 0), "0") for name in TEXTS}
+    text = {
+        name: pc.ascii_lpad(table.text(f"span.{name}"), DIGITS.get(name, 0), "0") for name in TEXTS
+    }
     spans.add_columns(text, numbers)

@@ -1,4 +1,6 @@
-"""Turns a trace's spans back into a table with one row each, for merging, exporting, or reading with a mapping."""
+"""Turns a trace's spans back into a table with one row each, for merging, exporting, or reading
+with a mapping.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,10 @@ AT_END = ("span.status", "span.error", "span.duration_ns")
 
 
 def cells(trace: Trace, name: str, rows: Int64, kind: pa.DataType | None = None) -> pa.Array:
-    """Returns a column's values at some rows, optionally cast. Row -1 and a missing column give null."""
+    """Returns a column's values at some rows, optionally cast.
+
+    Row -1 and a missing column give null.
+    """
     column = trace.get(name)
     if column is None:
         return pa.nulls(len(rows), kind or pa.string())
@@ -34,7 +39,8 @@ class SpanTable:
 
     Attributes
     ----------
-    starts, ends: int64, shape (n,): the rows of each span's events. An end that is not recorded is -1.
+    starts, ends: int64, shape (n,): the rows of each span's events. An end that is not recorded is
+        -1.
     """
 
     def __init__(self, trace: Trace) -> None:
@@ -50,7 +56,9 @@ class SpanTable:
 
     def times(self) -> tuple[pa.Array, pa.Array]:
         """Returns the starts and ends in ns."""
-        start, end = (cells(self.trace, "time_ns", rows, pa.int64()) for rows in (self.starts, self.ends))
+        start, end = (
+            cells(self.trace, "time_ns", rows, pa.int64()) for rows in (self.starts, self.ends)
+        )
         return start, end
 
     def lines(self) -> Int64:
@@ -59,16 +67,22 @@ class SpanTable:
 
     def kinds(self) -> Int64:
         """Returns each span's `SpanKind`."""
-        place = pc.index_in(self.text("span.kind"), pa.array([kind.name.lower() for kind in SpanKind]))
+        place = pc.index_in(
+            self.text("span.kind"), pa.array([kind.name.lower() for kind in SpanKind])
+        )
         return numbers_of(place.fill_null(0)).astype(np.int64) + 1
 
     def failed(self) -> Int64:
-        """Returns 1 for a failed span, 0 for a successful one, and -1 if the status is not recorded."""
+        """Returns 1 for a failed span, 0 for a successful one, and -1 if the status is not
+        recorded.
+        """
         place = pc.index_in(self.text("span.status"), pa.array(["ok", "error"]))
         return numbers_of(place.fill_null(-1)).astype(np.int64)
 
     def links(self) -> list[tuple[int, str, str]]:
-        """Returns each link as the index of its span, and the trace id and span id that it points to."""
+        """Returns each link as the index of its span, and the trace id and span id that it points
+        to.
+        """
         texts = self.text("span.links")
         owners = np.flatnonzero(numbers_of(texts.is_valid())).tolist()
         return [

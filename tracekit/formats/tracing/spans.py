@@ -1,7 +1,9 @@
-"""Turns spans into events: their starts and ends, and the messages between processes that they imply.
+"""Turns spans into events: their starts and ends, and the messages between processes that they
+imply.
 
-A request is sent when the client's span starts, and received when the server's span starts. The response is received
-when the client's span ends, but only if the server's had ended by then, since a server may continue after responding.
+A request is sent when the client's span starts, and received when the server's span starts. The
+response is received when the client's span ends, but only if the server's had ended by then, since
+a server may continue after responding.
 """
 
 from __future__ import annotations
@@ -46,7 +48,8 @@ NO_TIME = -1
 YEAR_NS = 365 * 86400 * 10**9
 UNKNOWN_SERVICE = "unknown_service"
 PACKED = 1 << 11
-"""This many spans are held as Python objects at once, few enough to stay in the processor's cache."""
+"""This many spans are held as Python objects at once, few enough to stay in the processor's
+cache."""
 
 
 class Spans:
@@ -91,7 +94,8 @@ class Spans:
         kind: a `SpanKind`.
         start, end: ns since 1970, as numbers or strings. None and negative numbers mean unknown.
         failed: 1 if the span failed, 0 if it succeeded, -1 if that is not recorded.
-        place: a number from the method `place`, or a provisional one that `resolve_places` translates later.
+        place: a number from the method `place`, or a provisional one that `resolve_places`
+            translates later.
         line: -1 if there is none.
         """
         given = (trace, id, parent, name, error, start, end, kind, failed, place, line)
@@ -111,11 +115,15 @@ class Spans:
         self.waiting = {name: [] for name in self.waiting}
         numbers = {name: np.array(waiting[name], np.int64) for name in CODES}
         self.add_columns(
-            {name: texts(waiting[name]) for name in TEXTS}, numbers | {n: times(waiting[n]) for n in TIMES}
+            {name: texts(waiting[name]) for name in TEXTS},
+            numbers | {n: times(waiting[n]) for n in TIMES},
         )
 
     def add_columns(self, text: Mapping[str, pa.Array], numbers: Mapping[str, Int64]) -> None:
-        """Adds spans that are already columns. `text` has `TEXTS`, and `numbers` has `TIMES` and `CODES`."""
+        """Adds spans that are already columns.
+
+        `text` has `TEXTS`, and `numbers` has `TIMES` and `CODES`.
+        """
         for name, array in text.items():
             if name in ("id", "parent"):  # a missing id is written as empty or as zeros
                 array = pc.if_else(pc.equal(pc.ascii_ltrim(array, "0"), ""), None, array)
@@ -127,24 +135,35 @@ class Spans:
         self.attributes.pack()
 
     def resolve_places(self, places: Int64) -> None:
-        """Translates the provisional place numbers given so far. -1 stands for an unknown service."""
+        """Translates the provisional place numbers given so far. -1 stands for an unknown
+        service.
+        """
         self.pack()
         if (places < 0).any():
             places = np.where(places < 0, self.place(""), places)
         self.numbers["place"] = [places[given] for given in self.numbers["place"]]
 
     def trace(self, path: Path, format: str, reader: str = "") -> Trace:
-        """Returns all spans as one execution, and skips those without an id or a start. O(n log n)."""
+        """Returns all spans as one execution, and skips those without an id or a start.
+
+        O(n log n).
+        """
         self.pack()
         ids = _text(self.texts.pop("id") + self.texts.pop("parent"))
         rows = np.arange(self.count)
         text = {name: _text(self.texts.pop(name)) for name in list(self.texts)}
-        text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}  # equal ids get equal codes
+        # equal ids get equal codes
+        text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}
         text["source"] = _text(self.sources) if self.sources else constant(path.name, self.count)
-        numbers = {name: np.concatenate([np.empty(0, np.int64), *arrays]) for name, arrays in self.numbers.items()}
+        numbers = {
+            name: np.concatenate([np.empty(0, np.int64), *arrays])
+            for name, arrays in self.numbers.items()
+        }
         maker = _TraceMaker(self, text, numbers)
         trace = maker.trace(path, format)
-        account = count_records(self.rejects, reader, len(maker.kept) + maker.repeated + self.merged)
+        account = count_records(
+            self.rejects, reader, len(maker.kept) + maker.repeated + self.merged
+        )
         sign = stated_sampling(trace)
         sampled = [f"only some requests are recorded ({sign})"] if sign else []
         return replace(trace, accounts=(account,), inferred=(*trace.inferred, *sampled))
@@ -208,7 +227,10 @@ class _Pairs:
 
 @immutable
 class _Rows:
-    """Events: the span, an index into `NAMES`, the kind, the message and the peer span. The last two may be -1."""
+    """Events: the span, an index into `NAMES`, the kind, the message and the peer span.
+
+    The last two may be -1.
+    """
 
     span: Int64
     what: Int64
@@ -245,7 +267,10 @@ class _TraceMaker:
         self.end = numbers["end"][self.kept]
 
     def _usable(self) -> Int64:
-        """Returns the spans that have an id and a start. Among dates, the time 0 stands for a missing one."""
+        """Returns the spans that have an id and a start.
+
+        Among dates, the time 0 stands for a missing one.
+        """
         lines = self.number["line"]
         start = self.number["start"]
         rejects = self.spans.rejects
@@ -255,7 +280,11 @@ class _TraceMaker:
             (start < (1 if start.max(initial=0) > YEAR_NS else 0), "the span has no start time"),
         ):
             bad = np.flatnonzero(good & mask)
-            rejects.add_many(lines[bad].tolist(), why, lambda k, bad=bad: str(self.text["name"].at(int(bad[k])) or ""))  # type: ignore[misc]
+            rejects.add_many(
+                lines[bad].tolist(),
+                why,
+                lambda k, bad=bad: str(self.text["name"].at(int(bad[k])) or ""),
+            )  # type: ignore[misc]
             good &= ~mask
         return np.flatnonzero(good)
 
@@ -269,16 +298,22 @@ class _TraceMaker:
         again = np.all([np.diff(column[order].astype(np.int64)) == 0 for column in same], axis=0)
         if again.any():
             self.repeated = int(again.sum())
-            self.inferred.append(f"{count(self.repeated, 'span')} recorded more than once, counted once")
+            self.inferred.append(
+                f"{count(self.repeated, 'span')} recorded more than once, counted once"
+            )
             first = np.sort(order[np.append(True, ~again)])
             self.kept = self.kept[first]
             f = self.family
-            self.family = Family(f.trace[first], f.id[first], f.parent[first], f.kind[first], f.place[first])
+            self.family = Family(
+                f.trace[first], f.id[first], f.parent[first], f.kind[first], f.place[first]
+            )
 
     # Messages
 
     def _pairs(self) -> _Pairs:
-        """Finds requests, their responses, and the messages that consumers received through parents or links."""
+        """Finds requests, their responses, and the messages that consumers received through parents
+        or links.
+        """
         f = self.family
         own = np.arange(len(self.family))
         called = own[f.is_remote]
@@ -291,10 +326,15 @@ class _TraceMaker:
         sender = sender[once]
         receiver = receiver[once]
         alone = np.bincount(caller, minlength=len(f))[caller] == 1
-        both_end = (self.end[caller] >= 0) & (self.end[called] >= 0) & (self.end[called] <= self.end[caller])
+        both_end = (
+            (self.end[caller] >= 0)
+            & (self.end[called] >= 0)
+            & (self.end[called] <= self.end[caller])
+        )
         fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
         responded = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
-        responded &= self.number["failed"][self.kept][caller] <= 0  # a caller that gave up got no response
+        # a caller that gave up got no response
+        responded &= self.number["failed"][self.kept][caller] <= 0
         # a span's end is one event, so it cannot both receive and send a response
         responded &= ~isin(called, caller[responded])
         back = np.flatnonzero(responded)
@@ -323,7 +363,10 @@ class _TraceMaker:
         return sender[carried], receiver[carried]
 
     def _link_texts(self) -> Column:
-        """Returns each span's links as a string. They are kept because their other end may be in another file."""
+        """Returns each span's links as a string.
+
+        They are kept because their other end may be in another file.
+        """
         named: dict[int, list[str]] = {}
         for owner, trace, span in self.spans.links:
             named.setdefault(owner, []).append(f"{trace}-{span}")
@@ -334,7 +377,10 @@ class _TraceMaker:
     # Processes
 
     def _lanes(self) -> tuple[list[str], Int64]:
-        """Returns the processes, and each span's process. A service gets one for each concurrent request."""
+        """Returns the processes, and each span's process.
+
+        A service gets one for each concurrent request.
+        """
         root, _ = self.family.roots
         trees, tree = factorize(root)
         begin = np.full(len(trees), np.iinfo(np.int64).max)
@@ -347,7 +393,9 @@ class _TraceMaker:
         owner = self.family.place[trees]
         lane = np.empty(len(trees), np.int64)
         free = np.full(len(self.spans.places), -1)
-        lane_count = kernels("lanes", work=len(ends)).lanes(ends, owner, lane, free, np.full(len(trees), -1))
+        lane_count = kernels("lanes", work=len(ends)).lanes(
+            ends, owner, lane, free, np.full(len(trees), -1)
+        )
         whose = np.empty(lane_count, np.int64)
         whose[lane] = owner
         services = list(dict.fromkeys(service for service, _ in self.spans.places))
@@ -364,15 +412,20 @@ class _TraceMaker:
     # Events
 
     def _rows(self, pairs: _Pairs) -> _Rows:
-        """Returns the events of all spans in time order. At equal times, ends come before starts."""
+        """Returns the events of all spans in time order.
+
+        At equal times, ends come before starts.
+        """
         n = len(self.family)
         end = np.flatnonzero(self.end >= 0)
         asks = np.flatnonzero(~pairs.is_response)
-        taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]  # the one that a span's start receives
+        # the one that a span's start receives
+        taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]
         takes = np.zeros(n, np.bool_)
         takes[pairs.receiver[asks]] = True
         asked = asks[~takes[pairs.sender[asks]]]
-        sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]  # the one that it sends, if it receives none
+        # the one that it sends, if it receives none
+        sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]
         back = np.flatnonzero(pairs.is_response)
         kind = np.full(2 * n, int(Kind.INTERNAL))
         message = np.full(2 * n, -1)
@@ -390,13 +443,22 @@ class _TraceMaker:
         sends, takes_more = (np.setdiff1d(asks, done, assume_unique=True) for done in (sent, taken))
         rows = _Rows(
             np.concatenate([some % max(n, 1), pairs.sender[sends], pairs.receiver[takes_more]]),
-            np.concatenate([some // max(n, 1), np.full(len(sends), SEND), np.full(len(takes_more), RECEIVE)]),
-            np.concatenate([kind[some], np.full(len(sends), Kind.SEND), np.full(len(takes_more), Kind.RECEIVE)]),
+            np.concatenate(
+                [some // max(n, 1), np.full(len(sends), SEND), np.full(len(takes_more), RECEIVE)]
+            ),
+            np.concatenate(
+                [kind[some], np.full(len(sends), Kind.SEND), np.full(len(takes_more), Kind.RECEIVE)]
+            ),
             np.concatenate([message[some], sends, takes_more]),
             np.concatenate([peer[some], pairs.receiver[sends], pairs.sender[takes_more]]),
         )
         order = np.lexsort(self._order(rows))
-        return _Rows(*(column[order] for column in (rows.span, rows.what, rows.kind, rows.message, rows.peer)))
+        return _Rows(
+            *(
+                column[order]
+                for column in (rows.span, rows.what, rows.kind, rows.message, rows.peer)
+            )
+        )
 
     def _order(self, rows: _Rows) -> tuple[Int64, ...]:
         _, depth = self.family.roots
@@ -406,7 +468,10 @@ class _TraceMaker:
         return rows.what, np.where(ends, -depth[rows.span], depth[rows.span]), tie_break, time
 
     def trace(self, path: Path, format: str) -> Trace:
-        """Builds the trace. Calls whose times would create a causal cycle do not become messages."""
+        """Builds the trace.
+
+        Calls whose times would create a causal cycle do not become messages.
+        """
         early = np.flatnonzero((self.end >= 0) & (self.end < self.start))
         self.spans.rejects.add_many(
             self.number["line"][self.kept][early].tolist(),
@@ -424,11 +489,14 @@ class _TraceMaker:
         if not backward.any():
             return trace
         program = ProgramOrder.of(trace)
-        dropped = backward & isin(receives, HappensBefore.of(trace, program, match(trace, program)).unordered)
+        dropped = backward & isin(
+            receives, HappensBefore.of(trace, program, match(trace, program)).unordered
+        )
         if not dropped.any():
             return trace
         self.inferred.append(
-            f"{count(int(dropped.sum()), 'call')} with contradictory timestamps, not used to order events"
+            f"{count(int(dropped.sum()), 'call')} with contradictory timestamps, "
+            "not used to order events"
         )
         both = np.concatenate([sends[dropped], receives[dropped]])
         rows.kind[both] = Kind.INTERNAL
@@ -437,7 +505,9 @@ class _TraceMaker:
         del trace, program  # avoid holding two traces in memory
         return self._assemble(path, format, rows, names, lane)
 
-    def _assemble(self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64) -> Trace:
+    def _assemble(
+        self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64
+    ) -> Trace:
         span = rows.span
         at = self.kept[rows.span]
         begins = rows.what == START
@@ -457,14 +527,18 @@ class _TraceMaker:
             "span.id": self.text["id"].take(at),
             "span.parent": _only(self.text["parent"].take(at), begins),
             "span.name": self.text["name"].take(at),
-            "span.kind": coded(["", *(kind.name.lower() for kind in SpanKind)], self.number["kind"][at]),
+            "span.kind": coded(
+                ["", *(kind.name.lower() for kind in SpanKind)], self.number["kind"][at]
+            ),
             "span.service": coded([service for service, _ in places], self.number["place"][at]),
             "span.status": coded(["ok", "error"], np.where(ends, failed, -1)),
             "span.error": _only(self.text["error"].take(at), ends),
             "span.duration_ns": Column(self.end[span] - self.start[span], ends),
         }
         if any(instance for _, instance in places):
-            columns["span.instance"] = coded([instance for _, instance in places], self.number["place"][at])
+            columns["span.instance"] = coded(
+                [instance for _, instance in places], self.number["place"][at]
+            )
         start = np.full(self.spans.count, -1)
         start[at[begins]] = np.flatnonzero(begins)
         columns |= self.spans.attributes.columns(start, len(span))

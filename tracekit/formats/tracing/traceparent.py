@@ -1,8 +1,8 @@
 """Any log whose lines contain a W3C ``traceparent``: plain text, logfmt, JSON Lines or access logs.
 
-See `Trace Context <https://www.w3.org/TR/trace-context/>`_, section 3.2. Each call gets a new header value, so two
-processes that log the same value have exchanged a message. The direction is not recorded, so we assume that the process
-that logged the value first is the sender.
+See `Trace Context <https://www.w3.org/TR/trace-context/>`_, section 3.2. Each call gets a new
+header value, so two processes that log the same value have exchanged a message. The direction is
+not recorded, so we assume that the process that logged the value first is the sender.
 """
 
 from __future__ import annotations
@@ -47,10 +47,16 @@ from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace
 
 NAME = "traceparent"
 SYSTEM = "W3C Trace Context"
-EXAMPLE = "2026-03-01T10:00:00.120Z service=shop calling bank 00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
+EXAMPLE = (
+    "2026-03-01T10:00:00.120Z service=shop calling bank "
+    "00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
+)
 CONTEXT = r"\b(?:[0-9a-e][0-9a-f]|f[0-9a-e])-(?P<found>[0-9a-f]{32}-[0-9a-f]{16})-[0-9a-f]{2}\b"
 CLUES = Clues(
-    harmless=r"-0{32}-|-0{16}-", suspect=r"\b00-[0-9a-f]{8}|-[0-9a-f]{16}-0[01]\b", by_likeness=False, may_be_torn=True
+    harmless=r"-0{32}-|-0{16}-",
+    suspect=r"\b00-[0-9a-f]{8}|-[0-9a-f]{16}-0[01]\b",
+    by_likeness=False,
+    may_be_torn=True,
 )
 """A line without a traceparent matters only if it has the remains of one."""
 FIELD = r'(?:^|[\s{,])"?(?:%s)(?:"\s*:\s*|=)"?'
@@ -68,7 +74,8 @@ TIMES = (
 )
 MESSAGE = FIELD % "msg|message" + r'"(?P<found>(?:[^"\\]|\\.)+)"'
 ARRIVAL = r"(?i)\b(?:receiv|recv|incoming|inbound|handling|consum)"
-"""A line with such a word is not a send, even if it comes first. The sender has no log, or its clock is ahead."""
+"""A line with such a word is not a send, even if it comes first. The sender has no log, or its
+clock is ahead."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -94,14 +101,19 @@ def read(path: Path) -> list[Trace]:
     rejects.add_many(numbers[others].tolist(), NO_CONTEXT, lambda k: every[int(others[k])].as_py())
     lines = every.filter(valid).cast(pa.string())
     context = context.filter(valid)
-    rest = pc.replace_substring_regex(lines, rf"{PROCESSES[0]}|{ISO}|\s*(?:traceparent[=:] ?)?{CONTEXT}", "")
+    rest = pc.replace_substring_regex(
+        lines, rf"{PROCESSES[0]}|{ISO}|\s*(?:traceparent[=:] ?)?{CONTEXT}", ""
+    )
     table = pa.table(
         {
             "process": pc.coalesce(
-                *(_find(lines, pattern) for pattern in PROCESSES), path.name.split(".")[0] or path.name
+                *(_find(lines, pattern) for pattern in PROCESSES),
+                path.name.split(".")[0] or path.name,
             ),
             "name": pc.coalesce(_find(lines, MESSAGE), pc.utf8_trim_whitespace(rest)),
-            "time_ns": pc.coalesce(*(_times(_find(lines, pattern), unit) for pattern, unit in TIMES)),
+            "time_ns": pc.coalesce(
+                *(_times(_find(lines, pattern), unit) for pattern, unit in TIMES)
+            ),
             "span.trace": pc.utf8_slice_codeunits(context, 0, 32),
             "span.id": pc.utf8_slice_codeunits(context, 33),
             "source": pa.repeat(path.name, len(lines)),
@@ -127,13 +139,23 @@ def merge(traces: Sequence[Trace]) -> Trace:
     tables = [
         pa.table(
             {"process": pa.array(trace.processes).take(trace.process)}
-            | {name: cells(trace, name, np.arange(len(trace)), kind) for name, kind in types.items()}
+            | {
+                name: cells(trace, name, np.arange(len(trace)), kind)
+                for name, kind in types.items()
+            }
         )
         for trace in traces
     ]
     path = ", ".join(Path(trace.path or "a trace").name for trace in traces)
-    merged = _trace(pa.concat_tables(tables), path, sum((t.set_aside for t in traces), SetAsides()), one_file=False)
-    return replace(merged, accounts=tuple(account for trace in traces for account in trace.accounts))
+    merged = _trace(
+        pa.concat_tables(tables),
+        path,
+        sum((t.set_aside for t in traces), SetAsides()),
+        one_file=False,
+    )
+    return replace(
+        merged, accounts=tuple(account for trace in traces for account in trace.accounts)
+    )
 
 
 def _find(lines: pa.Array, pattern: str) -> pa.Array:
@@ -148,14 +170,21 @@ def _times(texts: pa.Array, unit: str) -> pa.Array:
 def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) -> Trace:
     timed = not table["time_ns"].null_count
     table = table.sort_by("time_ns") if timed else table
-    columns = {name: from_arrow(table[name]) for name in table.column_names if table[name].null_count < len(table)}
+    columns = {
+        name: from_arrow(table[name])
+        for name in table.column_names
+        if table[name].null_count < len(table)
+    }
     columns["kind"] = coded(["internal"], np.zeros(len(table), np.int64))
     trace = assemble(columns, at=path, path=path, run=Run(system=SYSTEM), set_aside=set_aside)
     if not timed and not one_file:
         return replace(
             trace,
             inferred=(
-                "no messages are inferred, because some lines have no timestamp and senders cannot be identified",
+                (
+                    "no messages are inferred, because some lines have no timestamp and senders "
+                    "cannot be identified"
+                ),
             ),
         )
     time = numbers_of(table["time_ns"].combine_chunks()) if timed else np.arange(len(trace))
@@ -163,7 +192,8 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
     linked = _with_messages(trace, sends, receives)
     program = ProgramOrder.of(linked)
     if len(HappensBefore.of(linked, program, match(linked, program)).unordered):
-        # A cycle would look like a violation. Only guesses between lines with equal times can create one.
+        # A cycle would look like a violation. Only guesses between lines with equal times can
+        # create one.
         later = time[sends] < time[receives]
         return _with_messages(trace, sends[later], receives[later])
     return linked
@@ -180,12 +210,20 @@ def _with_messages(trace: Trace, sends: Int64, receives: Int64) -> Trace:
     message[sends] = message[receives] = sends
     peer[receives] = trace.process[sends]
     more = {"message": Column(message, message >= 0), "peer": coded(trace.processes, peer)}
-    assumed = Guess(Assumed.READER, "each traceparent was sent by the process that logged it first", "assumed", "")
+    assumed = Guess(
+        Assumed.READER,
+        "each traceparent was sent by the process that logged it first",
+        "assumed",
+        "",
+    )
     return replace(trace, kind=kind, columns={**trace.columns, **more}, inferred=(assumed,))
 
 
 def _messages(trace: Trace, time: Int64) -> tuple[Int64, Int64]:
-    """Returns the rows of sends and receives. A value's first line sends to its first line at each other process."""
+    """Returns the rows of sends and receives.
+
+    A value's first line sends to its first line at each other process.
+    """
     rows = np.arange(len(trace))
     context = combined(text_codes(trace, "span.trace", rows), text_codes(trace, "span.id", rows))
     rows = np.unique(combined(context, trace.process.astype(np.int64)), return_index=True)[1]

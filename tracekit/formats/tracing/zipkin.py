@@ -1,7 +1,8 @@
 """Zipkin's spans, version 2: a list of spans, or a list of traces.
 
-See `zipkin-api <https://github.com/openzipkin/zipkin-api>`_, zipkin2-api.yaml. Times are in microseconds. Client and
-server may share a call's id, in which case the server's span is marked ``shared``. A span may be reported
+See `zipkin-api <https://github.com/openzipkin/zipkin-api>`_, zipkin2-api.yaml. Times are in
+microseconds. Client and server may share a call's id, in which case the server's span is marked
+``shared``. A span may be reported
 in parts, which Zipkin merges by id and endpoint.
 """
 
@@ -58,7 +59,10 @@ def read(path: Path) -> list[Trace]:
 
 
 def _read(path: Path, in_parts: set[Key]) -> tuple[Spans, set[Key]]:
-    """Returns the spans, and the ids of the records that lack a time. Records with the ids `in_parts` are merged."""
+    """Returns the spans, and the ids of the records that lack a time.
+
+    Records with the ids `in_parts` are merged.
+    """
     spans = Spans(Rejects(path.name))
     partial: set[Key] = set()
     held = defaultdict[Key, list[Part]](list)
@@ -91,7 +95,9 @@ def _is_timed(value: Span) -> bool:
 def _merge(parts: list[Part]) -> list[Part]:
     """Merges the records of one id into spans. A call's client and server may share the id."""
     spans: list[Part] = []
-    for part, line in sorted(parts, key=lambda one: (not _is_timed(one[0]), not one[0].get("timestamp"))):
+    for part, line in sorted(
+        parts, key=lambda one: (not _is_timed(one[0]), not one[0].get("timestamp"))
+    ):
         fitting = [span for span, _ in spans if _may_be_one(span, part)]
         if not fitting:
             spans.append((part, line))
@@ -107,7 +113,9 @@ def _merge(parts: list[Part]) -> list[Part]:
 
 def _may_be_one(span: Span, part: Span) -> bool:
     """Whether two records agree on the endpoint, kind and start, as far as both have them."""
-    one, other = ((*_process(value), value.get("kind"), value.get("timestamp")) for value in (span, part))
+    one, other = (
+        (*_process(value), value.get("kind"), value.get("timestamp")) for value in (span, part)
+    )
     return all(a == b or not a or not b for a, b in zip(one, other, strict=True))
 
 
@@ -115,11 +123,15 @@ def _process(value: dict[str, Any]) -> tuple[str, str]:
     endpoint = value.get("localEndpoint")
     if not isinstance(endpoint, dict):
         return "", ""
-    return str(endpoint.get("serviceName") or ""), str(endpoint.get("ipv4") or endpoint.get("ipv6") or "")
+    return str(endpoint.get("serviceName") or ""), str(
+        endpoint.get("ipv4") or endpoint.get("ipv6") or ""
+    )
 
 
 def _add(spans: Spans, values: list[Span], lines: Int64) -> None:
-    tags: list[dict[str, Any]] = [v["tags"] if isinstance(v.get("tags"), dict) else {} for v in values]
+    tags: list[dict[str, Any]] = [
+        v["tags"] if isinstance(v.get("tags"), dict) else {} for v in values
+    ]
     for k, some in enumerate(tags, spans.count):
         for name, tag in some.items():
             spans.attributes.add(name, [k], [tag])
@@ -131,7 +143,9 @@ def _add(spans: Spans, values: list[Span], lines: Int64) -> None:
         parent=[value.get("parentId") for value in values],
         name=[value.get("name") for value in values],
         error=[some.get("error") for some in tags],
-        kind=[KINDS.get(str(value.get("kind")).upper(), int(SpanKind.INTERNAL)) for value in values],
+        kind=[
+            KINDS.get(str(value.get("kind")).upper(), int(SpanKind.INTERNAL)) for value in values
+        ],
         start=start,
         end=[None if a is None or b is None else a + b for a, b in zip(start, took, strict=True)],
         failed=np.where(["error" in some and some["error"] != "false" for some in tags], 1, -1),

@@ -44,7 +44,8 @@ MESSAGES = (
     ("zab.truncate", None, "Truncating log to get in sync with the leader", rf" {ZXID}"),
 )
 LAYOUT = r"\b(?:TRACE|DEBUG|INFO|WARN|ERROR) +(?:\[.*?\] - |[\w.$]+ - )?"
-"""Matches the prefix of a message. Clients choose the paths that get logged, so a phrase counts only right after it."""
+"""Matches the prefix of a message. Clients choose the paths that get logged, so a phrase counts
+only right after it."""
 LOGGER = r"(?: \(org\.apache\.[\w.$]+\))?\s*"
 """Matches the suffix that Kafka's log layout adds."""
 ABOUT_ZAB = (
@@ -52,7 +53,9 @@ ABOUT_ZAB = (
     r"|Truncating log"
 )
 """Matches parts of the messages, which show a damaged one. Any other message is harmless."""
-CLUES = Clues(harmless=rf"{LAYOUT}.*(?:Path:|[ :']/)\S*(?:{ABOUT_ZAB})", suspect=ABOUT_ZAB, may_be_torn=True)
+CLUES = Clues(
+    harmless=rf"{LAYOUT}.*(?:Path:|[ :']/)\S*(?:{ABOUT_ZAB})", suspect=ABOUT_ZAB, may_be_torn=True
+)
 SIGNATURE = (
     rb"(?m)^[^{\n]{0,200}?\b(?:DEBUG|INFO|WARN) .{0,300}?"
     rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
@@ -65,7 +68,9 @@ MAX_LINE = 2000
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first lines was logged by a class of the server."""
-    has_phrase = any(phrase in head for phrase in (b"QuorumPeer", b"ZooKeeperServer", b".zookeeper.", b"o.a.z.s"))
+    has_phrase = any(
+        phrase in head for phrase in (b"QuorumPeer", b"ZooKeeperServer", b".zookeeper.", b"o.a.z.s")
+    )
     return has_phrase and re.search(SIGNATURE, head[: 1 << 16]) is not None
 
 
@@ -87,7 +92,9 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     rows, guesses = _with_servers(rows, rejects, path, reading)
     timed = [row for row in rows if row["time_ns"]]
     local = np.array([row["time_ns"] for row in timed], np.int64)
-    for row, time in zip(timed, without_summer_time(local, np.zeros_like(local)).tolist(), strict=True):
+    for row, time in zip(
+        timed, without_summer_time(local, np.zeros_like(local)).tolist(), strict=True
+    ):
         row["time_ns"] = time
     started = set()
     for row in rows:
@@ -100,8 +107,13 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     return [as_fragment(replace(trace, inferred=(*trace.inferred, *guesses)), times[0], times[-1])]
 
 
-def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> tuple[list[Row], list[Guess]]:
-    """Gives each row its server. Any line that has a `myid` helps, since many lines about Zab have none."""
+def _with_servers(
+    rows: list[Row], ledger: Ledger, path: Path, reading: int
+) -> tuple[list[Row], list[Guess]]:
+    """Gives each row its server.
+
+    Any line that has a `myid` helps, since many lines about Zab have none.
+    """
     if all(row["process"] for row in rows):
         return rows, []
     lines = ledger.texts
@@ -110,11 +122,16 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
     time = find_stamps(lines).ns
     captions = authors.captions_in(lines)
     piece = np.cumsum(
-        authors.goes_back(time, authors.SECOND) | isin(np.arange(len(lines)), list(captions)), dtype=np.int64
+        authors.goes_back(time, authors.SECOND) | isin(np.arange(len(lines)), list(captions)),
+        dtype=np.int64,
     )
     leads = list({row["time_ns"]: row for row in rows if "zab.epoch" in row}.values())
-    leading, epochs = (np.array([row[key] for row in leads], np.int64) for key in ("line", "zab.epoch"))
-    piece += np.cumsum(authors.cut_at_repeats(leading - 1, epochs * (piece[-1] + 1) + piece[leading - 1], time))
+    leading, epochs = (
+        np.array([row[key] for row in leads], np.int64) for key in ("line", "zab.epoch")
+    )
+    piece += np.cumsum(
+        authors.cut_at_repeats(leading - 1, epochs * (piece[-1] + 1) + piece[leading - 1], time)
+    )
     found = authors.find_authors(numbers_of(ids), piece, time)
     server = found.under(reading)[at]
     piece = piece[at]
@@ -136,7 +153,10 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
 
 
 def _rows(data: bytes, rejects: Rejects) -> Iterator[Row]:
-    """Yields the events. Few lines matter, so the text is searched for each phrase instead of being split."""
+    """Yields the events.
+
+    Few lines matter, so the text is searched for each phrase instead of being split.
+    """
     breaks = np.concatenate([[-1], offsets_of(b"\n", data), [len(data)]])
     for name, role, phrase, rest in MESSAGES:
         for match in re.finditer(re.escape(phrase).encode() + b".*", data):
@@ -148,7 +168,9 @@ def _rows(data: bytes, rejects: Rejects) -> Iterator[Row]:
             my_id = re.search(MY_ID, text)
             fields = re.fullmatch(rest + LOGGER, text[layout.end() + len(phrase) :])
             if fields is None:
-                rejects.add(line, "the message is cut off or has an unknown form", text[layout.end() :])
+                rejects.add(
+                    line, "the message is cut off or has an unknown form", text[layout.end() :]
+                )
                 continue
             yield {
                 "process": my_id and SERVER.format(my_id[1]),

@@ -1,7 +1,7 @@
 """ZooKeeper's transaction log: one file ``log.ZXID``, or a server's data folder.
 
-A file consists of a 16-byte header, records (see `tracekit.kernels.zookeeper`), and preallocated zeros. A snapshot
-contributes only the zxid in its name.
+A file consists of a 16-byte header, records (see `tracekit.kernels.zookeeper`), and preallocated
+zeros. A snapshot contributes only the zxid in its name.
 """
 
 from __future__ import annotations
@@ -29,7 +29,9 @@ from tracekit.trace.trace import TORN, SetAsides, Trace
 NAME = "zookeeper-txnlog"
 MAGIC = b"ZKLG\0\0\0\2"
 FILE_HEADER = 16
-RECORD = np.dtype([("session", ">i8"), ("cxid", ">i4"), ("zxid", ">i8"), ("time_ms", ">i8"), ("type", ">i4")])
+RECORD = np.dtype(
+    [("session", ">i8"), ("cxid", ">i4"), ("zxid", ">i8"), ("time_ms", ">i8"), ("type", ">i4")]
+)
 WITH_PATH = {
     1: "create", 2: "delete", 5: "setData", 7: "setACL", 13: "check", 15: "create2", 16: "reconfig",
     19: "createContainer", 20: "deleteContainer", 21: "createTTL",
@@ -46,18 +48,25 @@ def can_read(path: Path, head: bytes) -> bool:
 
 def can_read_folder(folder: Path) -> bool:
     """Whether the folder has the transaction logs of exactly one server."""
-    logs, snapshots = ({file.parent for _, file in _files(folder, kind)} for kind in ("log", "snapshot"))
+    logs, snapshots = (
+        {file.parent for _, file in _files(folder, kind)} for kind in ("log", "snapshot")
+    )
     return (
         len(logs) == 1
         and len(snapshots) <= 1
-        and any(can_read(file, _head(file)) or file.suffix == ".gz" for _, file in _files(folder, "log"))
+        and any(
+            can_read(file, _head(file)) or file.suffix == ".gz" for _, file in _files(folder, "log")
+        )
     )
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads an event for each transaction and each snapshot. `line` is the record's number in its file. O(bytes).
+    """Reads an event for each transaction and each snapshot.
 
-    A record with a wrong checksum is skipped, and so is everything after a record whose end cannot be found.
+    `line` is the record's number in its file. O(bytes).
+
+    A record with a wrong checksum is skipped, and so is everything after a record whose end cannot
+    be found.
 
     Raises
     ------
@@ -66,23 +75,39 @@ def read(path: Path) -> list[Trace]:
     logs = [file for _, file in _files(path, "log")] if path.is_dir() else [path]
     snapshots = _files(path, "snapshot")
     skipped = [Rejects(str(file)) for file in logs]
-    rows = [{"name": "zab.snapshot", "zab.zxid": zxid, "source": file.name} for zxid, file in snapshots]
+    rows = [
+        {"name": "zab.snapshot", "zab.zxid": zxid, "source": file.name} for zxid, file in snapshots
+    ]
     tables = [pa.Table.from_pylist(rows), *map(_transactions, logs, skipped)]
     table = pa.concat_tables(tables, promote_options="default")
     columns = {name: from_arrow(table[name]) for name in table.column_names}
     process = _server([logs[0], *(file for _, file in snapshots[:1])])
     columns |= {"process": constant(process, len(table)), "kind": constant("internal", len(table))}
-    accounts = (count_records(rejects, NAME, len(part)) for rejects, part in zip(skipped, tables[1:], strict=True))
+    accounts = (
+        count_records(rejects, NAME, len(part))
+        for rejects, part in zip(skipped, tables[1:], strict=True)
+    )
     set_aside = sum((rejects.result() for rejects in skipped), SetAsides())
-    trace = replace(assemble(columns, at=str(path), path=str(path), set_aside=set_aside), accounts=tuple(accounts))
+    trace = replace(
+        assemble(columns, at=str(path), path=str(path), set_aside=set_aside),
+        accounts=tuple(accounts),
+    )
     first = table["zab.zxid"][0].as_py() if len(table) else 0
     return [as_fragment(trace, *((0, 2**63) if path.is_dir() else (first, first)))]
 
 
 def _files(folder: Path, kind: str) -> list[tuple[int, Path]]:
-    """Lists logs or snapshots by zxid, in ``version-2``, its parent, or the parent of `dataDir` and `dataLogDir`."""
-    files = [file for place in ("", "version-2/", "*/version-2/") for file in folder.glob(f"{place}{kind}.*")]
-    names = [re.fullmatch(r"\w+\.([0-7]?[0-9a-f]{1,15})(?:\.gz|\.snappy)?", file.name) for file in files]
+    """Lists logs or snapshots by zxid, in ``version-2``, its parent, or the parent of `dataDir` and
+    `dataLogDir`.
+    """
+    files = [
+        file
+        for place in ("", "version-2/", "*/version-2/")
+        for file in folder.glob(f"{place}{kind}.*")
+    ]
+    names = [
+        re.fullmatch(r"\w+\.([0-7]?[0-9a-f]{1,15})(?:\.gz|\.snappy)?", file.name) for file in files
+    ]
     return sorted((int(name[1], 16), file) for name, file in zip(names, files, strict=True) if name)
 
 
@@ -98,7 +123,10 @@ def _server(files: Sequence[Path]) -> str:
     """Names the server after its ``myid`` file, or else after its folder."""
     ids = [_head(file.absolute().parent.parent / "myid").strip() for file in files]
     folder = str(files[0].parent).removesuffix("/version-2")
-    return next((DISK.format(int(text)) for text in ids if text.isdigit()), folder if folder != "." else "data")
+    return next(
+        (DISK.format(int(text)) for text in ids if text.isdigit()),
+        folder if folder != "." else "data",
+    )
 
 
 def _transactions(path: Path, rejects: Rejects) -> pa.Table:
@@ -112,7 +140,9 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     rejects.total = count + bool(offsets[count] < len(data))
     good = np.flatnonzero(digests[:count] >= 0)
     bad = np.flatnonzero(digests[:count] < 0)
-    rejects.add_many((bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}")
+    rejects.add_many(
+        (bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}"
+    )
     if rest := data[offsets[count] :].tobytes():
         torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= MAX_RECORD
         why = TORN if torn else "the file is damaged from this record on"
@@ -120,9 +150,13 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     start = offsets[good] + FRAME
     end = offsets[good + 1] - 1
     header = _gather(data, start, HEADER).view(RECORD)[:, 0]
-    zxid, time_ms, session, kind = (header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type"))
+    zxid, time_ms, session, kind = (
+        header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type")
+    )
     kinds, which = factorize(kind)
-    operations = pa.array([OPERATIONS.get(code, f"type {code}") for code in kinds.tolist()], pa.string())
+    operations = pa.array(
+        [OPERATIONS.get(code, f"type {code}") for code in kinds.tolist()], pa.string()
+    )
     return pa.table(
         {
             "name": pa.repeat("zab.log", len(good)),
@@ -141,21 +175,31 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
 
 def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:
     """Returns `size` bytes from each offset, shape (n, size)."""
-    return np.lib.stride_tricks.sliding_window_view(data, size)[offsets] if len(offsets) else np.empty((0, size), "u1")
+    return (
+        np.lib.stride_tricks.sliding_window_view(data, size)[offsets]
+        if len(offsets)
+        else np.empty((0, size), "u1")
+    )
 
 
 def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) -> pa.Array:
-    """Returns the string at the start of each transaction, which is a four-byte length followed by UTF-8."""
+    """Returns the string at the start of each transaction, which is a four-byte length followed by
+    UTF-8.
+    """
     start = np.minimum(body + 4, end)
     stop = np.minimum(start + _gather(data, start - 4, 4).view(">u4")[:, 0], end)
     # View the file as one string array in which paths alternate with the bytes between them.
     bounds = np.append(0, np.stack([start, stop], axis=1))
-    pieces = pa.Array.from_buffers(pa.large_binary(), len(bounds) - 1, [None, pa.py_buffer(bounds), pa.py_buffer(data)])
+    pieces = pa.Array.from_buffers(
+        pa.large_binary(), len(bounds) - 1, [None, pa.py_buffer(bounds), pa.py_buffer(data)]
+    )
     paths = pieces.take(pa.array(np.arange(1, len(pieces), 2), mask=~has_path))
     try:
         return paths.cast(pa.string())
     except pa.ArrowInvalid:
-        return pa.array([path and path.decode("utf-8", "replace") for path in paths.to_pylist()], pa.string())
+        return pa.array(
+            [path and path.decode("utf-8", "replace") for path in paths.to_pylist()], pa.string()
+        )
 
 
 FORMAT = Format(

@@ -1,13 +1,30 @@
 """Sequential specifications: what an object would return if operations came one at a time.
 
-There are two forms. Guarded assignments to one value (register, cas-register and kv, in `assignments`) are handled in
-columns. Any other object is an initial state and a pure step function (`model`, `objects`, `user`). `actions_of`
-encodes a history of either form as integers, so one search serves both.
+There are two forms. Guarded assignments to one value (register, cas-register and kv, in
+`assignments`) are handled in columns. Any other object is an initial state and a pure step function
+(`model`, `objects`, `user`). `actions_of` encodes a history of either form as integers, so one
+search serves both.
 """
 
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls, Space
-from tracekit.history.models.assignments import APPEND, CAS, FUNCTIONS, READ, WRITE, assignments_of, functions_of
-from tracekit.history.models.choice import MODELS, OPTIONS, Choice, choose, has_known_call, parse_model, why_none
+from tracekit.history.models.assignments import (
+    APPEND,
+    CAS,
+    FUNCTIONS,
+    READ,
+    WRITE,
+    assignments_of,
+    functions_of,
+)
+from tracekit.history.models.choice import (
+    MODELS,
+    OPTIONS,
+    Choice,
+    choose,
+    has_known_call,
+    parse_model,
+    why_none,
+)
 from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification
 from tracekit.history.models.steps import States, calls_of
 from tracekit.history.models.values import ABSENT, Record, Values

@@ -1,4 +1,6 @@
-"""The integer encoding of operations, which is all that a search needs to know about a history and its model."""
+"""The integer encoding of operations, which is all that a search needs to know about a history and
+its model.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +49,8 @@ class Calls:
     Attributes
     ----------
     function: int64, shape (k,): an index into `functions`.
-    given, answered: int64, shape (k,): the argument and result as codes in `values`, `ABSENT` (null) or `UNANSWERED`.
+    given, answered: int64, shape (k,): the argument and result as codes in `values`, `ABSENT`
+        (null) or `UNANSWERED`.
     functions: the canonical names of the functions.
     """
 
@@ -60,22 +63,27 @@ class Calls:
 
 @immutable
 class Actions:
-    """What operations do to an object, in state codes. There is one entry for each operation that matters.
+    """What operations do to an object, in state codes.
+
+    There is one entry for each operation that matters.
 
     Attributes
     ----------
     operation: int64, shape (k,): the index into the `Operations`.
-    equals, or_equals: the value must be one of these two, unless both are `ANY`. `or_equals` needs `equals`.
+    equals, or_equals: the value must be one of these two, unless both are `ANY`. `or_equals` needs
+        `equals`.
     differs: the value must not be this one, unless it is `ANY`.
     effect: the new value, `ANY` if it is unchanged, or `COMPUTED` if the space computes it.
     argument: the appended value or the number of the call, if the space is needed; else `ANY`.
     start, end: the times of the invocation and the completion.
-    malformed: operations that the model lacks or whose values do not fit it. They may have done anything.
+    malformed: operations that the model lacks or whose values do not fit it. They may have done
+        anything.
     lost: operations without a recorded invocation that wrote an unknown value.
     values: the meaning of the codes.
     calls: the calls of a model with a step function; None for guarded assignments.
     initial: the code of every object's initial state.
-    given: int64, shape (m,): for guarded assignments, the code of the value that each operation tried to store.
+    given: int64, shape (m,): for guarded assignments, the code of the value that each operation
+        tried to store.
     contradictory: those of the `malformed` operations whose response does not fit their invocation.
     checked: the operations whose response the model could have refused.
     unread: the functions that return something which the model does not define.

@@ -10,7 +10,10 @@ from typing import Any
 
 
 class OutOfTime(BaseException):
-    """Interrupts code that took too long. It is not an `Exception`, so that the code's handlers do not swallow it."""
+    """Interrupts code that took too long.
+
+    It is not an `Exception`, so that the code's handlers do not swallow it.
+    """
 
 
 @contextmanager
@@ -19,7 +22,9 @@ def time_limit(seconds: float) -> Iterator[None]:
 
     This needs a signal, so it does nothing outside the main thread or on a system without signals.
     """
-    if threading.current_thread() is not threading.main_thread() or not hasattr(signal, "setitimer"):
+    if threading.current_thread() is not threading.main_thread() or not hasattr(
+        signal, "setitimer"
+    ):
         yield
         return
     inside = True

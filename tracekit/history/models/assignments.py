@@ -1,7 +1,7 @@
 """Models of a single value, in which every operation is a guarded assignment.
 
-An operation may take effect if the value satisfies its guard. It then keeps the value, replaces it, or appends to it.
-`assignments_of` encodes this for whole columns at once.
+An operation may take effect if the value satisfies its guard. It then keeps the value, replaces it,
+or appends to it. `assignments_of` encodes this for whole columns at once.
 """
 
 from __future__ import annotations
@@ -44,13 +44,17 @@ ASSIGNMENTS = (
     ),
     Model(
         "kv",
-        'a value per key: get, put, append, delete, cas, setnx; an absent key reads as null or as ""',
+        "a value per key: get, put, append, delete, cas, setnx; "
+        'an absent key reads as null or as ""',
         _CONDITIONAL | {"append": "append", "delete": "delete"},
         keyed=True,
         empty_is_absent=True,
         begins=frozen,
         empty="nil",
-        values="like cas-register, with the key in the column `key`; append: the string to add to the end",
+        values=(
+            "like cas-register, with the key in the column `key`; "
+            "append: the string to add to the end"
+        ),
     ),
 )
 """Smallest first. If several cover a history, they agree on it and the first is used."""
@@ -63,7 +67,9 @@ READ, WRITE, CAS, APPEND, SETNX, DELETE = range(6)
 
 
 def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
-    """int8, shape (m,): each operation's index in `FUNCTIONS`, or -1 if the model has no such function."""
+    """int8, shape (m,): each operation's index in `FUNCTIONS`, or -1 if the model has no such
+    function.
+    """
     column = operations.f
     if column is None or column.texts is None:
         return np.full(len(operations), -1, np.int8)
@@ -73,13 +79,21 @@ def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
 
 
 def assignments_of(
-    operations: Operations, model: Model, *, fail_asserts: bool, nil_any: bool, initial: str | None = None
+    operations: Operations,
+    model: Model,
+    *,
+    fail_asserts: bool,
+    nil_any: bool,
+    initial: str | None = None,
 ) -> Actions:
-    """Encodes every operation as a guarded assignment. O(m), plus a loop over the distinct arguments of `cas`.
+    """Encodes every operation as a guarded assignment.
 
-    Operations that neither change nor constrain the value are dropped: reads without a response, reads of nil under
-    ``nil=any``, and failed operations. A `cas` or `setnx` that returns false asserts that the value was not the
-    expected one. Under ``fail=asserts``, so does one that failed.
+    O(m), plus a loop over the distinct arguments of `cas`.
+
+    Operations that neither change nor constrain the value are dropped: reads without a response,
+    reads of nil under ``nil=any``, and failed operations. A `cas` or `setnx` that returns false
+    asserts that the value was not the expected one. Under ``fail=asserts``, so does one that
+    failed.
     """
     function = functions_of(operations, model)
     n = len(operations)
@@ -87,7 +101,8 @@ def assignments_of(
     failed = operations.outcome == Outcome.FAIL
     invoked, returned, values = coded(operations)
     equals, differs, effect, argument = (np.full(n, ANY, np.int64) for _ in range(4))
-    # Most recorders repeat the written value in the completion. Use that if the invocation is missing.
+    # Most recorders repeat the written value in the completion. Use that if the invocation is
+    # missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     read = (function == READ) & ok
     np.copyto(equals, returned, where=read)
@@ -106,16 +121,29 @@ def assignments_of(
         existed, absent = yes_and_no(delete & ok, given, returned, values)
         effect[delete & ~absent] = ABSENT
         equals[absent] = ABSENT
-        if absent.any() or not isin(returned[existed], values.find("true")).any():  # Else true may only acknowledge.
+        # Else true may only acknowledge.
+        if absent.any() or not isin(returned[existed], values.find("true")).any():
             differs[existed] = ABSENT
-    lost = (operations.invoke < 0) & (given == ABSENT) & (function >= 0) & (function != READ) & ~delete & ~failed
+    lost = (
+        (operations.invoke < 0)
+        & (given == ABSENT)
+        & (function >= 0)
+        & (function != READ)
+        & ~delete
+        & ~failed
+    )
     conditional = (function == CAS) | (function == SETNX)
     stored = given
     if conditional.any():
         old, new = _expected_and_new(values, function, given)
         refused, unfit = _responses(function, ok, given, returned, values)
         # Without its invocation, a setnx that says yes or no does not show its value.
-        lost |= (operations.invoke < 0) & (function == SETNX) & ok & isin(returned, values.find("true", "1"))
+        lost |= (
+            (operations.invoke < 0)
+            & (function == SETNX)
+            & ok
+            & isin(returned, values.find("true", "1"))
+        )
         refused |= conditional & failed & fail_asserts
         took = conditional & ~failed & ~refused
         stored = np.where(conditional, new, given)
@@ -128,7 +156,9 @@ def assignments_of(
         conditional = took | refused
     values, began = values.with_text("null" if initial in (None, "any") else initial)
     if append.any():
-        values = replace(values, demanded=np.concatenate([equals[equals > ABSENT], differs[differs > ABSENT]]))
+        values = replace(
+            values, demanded=np.concatenate([equals[equals > ABSENT], differs[differs > ABSENT]])
+        )
         wrong[append] = ~values.are_strings(given[append])
     wrong = (wrong | contradictory) & ~lost
     kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | delete | conditional
@@ -138,7 +168,8 @@ def assignments_of(
     or_equals = np.full(n, ANY, np.int64)
     if model.empty_is_absent:
         or_equals[isin(equals, values.find('""'))] = ABSENT
-    chosen = where if len(where) < n else slice(None)  # Most histories keep every operation, and need no copies.
+    # Most histories keep every operation, and need no copies.
+    chosen = where if len(where) < n else slice(None)
     return Actions(
         where,
         equals[chosen],
@@ -159,8 +190,12 @@ def assignments_of(
     )
 
 
-def _expected_and_new(values: Values, function: NDArray[np.int8], given: Int64) -> tuple[Int64, Int64]:
-    """The value that each cas or setnx expects, and the one that it stores; -1 if the argument of a cas is no pair."""
+def _expected_and_new(
+    values: Values, function: NDArray[np.int8], given: Int64
+) -> tuple[Int64, Int64]:
+    """The value that each cas or setnx expects, and the one that it stores; -1 if the argument of a
+    cas is no pair.
+    """
     old = np.full(len(given), ABSENT)
     new = given.copy()
     cas = function == CAS
@@ -174,7 +209,9 @@ def _expected_and_new(values: Values, function: NDArray[np.int8], given: Int64) 
 def _responses(
     function: NDArray[np.int8], ok: Bool, given: Int64, returned: Int64, values: Values
 ) -> tuple[Bool, Bool]:
-    """Which calls of cas and setnx returned no, and which returned something that is neither yes nor no."""
+    """Which calls of cas and setnx returned no, and which returned something that is neither yes
+    nor no.
+    """
     refused, unfit = np.zeros((2, len(ok)), np.bool_)
     for one in (CAS, SETNX):
         calls = ok & (function == one)

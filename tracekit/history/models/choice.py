@@ -1,4 +1,6 @@
-"""Chooses the model of a history: requested by the user, declared by the run, or inferred from the calls."""
+"""Chooses the model of a history: requested by the user, declared by the run, or inferred from the
+calls.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +35,8 @@ from tracekit.history.operations import Operations, Outcome
 from tracekit.trace.guesses import Guess
 
 MODELS: Mapping[str, Model] = {
-    model.name: model for model in (*ASSIGNMENTS, *OBJECTS, *COMMANDS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())
+    model.name: model
+    for model in (*ASSIGNMENTS, *OBJECTS, *COMMANDS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())
 }
 """Every built-in model by name. Among those that agree on a history, the smallest comes first."""
 
@@ -42,7 +45,8 @@ OPTIONS: Mapping[str, tuple[str, ...]] = {
     "nil": ("initial", "any"),
     "revision": ("hint", "asserts"),
 }
-"""The options of the models of guarded assignments, with their values. The first value is the default."""
+"""The options of the models of guarded assignments, with their values. The first value is the
+default."""
 
 ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
 """The non-default value of each option."""
@@ -66,7 +70,8 @@ class Choice:
     ----------
     fail_asserts, nil_any, revision_asserts: the options of guarded assignments.
     settings: all of the model's own options, such as ``{"order": "max"}``.
-    initial: every object's initial value as canonical JSON; ``any`` for whatever fits; None if undeclared.
+    initial: every object's initial value as canonical JSON; ``any`` for whatever fits; None if
+        undeclared.
     workload: the Jepsen workload that stands for this model, if any.
     """
 
@@ -90,9 +95,15 @@ class Choice:
 
     def _options(self, **changes: str) -> list[str]:
         """The options that differ from their defaults, as ``name=value``."""
-        asserted = zip(ASSERTING.items(), (self.fail_asserts, self.nil_any, self.revision_asserts), strict=True)
+        asserted = zip(
+            ASSERTING.items(), (self.fail_asserts, self.nil_any, self.revision_asserts), strict=True
+        )
         options = dict(option for option, on in asserted if on)
-        options |= {name: value for name, value in self.settings.items() if value != self.model.options[name][0]}
+        options |= {
+            name: value
+            for name, value in self.settings.items()
+            if value != self.model.options[name][0]
+        }
         options |= {} if self.initial is None else {"initial": self.initial}
         return [f"{name}={value}" for name, value in (options | changes).items()]
 
@@ -110,7 +121,10 @@ class Choice:
         """Whether an object with a step function has a different initial state than its default."""
         if self.model.make is None or self.specification is None:
             return False
-        return self.initial == "any" or self.specification.initial != self.model.make(self.settings).initial
+        return (
+            self.initial == "any"
+            or self.specification.initial != self.model.make(self.settings).initial
+        )
 
     @cached_property
     def specification(self) -> Specification | None:
@@ -120,7 +134,8 @@ class Choice:
         made = self.model.make(self.settings)
         if self.initial is None or self.model.begins is None:
             return made
-        if self.initial == "any":  # The first observation determines the state, so no call is a pure observer.
+        # The first observation determines the state, so no call is a pure observer.
+        if self.initial == "any":
             return replace(made, initial=made.anything, observers=frozenset())
         return replace(made, initial=self.model.begins(frozen(json.loads(self.initial))))
 
@@ -140,7 +155,8 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
 
     Raises
     ------
-    TracekitError: TK302 for an unknown model or option, with the nearest names; TK306 if the file defines no model.
+    TracekitError: TK302 for an unknown model or option, with the nearest names; TK306 if the file
+        defines no model.
     """
     if isinstance(text, Model):
         return Choice(text, origin=origin)
@@ -187,7 +203,9 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
                 f"the model {name} has no option {part}",
                 at=at,
                 found=text,
-                want=" or ".join(f"{o}={_spelled(v, values)}" for o, values in wanted.items() for v in values)
+                want=" or ".join(
+                    f"{o}={_spelled(v, values)}" for o, values in wanted.items() for v in values
+                )
                 or ("initial=VALUE" if model.begins else "no options, since this model has none"),
             )
         chosen[option] = value
@@ -209,7 +227,11 @@ def _initial(model: Model, value: str, at: str) -> str:
         model.begins(frozen(json.loads(text)))
     except (TypeError, ValueError, AttributeError):
         raise TracekitError(
-            "TK302", f"a {model.name} cannot start with {value}", at=at, found=f"initial={value}", want=model.values
+            "TK302",
+            f"a {model.name} cannot start with {value}",
+            at=at,
+            found=f"initial={value}",
+            want=model.values,
         ) from None
     return text
 
@@ -224,11 +246,15 @@ def _spelled(value: str, values: tuple[str, ...]) -> str:
     return "N" if values == ("1",) else value
 
 
-def choose(operations: Operations, asked: str | Model | None, declared: str | None) -> Choice | None:
-    """The requested model, else the declared one, else the inferred one; None if no single model fits.
+def choose(
+    operations: Operations, asked: str | Model | None, declared: str | None
+) -> Choice | None:
+    """The requested model, else the declared one, else the inferred one; None if no single model
+    fits.
 
-    A model is inferred if it alone covers the recorded calls. Among register, cas-register and kv, the smallest is
-    used. They agree on every history that several of them cover, except that kv lets an absent key read as "".
+    A model is inferred if it alone covers the recorded calls. Among register, cas-register and kv,
+    the smallest is used. They agree on every history that several of them cover, except that kv
+    lets an absent key read as "".
 
     Raises
     ------
@@ -245,12 +271,16 @@ def choose(operations: Operations, asked: str | Model | None, declared: str | No
 def fitting_models(operations: Operations) -> list[str]:
     """The models that fit a history's calls. Of those that agree, only the smallest is listed.
 
-    The model redis has the calls of several others, so it is listed only if none of them fits, and if some call has a
-    name that Redis uses.
+    The model redis has the calls of several others, so it is listed only if none of them fits, and
+    if some call has a name that Redis uses.
     """
     recorded = recorded_functions(operations)
     keyed = operations.key is not None and bool(operations.key.present.any())
-    fitting = [m for m in MODELS.values() if m.inferred and recorded and m.knows(recorded) and (m.keyed or not keyed)]
+    fitting = [
+        m
+        for m in MODELS.values()
+        if m.inferred and recorded and m.knows(recorded) and (m.keyed or not keyed)
+    ]
     if not fitting and recorded & REDIS_NAMES and MODELS["redis"].knows(recorded):
         return ["redis"]
     fitting = [m for m in fitting if m.name not in {stronger.weaker for stronger in fitting}]
@@ -258,7 +288,14 @@ def fitting_models(operations: Operations) -> list[str]:
     if MODELS["set"] in fitting and MODELS["counter"] in fitting and _has_read_result(operations):
         fitting.remove(MODELS["counter"])  # Every read returned nil, so nothing speaks for numbers.
     cells = [m.name for m in fitting if m.make is None][:1]
-    return [*cells, *(m.name for m in fitting if m.make is not None and not (cells and recorded <= {"read", "get"}))]
+    return [
+        *cells,
+        *(
+            m.name
+            for m in fitting
+            if m.make is not None and not (cells and recorded <= {"read", "get"})
+        ),
+    ]
 
 
 def _has_read_result(operations: Operations) -> bool:
@@ -295,21 +332,32 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
         return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"
     known = _known_functions()
     strange = sorted(recorded - known) or sorted(recorded)
-    why = f"no model supports {'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
+    why = (
+        "no model supports "
+        f"{'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
+    )
     step = "--model file.py:NAME, a model of your own (tracekit explain models)"
     if draft and recorded - known:
         example = f'{json.dumps(strange[0])} = "read" or "write"'
-        step = f"in {draft}, map each call under the `values` of `f` ({example}), and delete any `unsure.f` line"
+        step = (
+            f"in {draft}, map each call under the `values` of `f` ({example}), "
+            "and delete any `unsure.f` line"
+        )
     return Statement(Why.UNSUPPORTED, why), step
 
 
 def _answers(operations: Operations, model: Model) -> bool:
-    """Whether all results have the type that the model returns. For example, appending needs strings."""
+    """Whether all results have the type that the model returns.
+
+    For example, appending needs strings.
+    """
     f = operations.f
     assert f is not None and f.texts is not None, "calls were recorded"
     answers: Mapping[str, Fits] = {}
     if model.make is not None:
-        answers = model.make({option: allowed[0] for option, allowed in model.options.items()}).answers
+        answers = model.make(
+            {option: allowed[0] for option, allowed in model.options.items()}
+        ).answers
     elif "append" in f.texts.to_pylist():
         answers = {"read": lambda value: value is None or isinstance(value, str)}
     if not answers:

@@ -1,4 +1,5 @@
-"""The commands that Redis and memcached offer on one string, with the responses that their clients return.
+"""The commands that Redis and memcached offer on one string, with the responses that their clients
+return.
 
 Both store text, so the number 5 and the string "5" are the same value.
 """
@@ -30,7 +31,9 @@ def _describe(state: str | None) -> str:
 
 
 def _refused(state: str | None) -> Refused:
-    return Refused("the key did not exist" if state is None else f"the value was {_describe(state)}")
+    return Refused(
+        "the key did not exist" if state is None else f"the value was {_describe(state)}"
+    )
 
 
 def _step(state: str | None, f: str, argument: Any, answer: Any, *, memcached: bool) -> Any:
@@ -95,7 +98,9 @@ def _count(state: str | None, by: int, answer: Any, memcached: bool) -> Any:
 
 
 def _append(state: str | None, text: str, answer: Any, memcached: bool) -> Any:
-    """Redis returns the new length in bytes. memcached says whether the key existed, and does not create it."""
+    """Redis returns the new length in bytes. memcached says whether the key existed, and does not
+    create it.
+    """
     if state == REST:
         return REST
     if memcached:
@@ -103,7 +108,11 @@ def _append(state: str | None, text: str, answer: Any, memcached: bool) -> Any:
             return _refused(state)
         return None if state is None else state + text
     after = (state or "") + text
-    return _refused(state) if type(answer) is int and answer != len(after.encode(errors="replace")) else after
+    return (
+        _refused(state)
+        if type(answer) is int and answer != len(after.encode(errors="replace"))
+        else after
+    )
 
 
 def _pair(value: Any) -> bool:
@@ -135,7 +144,9 @@ _FUNCTIONS = {
     **COUNTING,
 }
 
-REDIS_NAMES = frozenset({"set", "setnx", "getset", "getdel", "incr", "incrby", "decr", "decrby", "del", "exists"})
+REDIS_NAMES = frozenset(
+    {"set", "setnx", "getset", "getdel", "incr", "incrby", "decr", "decrby", "del", "exists"}
+)
 
 COMMANDS = (
     Model(
@@ -148,8 +159,11 @@ COMMANDS = (
         begins=_stored,
         empty="nil",
         inferred=False,
-        values="set: the value; setnx, replace, delete and exists return true or false, or 1 or 0; incr and decr return"
-        " the new number; append returns the new length; get, getset and getdel return the old value",
+        values=(
+            "set: the value; setnx, replace, delete and exists return true or false, or 1 or 0; "
+            "incr and decr return the new number; append returns the new length; "
+            "get, getset and getdel return the old value"
+        ),
     ),
     Model(
         "memcached",
@@ -161,6 +175,9 @@ COMMANDS = (
         begins=_stored,
         empty="nil",
         inferred=False,
-        values="like redis, but add is setnx; incr, decr and append leave a missing key missing; decr stops at 0",
+        values=(
+            "like redis, but add is setnx; incr, decr and append leave a missing key missing; "
+            "decr stops at 0"
+        ),
     ),
 )

@@ -1,4 +1,7 @@
-"""Jepsen's workloads by name. None needs its own checker: each is a model plus one required check."""
+"""Jepsen's workloads by name.
+
+None needs its own checker: each is a model plus one required check.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,18 @@ class Workload(Model):
     promises: str = ""
 
 
-def _workload(name: str, calls: str, means: str, promises: str, summary: str, values: str) -> Workload:
+def _workload(
+    name: str, calls: str, means: str, promises: str, summary: str, values: str
+) -> Workload:
     functions = {call: call for call in calls.split()}
-    return Workload(name, f"Jepsen's workload: {summary}", functions, values=values, means=means, promises=promises)
+    return Workload(
+        name,
+        f"Jepsen's workload: {summary}",
+        functions,
+        values=values,
+        means=means,
+        promises=promises,
+    )
 
 
 JEPSEN: Mapping[str, Workload] = {
@@ -56,7 +68,8 @@ JEPSEN: Mapping[str, Workload] = {
             "rw-register:initial=nil",
             "isolation.strong-session-serializable",
             "a client's inserts become visible in program order",
-            'write: the key; read returns the key and its subkeys, last one first: [7,[null,"7_1","7_0"]]',
+            "write: the key; read returns the key and its subkeys, last one first: "
+            '[7,[null,"7_1","7_0"]]',
         ),
         _workload(
             "total-queue",
@@ -64,7 +77,8 @@ JEPSEN: Mapping[str, Workload] = {
             "bag",
             "consistency.durability",
             "every enqueued element is dequeued at least once",
-            "enqueue: the element; dequeue returns it; drain returns the list of remaining elements",
+            "enqueue: the element; dequeue returns it; drain returns the list of remaining "
+            "elements",
         ),
         _workload(
             "set-full",
@@ -79,5 +93,8 @@ JEPSEN: Mapping[str, Workload] = {
 
 
 def workload_named(model: str) -> Workload | None:
-    """The workload that ``NAME`` or ``NAME:options`` stands for, if any. The name of a Python file stands for none."""
+    """The workload that ``NAME`` or ``NAME:options`` stands for, if any.
+
+    The name of a Python file stands for none.
+    """
     return None if names_file(model) else JEPSEN.get(model.partition(":")[0].strip())

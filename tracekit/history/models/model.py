@@ -1,4 +1,6 @@
-"""Defines sequential specifications: a pure step function over states, or guarded assignments to one value."""
+"""Defines sequential specifications: a pure step function over states, or guarded assignments to
+one value.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +15,8 @@ from tracekit.history.models.values import shown
 class Unknown:
     """The result of a call that never returned. It compares equal to every value.
 
-    So ``if answer != state: refuse`` accepts such a call. A step function that does more with the result than compare
-    it should test ``answer is UNKNOWN``.
+    So ``if answer != state: refuse`` accepts such a call. A step function that does more with the
+    result than compare it should test ``answer is UNKNOWN``.
     """
 
     def __eq__(self, other: object) -> bool:
@@ -35,13 +37,17 @@ UNKNOWN: Final = Unknown()
 
 @public_value
 class Refused:
-    """What a step function returns if the object would have responded differently. The witness shows the reason."""
+    """What a step function returns if the object would have responded differently.
+
+    The witness shows the reason.
+    """
 
     reason: str = ""
 
 
 Step = Callable[[Any, str, Any, Any], Any]
-"""``step(state, f, argument, answer)`` returns the next state, a list of possible states, or `Refused`."""
+"""``step(state, f, argument, answer)`` returns the next state, a list of possible states, or
+`Refused`."""
 
 
 Fits = Callable[[Any], bool]
@@ -54,27 +60,32 @@ class Specification:
 
     Attributes
     ----------
-    initial: the state before the first call. States are hashable, and equal if they behave the same.
+    initial: the state before the first call. States are hashable, and equal if they behave the
+        same.
     step: a pure function; see `Step`.
     observers: the calls that never change the state. Naming them saves a search most of its work.
     argued: the calls that mean nothing without their argument.
-    arguments, answers: for each call that restricts its values, a test of them. An operation that fails the test is not
-        refused. It is treated as malformed, with an unknown effect.
+    arguments, answers: for each call that restricts its values, a test of them. An operation that
+        fails the test is not refused. It is treated as malformed, with an unknown effect.
     describe: describes a state for use in a sentence.
-    narrowed: given all results of the observers in a history, returns the same object with the states merged that none
-        of them distinguishes.
+    narrowed: given all results of the observers in a history, returns the same object with the
+        states merged that none of them distinguishes.
     refusing: the calls whose failure means "empty", which others express by returning null.
-    drained: the calls that stand for several others: one per member of the result, and one that found nothing.
-    beside: for some calls, the renaming of other calls that applies if this one occurs in the history.
+    drained: the calls that stand for several others: one per member of the result, and one that
+        found nothing.
+    beside: for some calls, the renaming of other calls that applies if this one occurs in the
+        history.
     foreign: whether a user wrote it, so that a step may never end or may mutate its state.
     anything: the state that represents an unknown initial state. With it, no call is an observer.
-    acknowledged: the calls that the object never refuses, and whose response only acknowledges them.
-    yes_or_no: the calls that may return true or false. The step function gets 1 and 0 as those, and null for a response
-        that repeats the argument.
+    acknowledged: the calls that the object never refuses, and whose response only acknowledges
+        them.
+    yes_or_no: the calls that may return true or false. The step function gets 1 and 0 as those, and
+        null for a response that repeats the argument.
     optional_results: the calls that the object never refuses if their response is null.
     may_repeat: the calls whose responses count as null if all of them repeat their arguments.
     ignored_results: the calls whose responses always count as null.
-    needs_two: whether the first response only sets the state, so that it takes a second one to compare anything.
+    needs_two: whether the first response only sets the state, so that it takes a second one to
+        compare anything.
     """
 
     initial: Hashable
@@ -106,16 +117,19 @@ class Model:
     Attributes
     ----------
     name: as given to ``--model``.
-    functions: the canonical name for each recorded name of a call; None to accept every name as it is.
-    keyed: whether each key is a separate object. If not, the model is never inferred for a history with keys.
-    weaker: a model with the same calls and weaker guarantees, which may be meant if the user named neither.
+    functions: the canonical name for each recorded name of a call; None to accept every name as it
+        is.
+    keyed: whether each key is a separate object. If not, the model is never inferred for a history
+        with keys.
+    weaker: a model with the same calls and weaker guarantees, which may be meant if the user named
+        neither.
     by_answer: whether each result identifies a separate object.
     empty_is_absent: whether an absent value also reads as "".
-    options: the allowed values of each option other than ``fail`` and ``nil``, with the default first. A lone ``1``
-        allows any positive integer.
+    options: the allowed values of each option other than ``fail`` and ``nil``, with the default
+        first. A lone ``1`` allows any positive integer.
     make: builds the specification for given options; None if the calls are guarded assignments.
-    begins: converts the VALUE of ``initial=VALUE`` to a state, and raises an error if it has the wrong type. None if
-        the model has no such option.
+    begins: converts the VALUE of ``initial=VALUE`` to a state, and raises an error if it has the
+        wrong type. None if the model has no such option.
     inferred: whether the calls alone are enough to infer this model.
     valued: whether calls have values. If not, a history needs no column `value`.
     values: the description of arguments and results for users.

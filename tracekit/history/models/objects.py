@@ -1,6 +1,8 @@
-"""The built-in models with a step function: counter, set, queue, stack, priority queue, locks, registers and log.
+"""The built-in models with a step function: counter, set, queue, stack, priority queue, locks,
+registers and log.
 
-Members of containers are compared as JSON values, so 1, true and 1.0 are three different members (see `_member`).
+Members of containers are compared as JSON values, so 1, true and 1.0 are three different members
+(see `_member`).
 """
 
 from __future__ import annotations
@@ -19,7 +21,10 @@ REST = "\0rest"
 
 
 def _member(value: Any) -> Any:
-    """Wraps a value so that only equal JSON values compare equal. In Python, 1 equals both true and 1.0."""
+    """Wraps a value so that only equal JSON values compare equal.
+
+    In Python, 1 equals both true and 1.0.
+    """
     if value is None or type(value) in (int, str):
         return value
     return value if value is UNKNOWN else (type(value).__name__, shown(value))
@@ -71,7 +76,8 @@ COUNTING = {
 _UPDATES = frozenset({"add", "increment", "decrement"})
 
 
-# The states of a counter at 0 that was never updated and may not exist yet, and of an updated one of unknown count.
+# The states of a counter at 0 that was never updated and may not exist yet, and of an updated one
+# of unknown count.
 UNTOUCHED = "\0untouched"
 UPDATED = "\0updated"
 
@@ -107,8 +113,8 @@ def _read_counter(state: Any, answer: Any) -> Any:
 def _counter(state: Any, f: str, argument: Any, answer: Any, *, returns: tuple[str, ...]) -> Any:
     """The state is the count, `UNTOUCHED`, `UPDATED`, or None if nothing is known.
 
-    returns: which counts an update may return, ``new`` or ``old``. A counter keeps to one of them, so from its first
-        such response on, the state is the pair of the count and that choice.
+    returns: which counts an update may return, ``new`` or ``old``. A counter keeps to one of them,
+        so from its first such response on, the state is the pair of the count and that choice.
     """
     if f == "read":
         return _read_counter(state, answer)
@@ -132,7 +138,10 @@ def _counters(options: Mapping[str, str]) -> Specification:
         frozenset({"read"}),
         _UPDATES,
         {"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
-        {"read": _number_or_null, **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement)},
+        {
+            "read": _number_or_null,
+            **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement),
+        },
         lambda state: shown(_count(state)),
         optional_results=_UPDATES,
         may_repeat=_UPDATES if option == "auto" else frozenset(),
@@ -155,13 +164,20 @@ def _members(value: Any) -> frozenset[Any]:
 
 
 def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
-    """The state is the set of members. If the initial set is unknown, it is a pair: known present and known absent."""
+    """The state is the set of members.
+
+    If the initial set is unknown, it is a pair: known present and known absent.
+    """
     if isinstance(state, tuple):
         return _partly_known_set(state, f, argument, answer)
     if f == "read":
         if answer is UNKNOWN or (answer is None and not state):
             return state
-        if answer is not None and frozenset(map(_member, answer)) == state and len(answer) == len(state):
+        if (
+            answer is not None
+            and frozenset(map(_member, answer)) == state
+            and len(answer) == len(state)
+        ):
             return state
         if answer is not None and len(set(map(_member, answer))) < len(answer):
             return Refused("a set cannot contain a member twice")
@@ -170,13 +186,20 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
     there = member in state
     if f == "contains":
         return state if answer is UNKNOWN or answer is there else Refused(_where(member, there))
-    # Java's sets return whether they changed. Jepsen's clients repeat the argument, which says nothing.
-    if type(answer) is bool and type(argument) is not bool and answer is not ((f == "add") is not there):
+    # Java's sets return whether they changed. Jepsen's clients repeat the argument, which says
+    # nothing.
+    if (
+        type(answer) is bool
+        and type(argument) is not bool
+        and answer is not ((f == "add") is not there)
+    ):
         return Refused(_where(member, there))
     return state | {member} if f == "add" else state - {member}
 
 
-def _partly_known_set(state: tuple[frozenset[Any], frozenset[Any]], f: str, argument: Any, answer: Any) -> Any:
+def _partly_known_set(
+    state: tuple[frozenset[Any], frozenset[Any]], f: str, argument: Any, answer: Any
+) -> Any:
     there, gone = state
     if f == "read":
         members = there if answer is UNKNOWN else _members(answer)
@@ -215,7 +238,10 @@ def _queue(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
             gone = [after]
         if answer is None:
             return gone or after
-        return [(_member(answer), *state) if f == "peek" and answer is not UNKNOWN else state, *gone]
+        return [
+            (_member(answer), *state) if f == "peek" and answer is not UNKNOWN else state,
+            *gone,
+        ]
     if not state:
         return state if answer is UNKNOWN or answer is None else Refused("the queue was empty")
     if answer is not UNKNOWN and (answer is None or _member(answer) != state[0]):
@@ -228,7 +254,14 @@ def _queues(options: Mapping[str, str]) -> Specification:
     observers = frozenset({"peek"})
     argued = frozenset({"enqueue"})
     return Specification(
-        (), _queue, observers, argued, describe=_list, anything=(REST,), refusing=refusing, acknowledged=argued
+        (),
+        _queue,
+        observers,
+        argued,
+        describe=_list,
+        anything=(REST,),
+        refusing=refusing,
+        acknowledged=argued,
     )
 
 
@@ -251,7 +284,11 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
             place = bisect.bisect_left(state, argument)
             return (*state[:place], argument, *state[place:])
         if not state:
-            return state if answer is UNKNOWN or answer is None else Refused("the priority queue was empty")
+            return (
+                state
+                if answer is UNKNOWN or answer is None
+                else Refused("the priority queue was empty")
+            )
         first = state[-1] if largest else state[0]
         if answer is not UNKNOWN and answer != first:
             return Refused(f"the {'largest' if largest else 'smallest'} was {first}")
@@ -264,7 +301,14 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
     answers = dict.fromkeys(("poll", "peek"), _number_or_null)
     insert = frozenset({"insert"})
     return Specification(
-        (), step, frozenset({"peek"}), insert, {"insert": _number}, answers, _list, acknowledged=insert
+        (),
+        step,
+        frozenset({"peek"}),
+        insert,
+        {"insert": _number},
+        answers,
+        _list,
+        acknowledged=insert,
     )
 
 
@@ -275,7 +319,11 @@ def _semaphore(options: Mapping[str, str]) -> Specification:
         """The state is the number of permits taken. A result of false means that none was free."""
         if f == "acquire":
             if answer is False:
-                return taken if taken == permits else Refused(f"{permits - taken} of {permits} permits were free")
+                return (
+                    taken
+                    if taken == permits
+                    else Refused(f"{permits - taken} of {permits} permits were free")
+                )
             free = taken < permits
             if free:
                 return taken + 1
@@ -301,16 +349,26 @@ def _held(permits: int) -> str:
 
 
 def _multi_register(state: Record, f: str, argument: Any, answer: Any) -> Any:
-    """If the state has the key `REST`, the registers that it lacks are unknown until they are read."""
+    """If the state has the key `REST`, the registers that it lacks are unknown until they are
+    read.
+    """
     if f == "write":
-        kept = {name: _member(value) for name, value in argument.items() if value is not None or REST in state}
+        kept = {
+            name: _member(value)
+            for name, value in argument.items()
+            if value is not None or REST in state
+        }
         return Record({n: v for n, v in state.items() if n not in argument} | kept)
     if isinstance(answer, Unknown):
         return state
     for name, value in answer.items():
         if state.get(name) != _member(value) and (name in state or REST not in state):
             return Refused(f"{name} was {_text(state.get(name))}")
-    return Record({**state, **{name: _member(value) for name, value in answer.items()}}) if REST in state else state
+    return (
+        Record({**state, **{name: _member(value) for name, value in answer.items()}})
+        if REST in state
+        else state
+    )
 
 
 def _registers(value: Any) -> Record:
@@ -322,8 +380,8 @@ def _registers(value: Any) -> Record:
 def _log(answers: Iterable[Any]) -> Specification:
     """The states are the prefixes of the lists that reads returned, plus one for all others.
 
-    No read can tell those others apart. Keeping them separate would give 2^n states after n pairs of concurrent
-    appends.
+    No read can tell those others apart. Keeping them separate would give 2^n states after n pairs
+    of concurrent appends.
     """
     nodes: dict[tuple[int, Any], int] = {}
     path: list[tuple[int, Any]] = [(-1, None)]
@@ -359,7 +417,9 @@ def _log(answers: Iterable[Any]) -> Specification:
 
     answers = {"read": _list_or_null}
     append = frozenset({"append"})
-    return Specification(0, step, frozenset({"read"}), append, {}, answers, describe, _log, acknowledged=append)
+    return Specification(
+        0, step, frozenset({"read"}), append, {}, answers, describe, _log, acknowledged=append
+    )
 
 
 UNSEEN = -1
@@ -384,8 +444,11 @@ OBJECTS = (
         make=_counters,
         begins=_initial_count,
         empty="0",
-        values="inc and dec: null (by 1) or an integer; add: an integer; they may return the new or the old"
-        " count; read returns the number, or null before the first update",
+        values=(
+            "inc and dec: null (by 1) or an integer; add: an integer; "
+            "they may return the new or the old count; read returns the number, "
+            "or null before the first update"
+        ),
     ),
     Model(
         "set",
@@ -400,7 +463,9 @@ OBJECTS = (
                 frozenset({"add", "remove", "contains"}),
                 {},
                 {"read": _list_or_null, "contains": _flag},
-                lambda state: _list(sorted(state[0] if isinstance(state, tuple) else state, key=str)),
+                lambda state: _list(
+                    sorted(state[0] if isinstance(state, tuple) else state, key=str)
+                ),
                 anything=(frozenset(), frozenset()),
                 yes_or_no=frozenset({"add", "remove", "contains"}),
                 optional_results=frozenset({"add", "remove"}),
@@ -408,8 +473,10 @@ OBJECTS = (
         ),
         begins=_members,
         empty="[]",
-        values="the member; contains returns true or false; add and remove may return whether they changed the set; "
-        "read returns the list of members in any order",
+        values=(
+            "the member; contains returns true or false; add and remove may return whether they "
+            "changed the set; read returns the list of members in any order"
+        ),
     ),
     Model(
         "queue",
@@ -489,7 +556,10 @@ OBJECTS = (
         begins=_registers,
         empty="{}",
         inferred=False,
-        values='write: an object {"x":1,"y":2}; read returns such an object; an unwritten register is null',
+        values=(
+            'write: an object {"x":1,"y":2}; read returns such an object; '
+            "an unwritten register is null"
+        ),
     ),
     Model(
         "log",

@@ -1,7 +1,10 @@
-"""What the responses of updates mean. Recorders differ, so it is decided for each function from all of its calls.
+"""What the responses of updates mean.
 
-A response may be missing, repeat the argument (as Jepsen's do), acknowledge the call, or say yes or no. Every function
-here takes the codes of one column of `Values`, and a mask of the successful calls of one function.
+Recorders differ, so it is decided for each function from all of its calls.
+
+A response may be missing, repeat the argument (as Jepsen's do), acknowledge the call, or say yes or
+no. Every function here takes the codes of one column of `Values`, and a mask of the successful
+calls of one function.
 """
 
 from __future__ import annotations
@@ -21,10 +24,12 @@ def all_repeat(calls: Bool, given: Int64, returned: Int64) -> bool:
 
 
 def contradicting(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, bool]:
-    """For calls that only need an acknowledgement: those whose response does not fit, and whether any is left unread.
+    """For calls that only need an acknowledgement: those whose response does not fit, and whether
+    any is left unread.
 
-    A response does not fit if it is false, or if it names another value although the recorder repeats arguments. If
-    most responses name another value, they are something that the model does not define, such as a version or a length.
+    A response does not fit if it is false, or if it names another value although the recorder
+    repeats arguments. If most responses name another value, they are something that the model does
+    not define, such as a version or a length.
     """
     other = calls & (returned != given) & (returned != ABSENT)
     if not other.any():
@@ -42,10 +47,14 @@ def are_exceptions(other: Bool, repeating: Bool) -> bool:
 
 
 def yes_and_no(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, Bool]:
-    """For calls that may say whether they changed anything: those that say yes (true or 1), and no (false or 0)."""
+    """For calls that may say whether they changed anything: those that say yes (true or 1), and no
+    (false or 0).
+    """
     if all_repeat(calls, given, returned):
         return np.zeros_like(calls), np.zeros_like(calls)
-    yes, no = (calls & isin(returned, values.find(*texts)) for texts in (("true", "1"), ("false", "0")))
+    yes, no = (
+        calls & isin(returned, values.find(*texts)) for texts in (("true", "1"), ("false", "0"))
+    )
     if (calls & ~yes & ~no & (returned == given) & (returned != ABSENT)).any():
         # The recorder repeats arguments, so a 0 or a 1 is one of them.
         return yes & (returned != given), no & (returned != given)

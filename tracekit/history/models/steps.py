@@ -1,4 +1,6 @@
-"""Encodes the calls of a model with a step function as integers, and discovers its states as a search needs them."""
+"""Encodes the calls of a model with a step function as integers, and discovers its states as a
+search needs them.
+"""
 
 from __future__ import annotations
 
@@ -17,8 +19,20 @@ from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
 from tracekit.history.models.alarm import OutOfTime, time_limit
 from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specification
-from tracekit.history.models.responses import ACKNOWLEDGEMENTS, all_repeat, contradicting, yes_and_no
-from tracekit.history.models.values import ABSENT, Values, coded, compared_by_identity, shown, written
+from tracekit.history.models.responses import (
+    ACKNOWLEDGEMENTS,
+    all_repeat,
+    contradicting,
+    yes_and_no,
+)
+from tracekit.history.models.values import (
+    ABSENT,
+    Values,
+    coded,
+    compared_by_identity,
+    shown,
+    written,
+)
 from tracekit.history.operations import Operations, Outcome
 
 
@@ -32,14 +46,22 @@ class States:
 
     Attributes
     ----------
-    seconds_left: returns the seconds that a user's code may still take; None if it is trusted to end.
+    seconds_left: returns the seconds that a user's code may still take; None if it is trusted to
+        end.
     seconds_taken: the seconds that it has taken.
     """
 
     seconds_left: Callable[[], float] | None = None
     seconds_taken = 0.0
 
-    def __init__(self, name: str, specification: Specification, functions: Sequence[str], values: Values, radix: int):
+    def __init__(
+        self,
+        name: str,
+        specification: Specification,
+        functions: Sequence[str],
+        values: Values,
+        radix: int,
+    ):
         self.name = name
         self.specification = specification
         self.values = values
@@ -53,7 +75,10 @@ class States:
         return len(self.states)
 
     def _call(self, argument: int) -> tuple[str, Hashable, Any]:
-        """Decodes a call's name, argument and result. This is lazy, because most calls are never needed."""
+        """Decodes a call's name, argument and result.
+
+        This is lazy, because most calls are never needed.
+        """
         asked, answer = divmod(argument, self._radix)
         f, given = divmod(asked, self._radix)
         result = UNKNOWN if answer - 1 == UNANSWERED else self.values.value(answer - 1)
@@ -68,14 +93,17 @@ class States:
         try:
             return str(self.specification.describe(self.states[code]))
         except Exception as error:
-            raise self._model_error(f"describe raised {type(error).__name__}: {error}", code, "") from error
+            raise self._model_error(
+                f"describe raised {type(error).__name__}: {error}", code, ""
+            ) from error
 
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
         """The possible states after a call; none if the call is refused.
 
         Raises
         ------
-        TracekitError: TK306 if the step function raises an error or returns something that is not a state.
+        TracekitError: TK306 if the step function raises an error or returns something that is not a
+            state.
         OutOfTime: if a user's step function is still running when the time is up.
         """
         known = self._known.get((state, argument))
@@ -93,10 +121,17 @@ class States:
         if isinstance(result, Refused) or result is Refused:
             self._known[state, argument] = ()
             return ()
-        codes = tuple(self._code(s, state, argument) for s in (result if isinstance(result, list) else [result]))
-        if self._functions[argument // self._radix**2] in self.specification.observers and set(codes) - {state}:
+        codes = tuple(
+            self._code(s, state, argument)
+            for s in (result if isinstance(result, list) else [result])
+        )
+        if self._functions[argument // self._radix**2] in self.specification.observers and set(
+            codes
+        ) - {state}:
             raise self._model_error(
-                "a call that is declared an observer changed the state", state, self.call_text(argument)
+                "a call that is declared an observer changed the state",
+                state,
+                self.call_text(argument),
             )
         self._known[state, argument] = codes
         return codes
@@ -107,7 +142,11 @@ class States:
             result = self._step(state, argument)
         except OutOfTime:
             result = Refused()
-        return result.reason if isinstance(result, Refused) and result.reason else f"it was {self.text(state)}"
+        return (
+            result.reason
+            if isinstance(result, Refused) and result.reason
+            else f"it was {self.text(state)}"
+        )
 
     def call_text(self, argument: int) -> str:
         """Describes a call for an error message, as in ``enqueue(3) returning nil``."""
@@ -124,7 +163,8 @@ class States:
                 return self.specification.step(self.states[state], *self._call(argument))
         except OutOfTime:
             raise OutOfTime(
-                f"in the model's step for {self.call_text(argument)}, in the state {written(self.states[state])}"
+                f"in the model's step for {self.call_text(argument)}, in the state "
+                f"{written(self.states[state])}"
             ) from None
         except (Exception, SystemExit) as error:
             what = f"step raised {type(error).__name__}: {error}"
@@ -136,12 +176,16 @@ class States:
         try:
             code = self.codes.get(state)
         except TypeError as error:
-            what = f"step returned a {type(state).__name__}, which is not hashable; use tuples, frozensets or numbers"
+            what = (
+                f"step returned a {type(state).__name__}, which is not hashable; use tuples, "
+                "frozensets or numbers"
+            )
             raise self._model_error(what, before, self.call_text(argument)) from error
         if code is None:
             if self.specification.foreign and compared_by_identity(state):
                 what = (
-                    f"step returned a {type(state).__name__}, which is compared by identity; define __eq__ and __hash__"
+                    f"step returned a {type(state).__name__}, which is compared by identity; "
+                    "define __eq__ and __hash__"
                 )
                 raise self._model_error(what, before, self.call_text(argument))
             code = self.codes[state] = len(self.states)
@@ -161,7 +205,8 @@ class States:
 def calls_of(operations: Operations, model: Model, specification: Specification) -> Actions:
     """Encodes every operation as a numbered call. O(m).
 
-    Failed operations and observers without a response are dropped, because they neither change nor constrain the state.
+    Failed operations and observers without a response are dropped, because they neither change nor
+    constrain the state.
     """
     column = operations.f
     outcome = operations.outcome
@@ -170,9 +215,17 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     names = [model.canonical(text) for text in texts]
     for name, others in specification.beside.items():
         names = [others.get(str(n), n) for n in names] if name in names else names
-    functions = tuple(sorted({name for name in names if name is not None} | set(specification.drained.values())))
-    table = np.array([*(-1 if name is None else functions.index(name) for name in names), -1], np.int64)
-    function = np.full(n, -1, np.int64) if column is None else table[np.where(column.present, column.values, -1)]
+    functions = tuple(
+        sorted({name for name in names if name is not None} | set(specification.drained.values()))
+    )
+    table = np.array(
+        [*(-1 if name is None else functions.index(name) for name in names), -1], np.int64
+    )
+    function = (
+        np.full(n, -1, np.int64)
+        if column is None
+        else table[np.where(column.present, column.values, -1)]
+    )
     invoked, returned, values = coded(operations)
     # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
@@ -185,7 +238,10 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     returned, values = _plain_results(specification, masks, ok, given, returned, values)
     answered = np.where(ok, returned, UNANSWERED)
     happened = outcome != Outcome.FAIL
-    observer, argued = (_among(function, functions, some) for some in (specification.observers, specification.argued))
+    observer, argued = (
+        _among(function, functions, some)
+        for some in (specification.observers, specification.argued)
+    )
     wrong = happened & (function < 0)
     contradictory = np.zeros(n, np.bool_)
     unread = []
@@ -195,26 +251,40 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
         unread += [name] if ignored else []
     wrong |= contradictory
     for name, fits in specification.arguments.items():
-        asked = happened & ((given != ABSENT) | (operations.invoke >= 0)) & (function == _place(functions, name))
+        asked = (
+            happened
+            & ((given != ABSENT) | (operations.invoke >= 0))
+            & (function == _place(functions, name))
+        )
         wrong |= _has_wrong_type(given, asked, fits, values)
     for name, fits in specification.answers.items():
         returned_by = (outcome == Outcome.OK) & (function == _place(functions, name))
         wrong |= _has_wrong_type(returned, returned_by, fits, values)
-    lost = happened & (operations.invoke < 0) & (given == ABSENT) & ~wrong & (argued | (model.functions is None))
+    lost = (
+        happened
+        & (operations.invoke < 0)
+        & (given == ABSENT)
+        & ~wrong
+        & (argued | (model.functions is None))
+    )
     kept = np.flatnonzero(happened & ~wrong & ~lost & ~(observer & (outcome == Outcome.INFO)))
-    chosen = kept if len(kept) < n else slice(None)  # Most histories keep every operation, and need no copies.
+    # Most histories keep every operation, and need no copies.
+    chosen = kept if len(kept) < n else slice(None)
     calls = Calls(function[chosen], given[chosen], answered[chosen], functions, values)
     for whole, one in specification.drained.items():
         kept, calls = _expand_drains(kept, calls, _place(functions, whole), _place(functions, one))
         chosen = kept
-    radix = (len(values) + 1) | 1  # If it is odd, all digits affect the low bits, which the search hashes.
+    # If it is odd, all digits affect the low bits, which the search hashes.
+    radix = (len(values) + 1) | 1
     if specification.narrowed is not None:
         returned_by = unique(answered[kept][observer[kept]])
         specification = specification.narrowed(
             values.value(code) for code in returned_by.tolist() if code != UNANSWERED
         )
     checked = ok & ~wrong & ~lost & ~_among(function, functions, specification.acknowledged)
-    silent = isin(returned, [ABSENT, *(() if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS))])
+    silent = isin(
+        returned, [ABSENT, *(() if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS))]
+    )
     checked &= ~(silent & _among(function, functions, specification.optional_results))
     anything = np.broadcast_to(np.int64(ANY), len(kept))
     return Actions(
@@ -237,9 +307,16 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
 
 
 def _plain_results(
-    specification: Specification, masks: Mapping[str, Bool], ok: Bool, given: Int64, returned: Int64, values: Values
+    specification: Specification,
+    masks: Mapping[str, Bool],
+    ok: Bool,
+    given: Int64,
+    returned: Int64,
+    values: Values,
 ) -> tuple[Int64, Values]:
-    """The results as the step function gets them; see `Specification.yes_or_no` and `Specification.may_repeat`."""
+    """The results as the step function gets them; see `Specification.yes_or_no` and
+    `Specification.may_repeat`.
+    """
     for name in sorted((specification.may_repeat | specification.ignored_results) & masks.keys()):
         if name in specification.ignored_results or all_repeat(masks[name] & ok, given, returned):
             returned = np.where(masks[name], ABSENT, returned)
@@ -250,7 +327,9 @@ def _plain_results(
             returned = np.where(calls, ABSENT, returned)
         if yes.any() or no.any():
             values = values.as_texts()
-            returned = np.where(yes, values.code("true"), np.where(no, values.code("false"), returned))
+            returned = np.where(
+                yes, values.code("true"), np.where(no, values.code("false"), returned)
+            )
     return returned, values
 
 
@@ -259,7 +338,9 @@ def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> ND
 
 
 def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[Int64, Calls]:
-    """Expands each drain into one call of the function `single` per element, followed by one that found nothing."""
+    """Expands each drain into one call of the function `single` per element, followed by one that
+    found nothing.
+    """
     values = calls.values
     whole = (calls.function == drain) & (calls.answered != UNANSWERED)
     singles = []
@@ -277,8 +358,13 @@ def _place(functions: Sequence[str], name: str) -> int:
     return functions.index(name) if name in functions else -2
 
 
-def _has_wrong_type(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values) -> NDArray[np.bool_]:
-    """Which of the chosen operations have a value of the wrong type. It loops over the distinct values in Python."""
+def _has_wrong_type(
+    codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values
+) -> NDArray[np.bool_]:
+    """Which of the chosen operations have a value of the wrong type.
+
+    It loops over the distinct values in Python.
+    """
     wrong = np.zeros(len(codes), np.bool_)
     # If all values are integers, of which there may be a million, only null can have another type.
     numbers = values.numbers is not None and fits(1)

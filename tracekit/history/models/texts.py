@@ -1,4 +1,7 @@
-"""The strings of a dictionary of values. A history may have millions, so they stay in Arrow's buffers."""
+"""The strings of a dictionary of values.
+
+A history may have millions, so they stay in Arrow's buffers.
+"""
 
 from __future__ import annotations
 
@@ -29,10 +32,13 @@ class Texts:
         if self._recorded is not None:
             _, offsets, data = self._recorded.buffers()
             kind = np.int64 if pa.types.is_large_string(self._recorded.type) else np.int32
-            self._offsets = np.frombuffer(offsets, kind, self._recorded.offset + len(self._recorded) + 1)
+            self._offsets = np.frombuffer(
+                offsets, kind, self._recorded.offset + len(self._recorded) + 1
+            )
             self._data = memoryview(data or b"")
             self._offsets = self._offsets[self._recorded.offset :]
-        self._starts = self._offsets.data  # It gives Python integers, much faster than the array would.
+        # It gives Python integers, much faster than the array would.
+        self._starts = self._offsets.data
 
     def __len__(self) -> int:
         return len(self._first) + len(self._starts) - 1 + len(self._added)
@@ -46,7 +52,9 @@ class Texts:
         return self._added[at - len(self._starts) + 1]
 
     def __iter__(self) -> Iterator[str]:
-        return chain(self._first, [] if self._recorded is None else self._recorded.to_pylist(), self._added)
+        return chain(
+            self._first, [] if self._recorded is None else self._recorded.to_pylist(), self._added
+        )
 
     def append(self, text: str) -> None:
         """Adds a string at the end."""
@@ -60,12 +68,19 @@ class Texts:
         for at, byte in enumerate(wanted if len(rows) else b""):
             rows = rows[data[self._offsets[rows] + at] == byte]
         first = [code for code, other in enumerate(self._first) if other == text]
-        added = [code for code, other in enumerate(self._added, len(self) - len(self._added)) if other == text]
+        added = [
+            code
+            for code, other in enumerate(self._added, len(self) - len(self._added))
+            if other == text
+        ]
         return [*first, *(rows + len(self._first)).tolist(), *added]
 
     def encode(self) -> tuple[Bytes, Int64]:
         """Returns all strings in UTF-8, and the offset of each one and of their end."""
-        first, added = ([text.encode(errors="surrogatepass") for text in part] for part in (self._first, self._added))
+        first, added = (
+            [text.encode(errors="surrogatepass") for text in part]
+            for part in (self._first, self._added)
+        )
         data = b"".join([*first, self._data[self._starts[0] : self._starts[-1]], *added])
         offsets = np.zeros(len(self) + 1, np.int64)
         end = len(offsets) - len(added)

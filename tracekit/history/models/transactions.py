@@ -1,11 +1,18 @@
-"""Models of transactional stores. The isolation checks judge them, so they only carry options about the store."""
+"""Models of transactional stores.
+
+The isolation checks judge them, so they only carry options about the store.
+"""
 
 from __future__ import annotations
 
 from tracekit.history.models.model import Model
 
-OPTIONS = {"keys": ("any", "sequential", "linearizable"), "levels": ("biswas-enea", "elle", "elle-session")}
-"""What the user may assume about the order within one key, and who defines read committed and read atomic."""
+OPTIONS = {
+    "keys": ("any", "sequential", "linearizable"),
+    "levels": ("biswas-enea", "elle", "elle-session"),
+}
+"""What the user may assume about the order within one key, and who defines read committed and read
+atomic."""
 
 TRANSACTIONS = (
     Model(
@@ -26,6 +33,9 @@ TRANSACTIONS = (
         begins=lambda value: value,
         inferred=False,
         empty="nil",
-        values='txn: the steps, as [["r","x",1],["w","x",2]]; a plain read or write is a transaction of one step',
+        values=(
+            'txn: the steps, as [["r","x",1],["w","x",2]]; '
+            "a plain read or write is a transaction of one step"
+        ),
     ),
 )

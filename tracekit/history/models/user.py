@@ -1,4 +1,6 @@
-"""Models of one's own: ``--model file.py:NAME``, a class or an object with an initial state and a step function."""
+"""Models of one's own: ``--model file.py:NAME``, a class or an object with an initial state and a
+step function.
+"""
 
 from __future__ import annotations
 
@@ -27,33 +29,42 @@ def load(text: str, at: str) -> Model:
 
     Raises
     ------
-    TracekitError: TK306: no such file, no such name, the file cannot be run, or the model has no init or step.
+    TracekitError: TK306: no such file, no such name, the file cannot be run, or the model has no
+        init or step.
     """
     return model_of(_find_in_file(text, at), text, at)
 
 
 def model_of(found: Any, text: str, at: str) -> Model:
-    """The model of a class or an object as `load` describes it; text: what it is called. Raises TK306 as well."""
+    """The model of a class or an object as `load` describes it; text: what it is called.
+
+    Raises TK306 as well.
+    """
     name = text.rpartition(":")[2]
     try:
         model = found() if isinstance(found, type) else found
         init = getattr(model, "init", None)
         initial = init() if callable(init) else init
     except (Exception, SystemExit) as error:  # whatever a user's code raises is the user's to read
-        raise _broken(text, at, f"{name} cannot be instantiated: {type(error).__name__}: {error}") from error
+        raise _broken(
+            text, at, f"{name} cannot be instantiated: {type(error).__name__}: {error}"
+        ) from error
     step = getattr(model, "step", None)
     if not hasattr(model, "init") or not callable(step):
-        raise _broken(text, at, f"{name} has no {'step function' if hasattr(model, 'init') else 'init'}")
+        raise _broken(
+            text, at, f"{name} has no {'step function' if hasattr(model, 'init') else 'init'}"
+        )
     if not isinstance(initial, Hashable) or not _hashable(initial):
         raise _broken(
             text,
             at,
-            f"the initial state is a {type(initial).__name__}, which is not hashable; use tuples and frozensets",
+            f"the initial state is a {type(initial).__name__}, which is not hashable; "
+            "use tuples and frozensets",
         )
     if compared_by_identity(initial):
         what = (
-            f"the initial state is a {type(initial).__name__}, which is compared by identity; define __eq__ and "
-            "__hash__"
+            f"the initial state is a {type(initial).__name__}, which is compared by identity; "
+            "define __eq__ and __hash__"
         )
         raise _broken(text, at, what)
     specification = Specification(
@@ -78,16 +89,22 @@ def _find_in_file(text: str, at: str) -> Any:
     try:
         defined = load_file(file)
     except OSError as error:
-        summary = "the model's file " + ("does not exist" if isinstance(error, FileNotFoundError) else "cannot be read")
+        summary = "the model's file " + (
+            "does not exist" if isinstance(error, FileNotFoundError) else "cannot be read"
+        )
         raise TracekitError("TK306", summary, at=at, found=file, want="file.py:NAME") from None
     except LoadError as failure:
         problem, _, place = describe_failure(failure.error).partition("\n")
         raise _broken(place or text, at, f"the file cannot be run: {problem}") from failure.error
     if name not in defined:
-        models = [n for n, value in defined.items() if hasattr(value, "step") and not n.startswith("_")]
+        models = [
+            n for n, value in defined.items() if hasattr(value, "step") and not n.startswith("_")
+        ]
         raise TracekitError(
             "TK306",
-            f"{Path(file).name} has no model named {name}" if name else "the name of the model is missing",
+            f"{Path(file).name} has no model named {name}"
+            if name
+            else "the name of the model is missing",
             at=at,
             found=text,
             want=", ".join(f"{file}:{n}" for n in models) or "an object with init and step",
@@ -105,4 +122,6 @@ def _hashable(state: Any) -> bool:
 
 
 def _broken(text: str, at: str, summary: str) -> TracekitError:
-    return TracekitError("TK306", summary, at=at, found=text, help="tracekit explain models shows an example")
+    return TracekitError(
+        "TK306", summary, at=at, found=text, help="tracekit explain models shows an example"
+    )

@@ -39,7 +39,10 @@ class Record(dict[str, Any]):
 
 
 def decoded(text: str) -> Hashable:
-    """Parses JSON into a hashable value (see `frozen`). A string that is not JSON is returned as it is."""
+    """Parses JSON into a hashable value (see `frozen`).
+
+    A string that is not JSON is returned as it is.
+    """
     try:
         value = json.loads(text)
         is_flat = type(value) is list and "{" not in text and text.count("[") == 1
@@ -58,9 +61,15 @@ def frozen(value: Any) -> Hashable:
 
 
 def compared_by_identity(state: Any) -> bool:
-    """Whether a state has attributes but is compared by identity, so that a step could change it unnoticed."""
+    """Whether a state has attributes but is compared by identity, so that a step could change it
+    unnoticed.
+    """
     kind: Any = type(state)
-    return kind.__hash__ is object.__hash__ and not isinstance(state, type) and bool(getattr(state, "__dict__", None))
+    return (
+        kind.__hash__ is object.__hash__
+        and not isinstance(state, type)
+        and bool(getattr(state, "__dict__", None))
+    )
 
 
 def shown(value: Any) -> str:
@@ -87,7 +96,8 @@ class Values:
 
     Attributes
     ----------
-    texts: the canonical JSON of each code, starting with ``null``. If the values are numbers, it has only that.
+    texts: the canonical JSON of each code, starting with ``null``. If the values are numbers, it
+        has only that.
     numbers: if the values are numbers, code c stands for ``numbers[c - 1]``.
     demanded: if strings are appended to, the codes that some operation expects; None for any.
     other: if the values are numbers, the JSON of one extra value, which has the last code.
@@ -101,12 +111,20 @@ class Values:
     unseen: list[int] = field(default_factory=list)
 
     def __len__(self) -> int:
-        return len(self.texts) if self.numbers is None else len(self.numbers) + 1 + (self.other is not None)
+        return (
+            len(self.texts)
+            if self.numbers is None
+            else len(self.numbers) + 1 + (self.other is not None)
+        )
 
     @cached_property
     def codes(self) -> dict[str, int]:
         """The inverse of `texts`; empty if the values are numbers."""
-        return {} if self.numbers is not None else dict(zip(self.texts, itertools.count())) | {"null": ABSENT}
+        return (
+            {}
+            if self.numbers is not None
+            else dict(zip(self.texts, itertools.count())) | {"null": ABSENT}
+        )
 
     @cached_property
     def encoded(self) -> tuple[Bytes, Int64]:
@@ -132,7 +150,8 @@ class Values:
         if code == ABSENT:
             return []
         text = self.texts[code]
-        # The list is canonical, so its members are too. Commas separate them, unless a member can contain one.
+        # The list is canonical, so its members are too. Commas separate them, unless a member can
+        # contain one.
         if _is_list_of_words(text):
             return text[1:-1].split(",") if len(text) > 2 else []
         members: Any = self.value(code)
@@ -153,7 +172,11 @@ class Values:
         wanted = [int(text) for text in texts if text.lstrip("-").isdecimal()]
         if isinstance(self.numbers, range):
             return [number + 1 for number in wanted if number in self.numbers]
-        return [int(place) + 1 for number in wanted for place in np.flatnonzero(np.asarray(self.numbers) == number)]
+        return [
+            int(place) + 1
+            for number in wanted
+            for place in np.flatnonzero(np.asarray(self.numbers) == number)
+        ]
 
     def as_texts(self) -> Values:
         """The same codes in a dictionary to which any value can be added."""
@@ -174,8 +197,8 @@ class Values:
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
         """The value after an append; none if the old value is not a string.
 
-        A string that is not a prefix of any expected one never becomes one, so all such strings share a code. Otherwise
-        n pairs of concurrent appends would give 2^n strings.
+        A string that is not a prefix of any expected one never becomes one, so all such strings
+        share a code. Otherwise n pairs of concurrent appends would give 2^n strings.
         """
         if state in self.unseen:
             return (state,)
@@ -199,7 +222,8 @@ class Values:
     def _unseen(self) -> int:
         if not self.unseen:
             self.unseen.append(len(self.texts))
-            self.texts.append("a string that no read returned")  # No value of a trace has this code.
+            # No value of a trace has this code.
+            self.texts.append("a string that no read returned")
         return self.unseen[0]
 
     def refusal(self, state: int, argument: int) -> str:
@@ -223,15 +247,25 @@ class Values:
 
     @cached_property
     def _strings(self) -> Bool:
-        """Which of the `texts` so far are strings. Only those with escapes or stray quotes are parsed."""
+        """Which of the `texts` so far are strings.
+
+        Only those with escapes or stray quotes are parsed.
+        """
         data, offsets = self.encoded
         blocks = ((start, data[start : start + BLOCK]) for start in range(0, len(data), BLOCK))
         special = np.concatenate(
-            [at + np.flatnonzero((part == ord('"')) | (part == ord("\\")) | (part < ord(" "))) for at, part in blocks]
+            [
+                at + np.flatnonzero((part == ord('"')) | (part == ord("\\")) | (part < ord(" ")))
+                for at, part in blocks
+            ]
         )
         last = len(data) - 1
-        quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (data[offsets[1:] - 1] == ord('"'))
-        for code in np.flatnonzero(quoted & (np.diff(np.searchsorted(special, offsets)) != 2)).tolist():
+        quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (
+            data[offsets[1:] - 1] == ord('"')
+        )
+        for code in np.flatnonzero(
+            quoted & (np.diff(np.searchsorted(special, offsets)) != 2)
+        ).tolist():
             quoted[code] = self.is_text(code)
         return quoted
 
@@ -256,7 +290,9 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
     if invoked.texts is not None:
         texts = Texts(["null"], invoked.texts)
         # A recorder may write the string null, which means the same as no value.
-        first, second = ((column.values.astype(np.int64) + 1) * column.present for column in (invoked, returned))
+        first, second = (
+            (column.values.astype(np.int64) + 1) * column.present for column in (invoked, returned)
+        )
         for null in texts.positions("null")[1:2]:
             first[first == null] = ABSENT
             second[second == null] = ABSENT
@@ -269,7 +305,8 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
     low = min(int(column.values.min(where=column.present, initial=0)) for column in columns)
     high = max(int(column.values.max(where=column.present, initial=-1)) for column in columns)
     if low >= 0 and 0 <= high < 8 * len(invoked):
-        # Small numbers serve as their own codes, because sorting a million of them costs more than the whole check.
+        # Small numbers serve as their own codes, because sorting a million of them costs more than
+        # the whole check.
         first, second = ((column.values + 1) * column.present for column in columns)
         return first, second, Values(Texts(["null"]), range(high + 1))
     present = np.concatenate([invoked.present, returned.present])

@@ -1,4 +1,6 @@
-"""Models with just the guarantees of common workloads: a bag of jobs, unique ids, and accounts with a fixed total."""
+"""Models with just the guarantees of common workloads: a bag of jobs, unique ids, and accounts with
+a fixed total.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,9 @@ Members = tuple[Any, ...]
 
 
 def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> Any:
-    """The state is two sorted tuples: the members in the bag, and those received but not yet acknowledged."""
+    """The state is two sorted tuples: the members in the bag, and those received but not yet
+    acknowledged.
+    """
     there, out = state
     if f == "enqueue":
         return _with(there, _member(argument)), out
@@ -21,9 +25,17 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
         member = _member(argument)
         if member not in out:
             return Refused(f"nobody had received {_text(member)}")
-        return (there, _without(out, member)) if f == "ack" else (_with(there, member), _without(out, member))
+        return (
+            (there, _without(out, member))
+            if f == "ack"
+            else (_with(there, member), _without(out, member))
+        )
     if answer is UNKNOWN:
-        return state if f == "peek" else [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
+        return (
+            state
+            if f == "peek"
+            else [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
+        )
     if answer is None:
         if not there:
             return state
@@ -31,7 +43,11 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
     member = _member(answer)
     if (f == "receive" and member in out) or (f == "peek" and member in there):
         return state
-    return _take(there, out, f, member) if member in there else Refused(f"{_text(member)} was not in it")
+    return (
+        _take(there, out, f, member)
+        if member in there
+        else Refused(f"{_text(member)} was not in it")
+    )
 
 
 def _take(there: Members, out: Members, f: str, member: Any) -> tuple[Members, Members]:
@@ -73,14 +89,24 @@ def _balances(state: int | None, f: str, argument: Any, answer: Any) -> Any:
     if f == "transfer" or answer is UNKNOWN:
         return state
     total = sum(answer.values())
-    return total if state in (None, total) else Refused(f"the accounts held a total of {state}, not {total}")
+    return (
+        total
+        if state in (None, total)
+        else Refused(f"the accounts held a total of {state}, not {total}")
+    )
 
 
 def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer: Any) -> Any:
     """Like `_balances`, but no balance may be negative."""
-    overdrawn = [] if f == "transfer" or answer is UNKNOWN else [name for name, held in answer.items() if held < 0]
+    overdrawn = (
+        []
+        if f == "transfer" or answer is UNKNOWN
+        else [name for name, held in answer.items() if held < 0]
+    )
     return (
-        Refused(f"account {overdrawn[0]} may not be overdrawn") if overdrawn else _balances(state, f, argument, answer)
+        Refused(f"account {overdrawn[0]} may not be overdrawn")
+        if overdrawn
+        else _balances(state, f, argument, answer)
     )
 
 
@@ -108,8 +134,8 @@ def _echo(state: None, f: str, argument: Any, answer: Any) -> Any:
 WORKLOADS = (
     Model(
         "bag",
-        "returns each element once, in any order: enqueue, dequeue, drain; redelivers it until it is acknowledged: "
-        "ack, nack",
+        "returns each element once, in any order: enqueue, dequeue, drain; "
+        "redelivers it until it is acknowledged: ack, nack",
         {name: name for name in ("enqueue", "dequeue", "peek", "drain", "ack", "nack")}
         | dict.fromkeys(("enq", "send", "publish"), "enqueue")
         | dict.fromkeys(("deq", "receive", "consume"), "dequeue")
@@ -118,8 +144,8 @@ WORKLOADS = (
         options={"fail": ("ignored", "empty")},
         make=_bags,
         values=(
-            "enqueue: the element; dequeue returns it, or null if the bag was empty; drain returns the list of "
-            "remaining elements; ack and nack: the element"
+            "enqueue: the element; dequeue returns it, or null if the bag was empty; "
+            "drain returns the list of remaining elements; ack and nack: the element"
         ),
     ),
     Model(
@@ -146,6 +172,9 @@ WORKLOADS = (
         options={"overdraft": ("allowed", "forbidden")},
         make=_banks,
         begins=operator.index,
-        values='transfer: ignored; read returns the balances of all accounts: {"a":10,"b":5}; initial: their sum',
+        values=(
+            'transfer: ignored; read returns the balances of all accounts: {"a":10,"b":5}; '
+            "initial: their sum"
+        ),
     ),
 )

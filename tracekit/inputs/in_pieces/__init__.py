@@ -1,7 +1,8 @@
 """Reads a text log that is larger than memory, or still growing, as a sequence of small traces.
 
-Each block of new lines goes to the format's ordinary reader, after a few earlier lines (`context.py`). These make the
-reader decide as it did before. If it now reads them differently, a guess says so, and verdicts become UNKNOWN.
+Each block of new lines goes to the format's ordinary reader, after a few earlier lines
+(`context.py`). These make the reader decide as it did before. If it now reads them differently, a
+guess says so, and verdicts become UNKNOWN.
 """
 
 from tracekit.inputs.in_pieces.reader import LogReader, read_in_pieces

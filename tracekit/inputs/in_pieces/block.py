@@ -18,7 +18,10 @@ from tracekit.trace.trace import SetAsides, Trace
 
 
 class Line(NamedTuple):
-    """A line of a log. text: its bytes as Latin-1, so that JSON can hold them."""
+    """A line of a log.
+
+    text: its bytes as Latin-1, so that JSON can hold them.
+    """
 
     file: str
     number: int
@@ -26,7 +29,9 @@ class Line(NamedTuple):
 
 
 class Block:
-    """Earlier lines and new ones. Lines count from 1 in the block, and the methods find them in the log's files.
+    """Earlier lines and new ones.
+
+    Lines count from 1 in the block, and the methods find them in the log's files.
 
     Parameters
     ----------
@@ -36,7 +41,13 @@ class Block:
     """
 
     def __init__(
-        self, name: str, context: Sequence[Line], new: bytes | memoryview, file: str, before: int, mark: bytes
+        self,
+        name: str,
+        context: Sequence[Line],
+        new: bytes | memoryview,
+        file: str,
+        before: int,
+        mark: bytes,
     ) -> None:
         self.name = name
         self.context = context
@@ -52,7 +63,9 @@ class Block:
 
     def bytes_of(self, line: int) -> bytes:
         """Returns a line with its line feed."""
-        data = self.text[self.starts[line - 1] : self.starts[line] if line < len(self.starts) else None]
+        data = self.text[
+            self.starts[line - 1] : self.starts[line] if line < len(self.starts) else None
+        ]
         return data if data.endswith(b"\n") else data + b"\n"
 
     def line(self, line: int) -> Line:
@@ -65,16 +78,24 @@ class Block:
         return int(number) if name == self.name and number.isdecimal() else 0
 
     def _place(self, line: int) -> tuple[str, int]:
-        return self.context[line - 1][:2] if 0 < line <= len(self.context) else (self.file, line + self.shift)
+        return (
+            self.context[line - 1][:2]
+            if 0 < line <= len(self.context)
+            else (self.file, line + self.shift)
+        )
 
     def relocate_text(self, text: str) -> str:
         """Makes the places in a reader's sentence point at the log."""
-        text = re.sub(r"(?<=\bline )\d{1,18}", lambda match: str(self._place(int(match[0]))[1]), text)
+        text = re.sub(
+            r"(?<=\bline )\d{1,18}", lambda match: str(self._place(int(match[0]))[1]), text
+        )
         place = rf"(?<!\S){re.escape(self.name)}:(\d{{1,18}})"
         return re.sub(place, lambda match: "{}:{}".format(*self._place(int(match[1]))), text)
 
     def _relocate_account(self, account: Account) -> Account:
-        shapes = tuple(replace(shape, place=self.relocate_text(shape.place)) for shape in account.shapes)
+        shapes = tuple(
+            replace(shape, place=self.relocate_text(shape.place)) for shape in account.shapes
+        )
         uses = tuple(replace(use, place=self.relocate_text(use.place)) for use in account.templates)
         return replace(account, source=self.file, shapes=shapes, templates=uses)
 

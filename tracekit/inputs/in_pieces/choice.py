@@ -1,4 +1,6 @@
-"""Chooses the format of a log from its start, as `read_traces` would, and finds the dialect for it."""
+"""Chooses the format of a log from its start, as `read_traces` would, and finds the dialect for
+it.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +35,13 @@ if TYPE_CHECKING:
     from tracekit.mappings.mapping import MappingFile
 
 
-def formats_by_file(files: Mapping[str, Path], config: Config, *, join: bool = False) -> dict[str, Sequence[str]]:
-    """Returns the formats of each file. Those with templates carry the files' names as processes."""
+def formats_by_file(
+    files: Mapping[str, Path], config: Config, *, join: bool = False
+) -> dict[str, Sequence[str]]:
+    """Returns the formats of each file.
+
+    Those with templates carry the files' names as processes.
+    """
     formats: dict[str, Sequence[str]] = {name: config.settings(name).from_ for name in files}
     for shared in set(formats.values()):
         if not any(map(has_lines, shared)):
@@ -43,13 +50,18 @@ def formats_by_file(files: Mapping[str, Path], config: Config, *, join: bool = F
 
         alike = {name: file for name, file in files.items() if formats[name] == shared}
         names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
-        named = [with_file_names(format, names) if has_lines(format) else format for format in shared]
+        named = [
+            with_file_names(format, names) if has_lines(format) else format for format in shared
+        ]
         formats |= dict.fromkeys(alike, named)
     return formats
 
 
-def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open: bool) -> dict[str, str]:
-    """Returns the `name` of the format, or the text of a `draft`, and the `process` that the file has been named.
+def choose_format(
+    path: Path, formats: Sequence[str], start: bytes, *, can_open: bool
+) -> dict[str, str]:
+    """Returns the `name` of the format, or the text of a `draft`, and the `process` that the file
+    has been named.
 
     start: the first lines of the log. can_open: whether the rest can be searched through `path`.
 
@@ -77,26 +89,47 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
 def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:
     if start.startswith(UTF_16_MARKS):
         raise not_in_pieces(str(path), "text in UTF-16", "convert it to UTF-8")
-    if compression_of(start) or re.match(TAR, start) or (re.match(ZIP, start) and path.suffix == ".zip"):
-        raise not_in_pieces(str(path), "an archive, or compressed data that is still growing", "unpack it")
+    if (
+        compression_of(start)
+        or re.match(TAR, start)
+        or (re.match(ZIP, start) and path.suffix == ".zip")
+    ):
+        raise not_in_pieces(
+            str(path), "an archive, or compressed data that is still growing", "unpack it"
+        )
     if start.startswith(MAGIC) or list(formats) == [NATIVE]:
         raise not_in_pieces(str(path), "a Parquet file that is not a tracekit trace")
     if b"\n" not in start and b"\r" in start.rstrip():
-        raise not_in_pieces(str(path), "lines that end in a carriage return alone", "convert them to line feeds")
+        raise not_in_pieces(
+            str(path), "lines that end in a carriage return alone", "convert them to line feeds"
+        )
 
 
 def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
     mapping = mapping_in(format) if format and is_mapping(format) else None
-    if is_wrapped(head) and not (mapping and (mapping.unwrap is False or mapping.layout.keep_colours)):
-        step = "if a mapping reads the lines as they are, add unwrap = false to it; otherwise remove the wrapper"
+    if is_wrapped(head) and not (
+        mapping and (mapping.unwrap is False or mapping.layout.keep_colours)
+    ):
+        step = (
+            "if a mapping reads the lines as they are, add unwrap = false to it; "
+            "otherwise remove the wrapper"
+        )
         what = "lines in a wrapper such as Docker's or syslog's, or with colors or no-break spaces"
         raise not_in_pieces(str(path), what, step)
 
 
 def dialect_of(path: Path, choice: Mapping[str, str]) -> Dialect:
-    """Returns the dialect for what `choose_format` has returned. Raises TracekitError TK114 if there is none."""
+    """Returns the dialect for what `choose_format` has returned.
+
+    Raises TracekitError TK114 if there is none.
+    """
     name = choice["name"]
-    own = {"tracekit-jsonl": JsonLines(), "tracekit-csv": Csv(), "jepsen-edn": Maps(path), "jepsen-log": Lines(path)}
+    own = {
+        "tracekit-jsonl": JsonLines(),
+        "tracekit-csv": Csv(),
+        "jepsen-edn": Maps(path),
+        "jepsen-log": Lines(path),
+    }
     if name in own:
         return own[name]
     from tracekit.inputs.in_pieces.mapped import Mapped

@@ -1,4 +1,7 @@
-"""Logs whose lines are described by templates, in pieces. The pieces are unlinked, like the whole log."""
+"""Logs whose lines are described by templates, in pieces.
+
+The pieces are unlinked, like the whole log.
+"""
 
 from __future__ import annotations
 
@@ -40,41 +43,65 @@ class Described(Mapped):
         description = Description(self.mapping.lines)
         targets = self._targets()
         names = [clause.verb.constants.get("name", "") for _, clause in description.events]
-        others = [description.evidence_of(*event) for event in description.events if event[1].name != "send"]
+        others = [
+            description.evidence_of(*event)
+            for event in description.events
+            if event[1].name != "send"
+        ]
         obstacles = {
             "divides the log into runs (new-run)": description.has(NEW_RUN),
-            r"has a template that spans lines (\n)": any(line.height > 1 for line in description.lines),
-            "has vector clocks, whose components depend on all logs": not targets.isdisjoint(VECTORS),
+            r"has a template that spans lines (\n)": any(
+                line.height > 1 for line in description.lines
+            ),
+            "has vector clocks, whose components depend on all logs": not targets.isdisjoint(
+                VECTORS
+            ),
             "numbers the markers of snapshots": any(name.startswith("snapshot.") for name in names),
             "lets each sender count its own messages (if their ids are unique, leave out the receiver's `peer`)": any(
                 own >= {"peer", "message"} for own in others
             ),
-            "has both requests and calls with a duration": self.has_intervals and bool(targets & {"call", "op"}),
+            "has both requests and calls with a duration": self.has_intervals
+            and bool(targets & {"call", "op"}),
         }
-        return next((obstacle for obstacle, applies in obstacles.items() if applies), super()._obstacle())
+        return next(
+            (obstacle for obstacle, applies in obstacles.items() if applies), super()._obstacle()
+        )
 
     def _apply(self, file: Path, block: Block, excerpt: Excerpt) -> Trace:
         (trace,) = read_described(file, self.mapping, self._plain_text(block), excerpt)
         _refuse_other_format(file, trace, excerpt)
         examples = (block.line_at(use.place) for use in trace.accounts[0].templates)
-        excerpt.keep += [*filter(None, examples), *_framing_lines(block, excerpt), *_signs_of_order(trace)]
+        excerpt.keep += [
+            *filter(None, examples),
+            *_framing_lines(block, excerpt),
+            *_signs_of_order(trace),
+        ]
         if self.has_intervals:  # The names of such calls are only their numbers in the block.
-            return replace(trace, columns={name: own for name, own in trace.columns.items() if name != OP_NAME})
+            return replace(
+                trace, columns={name: own for name, own in trace.columns.items() if name != OP_NAME}
+            )
         return trace
 
     def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
-        """Gives every piece an `index`, because only the last can say whether the order of the lines counts."""
+        """Gives every piece an `index`, because only the last can say whether the order of the
+        lines counts.
+        """
         reading = super().read(file, block, excerpt)
         if self.mapping.one_recorder:
             return reading
-        statements = tuple(phrase for phrase in reading.trace.inferred if facts_of(phrase).get("about") == "index")
-        return reading._replace(trace=without_line_order(reading.trace), finish=partial(_with_index, statements))
+        statements = tuple(
+            phrase for phrase in reading.trace.inferred if facts_of(phrase).get("about") == "index"
+        )
+        return reading._replace(
+            trace=without_line_order(reading.trace), finish=partial(_with_index, statements)
+        )
 
     def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
         """Also notes what ``{#}`` was in the lines that are repeated."""
         super().remember(reading, excerpt, context)
         excerpt.memory["counters"] = {
-            name: numbers[isin(lines, context)].tolist() for name, (lines, numbers) in excerpt.counters.items()
+            name: numbers[isin(lines, context)].tolist()
+            for name, (lines, numbers) in excerpt.counters.items()
         }
 
 
@@ -85,9 +112,14 @@ def _with_index(statements: tuple[str, ...], piece: Trace) -> Trace:
 
 
 def _refuse_other_format(file: Path, trace: Trace, excerpt: Excerpt) -> None:
-    """A file that no template matches is read in its own format, if it has one. It may be the clients' history."""
+    """A file that no template matches is read in its own format, if it has one.
+
+    It may be the clients' history.
+    """
     memory = excerpt.memory
-    memory["has_matched"] = memory.get("has_matched") or any(use.count for use in trace.accounts[0].templates)
+    memory["has_matched"] = memory.get("has_matched") or any(
+        use.count for use in trace.accounts[0].templates
+    )
     if memory["has_matched"]:
         return
     if "format" not in memory and (known := recognise(file, head_of(file))):
@@ -98,7 +130,9 @@ def _refuse_other_format(file: Path, trace: Trace, excerpt: Excerpt) -> None:
 
 
 def _framing_lines(block: Block, excerpt: Excerpt) -> list[int]:
-    """Returns the first lines, which may be a table's header, and the last with a time, which later ones inherit."""
+    """Returns the first lines, which may be a table's header, and the last with a time, which later
+    ones inherit.
+    """
     numbers, texts = split_lines(strip_colours(valid_utf8(block.text)))
     texts = texts[: int(np.searchsorted(numbers, excerpt.own.stop))]
     lines: list[int] = numbers[: MAX_TITLE_LINES + 1].tolist()

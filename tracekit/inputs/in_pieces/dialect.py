@@ -40,7 +40,9 @@ class Reading(NamedTuple):
 
 
 class Dialect(ABC):
-    """Cuts the logs of one format into blocks, and hands these to its reader. It keeps its state in the excerpt.
+    """Cuts the logs of one format into blocks, and hands these to its reader.
+
+    It keeps its state in the excerpt.
 
     processes: how many recent processes have their last events in the context.
     is_table: whether the log is CSV, where a cell may have line breaks.
@@ -55,7 +57,9 @@ class Dialect(ABC):
         return after_last_line(data)
 
     def lookahead(self, size: int) -> int:
-        """Returns how many bytes at the end of a block are read only to understand the lines before them."""
+        """Returns how many bytes at the end of a block are read only to understand the lines before
+        them.
+        """
         return 0
 
     @abstractmethod
@@ -64,10 +68,14 @@ class Dialect(ABC):
 
     def is_record(self, line: bytes) -> bool:
         """Whether a line that gave an event does so without the lines around it."""
-        return not self.is_table or (line.count(b'"') % 2 == 0 and b"\r" not in line.rstrip(b"\r\n"))
+        return not self.is_table or (
+            line.count(b'"') % 2 == 0 and b"\r" not in line.rstrip(b"\r\n")
+        )
 
     def is_inert(self, line: bytes) -> bool:
-        """Whether a line that was not understood can be repeated without changing how its neighbors are read."""
+        """Whether a line that was not understood can be repeated without changing how its neighbors
+        are read.
+        """
         return re.search(rb'["{}]', line) is None
 
     def number(self, piece: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
@@ -80,12 +88,19 @@ class Dialect(ABC):
 
 
 def doubt(
-    evidence: str, reading: str, fields: Sequence[str] = (ANY_FIELD,), reverses: tuple[str, ...] = (PASS, VIOLATION)
+    evidence: str,
+    reading: str,
+    fields: Sequence[str] = (ANY_FIELD,),
+    reverses: tuple[str, ...] = (PASS, VIOLATION),
 ) -> Guess:
     """Returns the guess that reading in pieces changes nothing, with a sign that it does."""
     other = Alternative(reading, evidence, READ_WHOLE, reverses=reverses, fields=tuple(fields))
     return Guess(
-        Assumed.READER, "reading the log in pieces does not change its meaning", "assumed", READ_WHOLE, [other]
+        Assumed.READER,
+        "reading the log in pieces does not change its meaning",
+        "assumed",
+        READ_WHOLE,
+        [other],
     )
 
 

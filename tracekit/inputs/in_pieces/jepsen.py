@@ -1,6 +1,7 @@
 """Jepsen's histories in pieces, as maps or as lines.
 
-The start of a history shows whether it is an excerpt and what the store held. That is judged once, on its first lines.
+The start of a history shows whether it is an excerpt and what the store held. That is judged once,
+on its first lines.
 """
 
 from __future__ import annotations
@@ -28,9 +29,11 @@ from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
 OPENING = 1 << 15
-"""A shorter history is read again from its start with each block, since a few lines say too little about it."""
+"""A shorter history is read again from its start with each block, since a few lines say too little
+about it."""
 MAX_PREAMBLE = 2000
-"""This many lines before the first operation are kept. They describe the test, or open the list of operations."""
+"""This many lines before the first operation are kept. They describe the test, or open the list of
+operations."""
 
 
 class Maps(Dialect):
@@ -41,12 +44,16 @@ class Maps(Dialect):
 
     @cached_property
     def _neighbours(self) -> Tree:
-        """The start of the test's log, which is fetched once because the path may not be on this machine."""
+        """The start of the test's log, which is fetched once because the path may not be on this
+        machine.
+        """
         beside = log_beside(self.path)
         return {} if beside is None else MemoryPath.of_file(beside, head_of(beside)).tree
 
     def cut(self, data: bytes, context: bytes) -> int:
-        """Cuts after an operation, so that an ellipsis is read with the operations on both sides."""
+        """Cuts after an operation, so that an ellipsis is read with the operations on both
+        sides.
+        """
         return scan.after_last_operation(data)
 
     def is_record(self, line: bytes) -> bool:
@@ -71,22 +78,33 @@ class Maps(Dialect):
         elif len(lines):
             excerpt.keep += range(1, min(self._end_of_preamble(lines, block), MAX_PREAMBLE))
         return Reading(
-            trace, lines, is_provisional=is_opening and _may_be_pairs(trace), finish=partial(_finish, excerpt)
+            trace,
+            lines,
+            is_provisional=is_opening and _may_be_pairs(trace),
+            finish=partial(_finish, excerpt),
         )
 
     def _history(self, file: Path, excerpt: Excerpt) -> Trace:
         return history.read_excerpt(file, excerpt)
 
     def _end_of_preamble(self, lines: np.ndarray, block: Block) -> int:
-        """The bracket that opens a list may be on the first operation's line, and that map may have more lines."""
-        return int(lines[0]) + 1 if self.is_record(block.bytes_of(lines[0]).lstrip(b"[( ")) else int(lines[:2][-1])
+        """The bracket that opens a list may be on the first operation's line, and that map may have
+        more lines.
+        """
+        return (
+            int(lines[0]) + 1
+            if self.is_record(block.bytes_of(lines[0]).lstrip(b"[( "))
+            else int(lines[:2][-1])
+        )
 
 
 class Lines(Maps):
     """Histories with an operation on each line, among other output."""
 
     def cut(self, data: bytes, context: bytes) -> int:
-        """Cuts after an operation, so that the test's setup and its results each stay in one block."""
+        """Cuts after an operation, so that the test's setup and its results each stay in one
+        block.
+        """
         end = after_last_line(data)
         while end:
             start = data.rfind(b"\n", 0, end - 1) + 1
@@ -106,23 +124,38 @@ class Lines(Maps):
     def _history(self, file: Path, excerpt: Excerpt) -> Trace:
         first, *others = log.read_excerpt(file, excerpt)
         if others:
-            raise not_in_pieces(excerpt.at, "several tests in one file", "name the history.edn of one test")
+            raise not_in_pieces(
+                excerpt.at, "several tests in one file", "name the history.edn of one test"
+            )
         return first
 
 
 def _may_be_pairs(trace: Trace) -> bool:
-    """Whether all values look like ``[key value]``, and no read or cas has shown yet whether they are."""
+    """Whether all values look like ``[key value]``, and no read or cas has shown yet whether they
+    are.
+    """
     f = trace.get("f")
     value = trace.get("value")
-    if f is None or value is None or value.texts is None or "key" in trace or "txn" in trace or f.code("cas") >= 0:
+    if (
+        f is None
+        or value is None
+        or value.texts is None
+        or "key" in trace
+        or "txn" in trace
+        or f.code("cas") >= 0
+    ):
         return False
     return bool(
-        value.present.any() and matching(value.texts, r"^\[[^\[\]{},]+,.*\]$")[value.values[value.present]].all()
+        value.present.any()
+        and matching(value.texts, r"^\[[^\[\]{},]+,.*\]$")[value.values[value.present]].all()
     )
 
 
 def _is_about_start(statement: str) -> bool:
-    return code_of(statement) == Assumed.INITIAL_VALUE or facts_of(statement).get("about") == "coverage"
+    return (
+        code_of(statement) == Assumed.INITIAL_VALUE
+        or facts_of(statement).get("about") == "coverage"
+    )
 
 
 def _names_test(statement: str) -> bool:
@@ -136,17 +169,23 @@ def _finish(excerpt: Excerpt, piece: Trace) -> Trace:
     if excerpt.is_start:
         statements = list(filter(_is_about_start, piece.inferred))
         if statements:
-            statements += [s for s in piece.inferred if code_of(s) == Assumed.MODEL and not _names_test(s)]
+            statements += [
+                s for s in piece.inferred if code_of(s) == Assumed.MODEL and not _names_test(s)
+            ]
         is_own_model = bool(statements) or not any(map(_names_test, piece.inferred))
         memory["start"] = {"model": run.model if is_own_model else None, "late": list(run.coverage)}
         memory["statements"] = list(map(statement_to_json, statements))
         return piece
     start = memory["start"]
     if start["late"]:
-        start["late"] = list(dict.fromkeys([*start["late"], *(name for name in piece.processes if name != NEMESIS)]))
+        start["late"] = list(
+            dict.fromkeys([*start["late"], *(name for name in piece.processes if name != NEMESIS)])
+        )
     coverage = {name: {"start": False, "end": True} for name in start["late"]}
     return replace(
         piece,
         run=replace(run.inferring(run.model or start["model"]), coverage=coverage),
-        inferred=tuple(dict.fromkeys([*piece.inferred, *map(statement_from, memory["statements"])])),
+        inferred=tuple(
+            dict.fromkeys([*piece.inferred, *map(statement_from, memory["statements"])])
+        ),
     )

@@ -1,7 +1,9 @@
-"""Collects the lines of a log that can only be read as a whole, and leaves out those that cannot matter.
+"""Collects the lines of a log that can only be read as a whole, and leaves out those that cannot
+matter.
 
-A server writes a few lines about elections among millions of others. Its mapping ignores the rest, except that their
-times, captions and headings show where one log ends and another was pasted in (`tracekit.mappings.servers`).
+A server writes a few lines about elections among millions of others. Its mapping ignores the rest,
+except that their times, captions and headings show where one log ends and another was pasted in
+(`tracekit.mappings.servers`).
 """
 
 from __future__ import annotations
@@ -39,7 +41,8 @@ from tracekit.trace.trace import IGNORED, SetAsides, Trace
 MIN_SIFTED = 1 << 20
 """Lines are sifted once they have this many bytes."""
 TICK_NS = authors.SECOND // 2
-"""The first and the last line of each tick are kept, so no step back in time of a second is lost or made up."""
+"""The first and the last line of each tick are kept, so no step back in time of a second is lost or
+made up."""
 
 
 @dataclass
@@ -49,7 +52,8 @@ class KeptLines:
     Attributes
     ----------
     formats: as for `read_traces`.
-    sieve: the mapping by which lines are dropped. It is empty if there is none, and None until that is known.
+    sieve: the mapping by which lines are dropped. It is empty if there is none, and None until that
+        is known.
     sifted: how many bytes at the start of the text have passed the sieve.
     numbers: the numbers of their lines in the whole log, from 0, as int64.
     dropped: how many lines have not passed it. ignored: those of them that are not empty.
@@ -69,12 +73,19 @@ class KeptLines:
     def state(self) -> dict[str, Any]:
         """Returns plain JSON for `restored`."""
         state = {name: getattr(self, name) for name in ("sieve", "sifted", "dropped", "ignored")}
-        return state | {"text": self.text.decode("latin-1"), "numbers": self.numbers.hex(), "files": list(self.files)}
+        return state | {
+            "text": self.text.decode("latin-1"),
+            "numbers": self.numbers.hex(),
+            "files": list(self.files),
+        }
 
     @classmethod
     def restored(cls, path: Path, formats: Sequence[str], state: Mapping[str, Any]) -> KeptLines:
         """Does the opposite of `state`."""
-        buffers = {"text": bytearray(state["text"], "latin-1"), "numbers": bytearray.fromhex(state["numbers"])}
+        buffers = {
+            "text": bytearray(state["text"], "latin-1"),
+            "numbers": bytearray.fromhex(state["numbers"]),
+        }
         return cls(path, formats, **{**state, **buffers})
 
     @property
@@ -93,7 +104,10 @@ class KeptLines:
         self.files = [*(file for file in self.files if file[1] < lines), (name, lines)]
 
     def add(self, data: bytes, *, can_open: bool = False) -> None:
-        """Takes the next bytes. can_open: see `choose_format`."""
+        """Takes the next bytes.
+
+        can_open: see `choose_format`.
+        """
         self.text += data
         if len(self.text) - self.sifted < MIN_SIFTED:
             return
@@ -117,24 +131,41 @@ class KeptLines:
         self.ignored += len(filled) - len(kept)
 
     def read(self, *, is_last: bool = True) -> list[Trace]:
-        """Reads the log so far, like `read_traces`. Only the last reading includes a line without a line feed."""
+        """Reads the log so far, like `read_traces`.
+
+        Only the last reading includes a line without a line feed.
+        """
         text = bytes(memoryview(self.text)[: None if is_last else self.text.rfind(b"\n") + 1])
-        traces = read_traces(MemoryPath.of_file(self.path, text, self._origin(text)), self.sieve or self.formats)
-        return [in_every_reading(partial(_with_dropped, self.dropped, self.ignored), trace) for trace in traces]
+        traces = read_traces(
+            MemoryPath.of_file(self.path, text, self._origin(text)), self.sieve or self.formats
+        )
+        return [
+            in_every_reading(partial(_with_dropped, self.dropped, self.ignored), trace)
+            for trace in traces
+        ]
 
     def _origin(self, text: bytes) -> Origin | None:
         if not self.dropped and len(self.files) < 2:
             return None
         sifted = np.frombuffer(bytes(self.numbers), np.int64)
-        numbers = np.append(sifted, len(sifted) + self.dropped + np.arange(text.count(b"\n", self.sifted) + 1))
+        numbers = np.append(
+            sifted, len(sifted) + self.dropped + np.arange(text.count(b"\n", self.sifted) + 1)
+        )
         names, starts = zip(*self.files or [(self.path.name, 0)], strict=True)
         files = np.searchsorted(starts, numbers, "right") - 1
-        title = f"{self.path.name} ({count(len(names), 'file')})" if len(names) > 1 else self.path.name
+        title = (
+            f"{self.path.name} ({count(len(names), 'file')})" if len(names) > 1 else self.path.name
+        )
         return Origin(title, names, files, numbers - np.array(starts)[files] + 1)
 
 
-def read_sifted(path: Path, formats: Sequence[str], size: int, progress: Progress | None = None) -> list[Trace] | None:
-    """Reads a plain or compressed log `size` bytes at a time. Returns None if none of its lines can be left out."""
+def read_sifted(
+    path: Path, formats: Sequence[str], size: int, progress: Progress | None = None
+) -> list[Trace] | None:
+    """Reads a plain or compressed log `size` bytes at a time.
+
+    Returns None if none of its lines can be left out.
+    """
     files = path.files if isinstance(path, JoinedPath) else [path]
     lines = KeptLines(path.live if isinstance(path, JoinedPath) else path, formats)
     for file in files:
@@ -148,7 +179,9 @@ def read_sifted(path: Path, formats: Sequence[str], size: int, progress: Progres
 
 def _choose_sieve(path: Path, formats: Sequence[str], start: bytes, can_open: bool) -> str:
     try:
-        name = choose_format(path, formats, start[: after_last_line(start)], can_open=can_open)["name"]
+        name = choose_format(path, formats, start[: after_last_line(start)], can_open=can_open)[
+            "name"
+        ]
     except TracekitError:  # Reading will report it, unless it only needs the whole log.
         return ""
     mapping = mapping_of(name)
@@ -160,7 +193,9 @@ def _with_dropped(dropped: int, ignored: int, trace: Trace) -> Trace:
         return trace
     first, *others = trace.accounts
     first = replace(first, total=first.total + dropped, ignored=first.ignored + dropped)
-    return replace(trace, accounts=(first, *others), set_aside=trace.set_aside + SetAsides({IGNORED: ignored}))
+    return replace(
+        trace, accounts=(first, *others), set_aside=trace.set_aside + SetAsides({IGNORED: ignored})
+    )
 
 
 def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
@@ -170,20 +205,29 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
     for rule in mapping.layout.filters:
         if rule.expression is not None:
             keep &= rule.expression.found_in(texts) == rule.keep
-    is_own = mapping.servers.own.found_in(texts) if mapping.servers.own else np.zeros(len(texts), np.bool_)
+    is_own = (
+        mapping.servers.own.found_in(texts)
+        if mapping.servers.own
+        else np.zeros(len(texts), np.bool_)
+    )
     own = np.flatnonzero(is_own)
     others = np.flatnonzero(~is_own)
     stamps = find_stamps(texts.take(own))
-    if np.sign(np.diff(stamps.ns)).sum() < 0:  # Whether the newest line comes first is decided by counting them all.
+    # Whether the newest line comes first is decided by counting them all.
+    if np.sign(np.diff(stamps.ns)).sum() < 0:
         keep[own] = True
     keep[_borders(own[stamps.present], stamps.ns[stamps.present], np.cumsum(keep))] = True
     keep[others[list(authors.captions_in(texts.take(others)))]] = True
-    keep[others[numbers_of(pc.match_substring_regex(texts.take(others), f"{authors.BREAK}|{LOSS}"))]] = True
+    keep[
+        others[numbers_of(pc.match_substring_regex(texts.take(others), f"{authors.BREAK}|{LOSS}"))]
+    ] = True
     return keep
 
 
 def _borders(lines: Int64, time: Int64, kept_so_far: Int64) -> Int64:
-    """The first and the last of each run of lines that are in one tick and have no kept line among them."""
+    """The first and the last of each run of lines that are in one tick and have no kept line among
+    them.
+    """
     is_cut = np.ones(len(lines) + 1, np.bool_)
     is_cut[1:-1] = (np.diff(time // TICK_NS) != 0) | (np.diff(kept_so_far[lines]) != 0)
     return lines[is_cut[:-1] | is_cut[1:]]

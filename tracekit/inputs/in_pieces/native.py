@@ -34,7 +34,9 @@ class JsonLines(Dialect):
         return end if parse_object(as_utf8(data[start:end])) is not None else start
 
     def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
-        """Keeps each header with the line before it, which shows whether the previous log was closed."""
+        """Keeps each header with the line before it, which shows whether the previous log was
+        closed.
+        """
         log = recording.read_excerpt(file, excerpt)
         headers = log.metadata.headers
         ends = log.metadata.ends
@@ -67,7 +69,9 @@ class Csv(Dialect):
 def _reading(log: NativeLog, excerpt: Excerpt) -> Reading:
     excerpt.keep += log.metadata.headers
     lines = log.lines if log.trace.kept is None else log.lines[log.trace.kept]
-    return Reading(log.trace, lines, has_own_lines=log.has_own_lines, finish=partial(_finish, log, excerpt))
+    return Reading(
+        log.trace, lines, has_own_lines=log.has_own_lines, finish=partial(_finish, log, excerpt)
+    )
 
 
 def _finish(log: NativeLog, excerpt: Excerpt, piece: Trace) -> Trace:

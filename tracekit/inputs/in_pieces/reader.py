@@ -44,8 +44,12 @@ MAX_PENDING = MAX_FIRST_LINE
 """The limit on the bytes that wait for the end of a record, or for the log's first event."""
 
 
-def read_in_pieces(path: Path, formats: Sequence[str], size: int, progress: Progress | None = None) -> Iterator[Trace]:
-    """Yields the events of a plain or compressed log, about `size` bytes of text at a time. See `LogReader`.
+def read_in_pieces(
+    path: Path, formats: Sequence[str], size: int, progress: Progress | None = None
+) -> Iterator[Trace]:
+    """Yields the events of a plain or compressed log, about `size` bytes of text at a time.
+
+    See `LogReader`.
 
     The last piece has the metadata of the whole log, and may have no events.
     """
@@ -67,7 +71,10 @@ def read_in_pieces(path: Path, formats: Sequence[str], size: int, progress: Prog
 
 
 def blocks_of(file: Path, size: int, progress: Progress | None) -> Iterator[tuple[bytes, bool]]:
-    """Yields the contents of a file, and whether they end there. Raises TracekitError like `read_block`."""
+    """Yields the contents of a file, and whether they end there.
+
+    Raises TracekitError like `read_block`.
+    """
     length, is_compressed = size_of(file)
     ends = False
     with file.open("rb") as raw, decompressed(raw, str(file)) as stream:
@@ -80,12 +87,18 @@ def blocks_of(file: Path, size: int, progress: Progress | None) -> Iterator[tupl
 
 
 def is_too_early(error: TracekitError, size: int) -> bool:
-    """Whether an error about the first bytes of a log may only mean that its first event is still to come."""
-    return error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE) or (error.code in MISFITS and size < HEAD)
+    """Whether an error about the first bytes of a log may only mean that its first event is still
+    to come.
+    """
+    return error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE) or (
+        error.code in MISFITS and size < HEAD
+    )
 
 
 def _needs_sample(formats: Sequence[str]) -> bool:
-    return len(formats) > 1 or any(name == INFER and not isinstance(name, Drafted) for name in formats)
+    return len(formats) > 1 or any(
+        name == INFER and not isinstance(name, Drafted) for name in formats
+    )
 
 
 class _End(IntEnum):
@@ -98,7 +111,10 @@ class _End(IntEnum):
 
 @dataclass
 class _Position:
-    """How much of a file has been read. is_marked: whether it starts with a byte-order mark."""
+    """How much of a file has been read.
+
+    is_marked: whether it starts with a byte-order mark.
+    """
 
     path: str
     name: str
@@ -108,10 +124,12 @@ class _Position:
 
 
 class LogReader:
-    """Turns the bytes of one log into traces, which together have the events that `read_traces` finds.
+    """Turns the bytes of one log into traces, which together have the events that `read_traces`
+    finds.
 
-    Each piece has the metadata of the log from its start. Lines that were shipped twice are dropped only within a
-    piece. If a line has a call and its response, the events of a piece are in time order, but pieces may overlap.
+    Each piece has the metadata of the log from its start. Lines that were shipped twice are dropped
+    only within a piece. If a line has a call and its response, the events of a piece are in time
+    order, but pieces may overlap.
 
     Parameters
     ----------
@@ -120,16 +138,23 @@ class LogReader:
 
     Raises
     ------
-    TracekitError: like `read_traces`; TK114 of the kind NOT_IN_PIECES if the log can only be read as a whole.
+    TracekitError: like `read_traces`; TK114 of the kind NOT_IN_PIECES if the log can only be read
+        as a whole.
     """
 
-    def __init__(self, path: Path, formats: Sequence[str], state: Mapping[str, Any] | None = None) -> None:
+    def __init__(
+        self, path: Path, formats: Sequence[str], state: Mapping[str, Any] | None = None
+    ) -> None:
         state = json.loads(json.dumps(state or {}))
         self._formats = formats
         self._pending = b""
         self._path = path if state.get("path", str(path)) == str(path) else Path(state["path"])
-        self._position = _Position(**state["position"]) if state else _Position(str(path), path.name)
-        self._tails = [(_Position(**place), text.encode("latin-1")) for place, text in state.get("tails", ())]
+        self._position = (
+            _Position(**state["position"]) if state else _Position(str(path), path.name)
+        )
+        self._tails = [
+            (_Position(**place), text.encode("latin-1")) for place, text in state.get("tails", ())
+        ]
         self._choice: dict[str, str] | None = state.get("format")
         self._stream: Stream | None = None
         if self._choice:
@@ -155,17 +180,27 @@ class LogReader:
         """The name and the bytes of each file so far, unless some have become a piece."""
         if self._stream and self._stream.totals.accounts:
             return None
-        return [(position.name, data) for position, data in (*self._tails, (self._position, self._pending))]
+        return [
+            (position.name, data)
+            for position, data in (*self._tails, (self._position, self._pending))
+        ]
 
     @property
     def logs_calls_at_end(self) -> bool:
-        """Whether one line has both a call and its response, so that a call which is still open does not show."""
+        """Whether one line has both a call and its response, so that a call which is still open
+        does not show.
+        """
         return self._stream is not None and self._stream.dialect.has_intervals
 
     def drop_unfinished_line(self) -> bool:
-        """Forgets the bytes after the last line feed, unless they are a whole JSON object. Says whether any were."""
+        """Forgets the bytes after the last line feed, unless they are a whole JSON object.
+
+        Says whether any were.
+        """
         end = after_last_line(self._pending)
-        is_unfinished = bool(self._pending[end:].strip()) and parse_object(as_utf8(self._pending[end:])) is None
+        is_unfinished = (
+            bool(self._pending[end:].strip()) and parse_object(as_utf8(self._pending[end:])) is None
+        )
         self._pending = self._pending[:end] if is_unfinished else self._pending
         return is_unfinished
 
@@ -181,7 +216,10 @@ class LogReader:
         return dict(json.loads(json.dumps(state)))
 
     def rotate(self, path: Path) -> None:
-        """Continues in a new file, from its start. What was held back of the old one becomes part of the next piece."""
+        """Continues in a new file, from its start.
+
+        What was held back of the old one becomes part of the next piece.
+        """
         if self._pending:
             self._tails.append((self._position, self._pending))
         self._position = _Position(str(path), path.name)
@@ -206,7 +244,9 @@ class LogReader:
             piece = _continued(piece, self._read(position, tail, _End.FILE))
             del self._tails[0]
         before = self.consumed
-        piece = _continued(piece, self._read(self._position, self._pending, _End.LOG if last else _End.NONE))
+        piece = _continued(
+            piece, self._read(self._position, self._pending, _End.LOG if last else _End.NONE)
+        )
         self._pending = self._pending[self.consumed - before :]
         if len(self._pending) > MAX_PENDING + len(data):
             what = f"{len(self._pending) / 1e6:,.0f} MB without a line that holds a complete event"
@@ -214,7 +254,9 @@ class LogReader:
         return piece
 
     def _read(self, position: _Position, data: bytes, end: _End) -> Trace | None:
-        """Returns the piece for the whole records at the start of some bytes, and moves the position past them."""
+        """Returns the piece for the whole records at the start of some bytes, and moves the
+        position past them.
+        """
         stream = self._stream or self._try_to_choose(data, end)
         if stream is None:
             return None
@@ -225,11 +267,20 @@ class LogReader:
             return None
         mark = BOM_UTF8 if position.is_marked else b""
         block = Block(
-            self._path.name, stream.context, memoryview(data)[start:size], position.name, position.lines, mark
+            self._path.name,
+            stream.context,
+            memoryview(data)[start:size],
+            position.name,
+            position.lines,
+            mark,
         )
-        lines = int(np.searchsorted(block.starts, len(block.text) - (size - own))) - len(stream.context)
+        lines = int(np.searchsorted(block.starts, len(block.text) - (size - own))) - len(
+            stream.context
+        )
         try:
-            piece = stream.read(block, lines, position.path, is_last=end is _End.LOG, may_wait=not end)
+            piece = stream.read(
+                block, lines, position.path, is_last=end is _End.LOG, may_wait=not end
+            )
         except TracekitError as error:
             if end or stream.rows or not is_too_early(error, len(data)):
                 raise
@@ -240,8 +291,15 @@ class LogReader:
         return piece
 
     def _try_to_choose(self, data: bytes, end: _End) -> Stream | None:
-        """Chooses the format, unless the first few lines say too little. A table may have a title above its header."""
-        start = data if end and len(data) <= SAMPLE else data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
+        """Chooses the format, unless the first few lines say too little.
+
+        A table may have a title above its header.
+        """
+        start = (
+            data
+            if end and len(data) <= SAMPLE
+            else data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
+        )
         if end or len(data) >= HEAD or start.count(b"\n") > MAX_TITLE_LINES:
             return self.choose(start or data) if start or end or is_binary(data) else None
         if not start or _needs_sample(self._formats):

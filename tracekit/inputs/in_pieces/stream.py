@@ -1,4 +1,6 @@
-"""Turns the blocks of one log into pieces, and carries over what each needs from those before it."""
+"""Turns the blocks of one log into pieces, and carries over what each needs from those before
+it.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +38,8 @@ class Stream:
 
     Attributes
     ----------
-    path: what the reader calls the log, even after a rotation, since a mapping may take a process from the name.
+    path: what the reader calls the log, even after a rotation, since a mapping may take a process
+        from the name.
     context: the earlier lines that precede the next block. digests: of their events.
     is_start: whether they are all the lines so far.
     counts: by process, the events so far. rows: those of all processes, including repeated ones.
@@ -59,11 +62,17 @@ class Stream:
         names = ("context", "digests", "is_start", "counts", "rows", "ended", "memory")
         return {name: getattr(self, name) for name in names} | {"totals": self.totals.state()}
 
-    def read(self, block: Block, lines: int, at: str, *, is_last: bool, may_wait: bool) -> Trace | None:
-        """Returns the piece for the first `lines` new lines of a block, or None if it must wait for more."""
+    def read(
+        self, block: Block, lines: int, at: str, *, is_last: bool, may_wait: bool
+    ) -> Trace | None:
+        """Returns the piece for the first `lines` new lines of a block, or None if it must wait for
+        more.
+        """
         first = len(self.context) + 1
         own = range(first, sys.maxsize if is_last else first + lines)
-        excerpt = Excerpt(at, True, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory)))
+        excerpt = Excerpt(
+            at, True, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory))
+        )
         try:
             reading = self.dialect.read(MemoryPath.of_file(self.path, block.text), block, excerpt)
         except TracekitError as error:
@@ -91,16 +100,28 @@ class Stream:
 
     def _piece(self, reading: Reading, block: Block, excerpt: Excerpt) -> Trace:
         trace = reading.trace
-        piece = self.dialect.number(_select(trace, np.flatnonzero(excerpt.owns(reading.lines))), reading, excerpt)
-        piece = replace(piece, set_aside=_of_new_lines(piece.set_aside, block, excerpt), columns=_loosely_typed(piece))
+        piece = self.dialect.number(
+            _select(trace, np.flatnonzero(excerpt.owns(reading.lines))), reading, excerpt
+        )
+        piece = replace(
+            piece,
+            set_aside=_of_new_lines(piece.set_aside, block, excerpt),
+            columns=_loosely_typed(piece),
+        )
         piece = self._count(block.relocate(piece, has_own_lines=reading.has_own_lines))
         piece = replace(piece, inferred=(*piece.inferred, *self._doubts(reading, block, excerpt)))
         earlier = set(reading.lines[reading.lines < excerpt.own.start].tolist())
-        used = {block.relocate_text(s.place) for s in trace.accounts[0].shapes if block.line_at(s.place) in earlier}
+        used = {
+            block.relocate_text(s.place)
+            for s in trace.accounts[0].shapes
+            if block.line_at(s.place) in earlier
+        }
         return reading.finish(self.totals.add(piece, used))
 
     def _count(self, piece: Trace) -> Trace:
-        """Drops the lines that were shipped twice, and continues the `seq` and `index` that the reader has counted."""
+        """Drops the lines that were shipped twice, and continues the `seq` and `index` that the
+        reader has counted.
+        """
         counts_lines = has_line_order(piece)
         if not piece.numbered:
             piece = replace(piece, seq=file_order(piece.process, len(piece.processes)))
@@ -126,7 +147,9 @@ class Stream:
     def _changed_columns(self, reading: Reading, earlier: Int64) -> list[str]:
         """Returns the columns in which the earlier events differ from when they were first read."""
         again = digests(reading.trace, earlier, reading.made_up)
-        changed = [name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)]
+        changed = [
+            name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)
+        ]
         if {"value", "txn"}.isdisjoint(changed):
             return changed
         from tracekit.history.numerals import settle_numerals
@@ -141,12 +164,28 @@ class Stream:
         changed = self._changed_columns(reading, _rows_of(reading, np.arange(1, excerpt.own.start)))
         for name in ["kind"] if "kind" in changed else changed:
             evidence = f"the lines from {place} on change how earlier lines are read"
-            what = "those lines are different events" if name == "kind" else f"those lines have a different `{name}`"
-            yield doubt(evidence, what, [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name])
+            what = (
+                "those lines are different events"
+                if name == "kind"
+                else f"those lines have a different `{name}`"
+            )
+            yield doubt(
+                evidence,
+                what,
+                [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name],
+            )
         if _are_interleaved(reading, excerpt):
-            yield doubt(f"events from {place} on belong before events of earlier lines", "their order matters")
-        for shape in reading.trace.accounts[0].shapes if self.dialect.is_table and not excerpt.is_whole else ():
-            line = block.line_at(shape.place)  # The context has no rows of several lines to compare it with.
+            yield doubt(
+                f"events from {place} on belong before events of earlier lines",
+                "their order matters",
+            )
+        for shape in (
+            reading.trace.accounts[0].shapes
+            if self.dialect.is_table and not excerpt.is_whole
+            else ()
+        ):
+            # The context has no rows of several lines to compare it with.
+            line = block.line_at(shape.place)
             if line and not shape.fields and not self.dialect.is_record(block.bytes_of(line)):
                 evidence = f"{block.relocate_text(shape.place)} has an unmatched quotation mark"
                 yield doubt(evidence, "that line is the rest of a row")
@@ -157,17 +196,29 @@ class Stream:
         """Returns the lines of a block that the next one repeats, in ascending order."""
         dialect = self.dialect
         rows = np.flatnonzero(reading.lines < excerpt.own.stop)
-        lines = unique(reading.lines[rows][examples(_select(reading.trace, rows), dialect.processes)]).tolist()
+        lines = unique(
+            reading.lines[rows][examples(_select(reading.trace, rows), dialect.processes)]
+        ).tolist()
         records = [line for line in lines if dialect.is_record(block.bytes_of(line))]
-        shapes = (shape for shape in reading.trace.accounts[0].shapes if ANY_FIELD not in shape.fields)
+        shapes = (
+            shape for shape in reading.trace.accounts[0].shapes if ANY_FIELD not in shape.fields
+        )
         others = (block.line_at(shape.place) for shape in shapes)
-        inert = [line for line in others if 0 < line < excerpt.own.stop and dialect.is_inert(block.bytes_of(line))]
+        inert = [
+            line
+            for line in others
+            if 0 < line < excerpt.own.stop and dialect.is_inert(block.bytes_of(line))
+        ]
         short = [line for line in records + inert if len(block.bytes_of(line)) <= MAX_EXAMPLE]
         chosen = unique(np.array([*short, *records[-1:], *excerpt.keep], np.int64))
         for _ in excerpt.needs:  # A line that is needed may need another.
             for some, needed in excerpt.needs:
                 chosen = unique(np.append(chosen, needed[isin(some, chosen)]))
-        return chosen[chosen < excerpt.own.stop] if records or not len(rows) or excerpt.keep else chosen[:0]
+        return (
+            chosen[chosen < excerpt.own.stop]
+            if records or not len(rows) or excerpt.keep
+            else chosen[:0]
+        )
 
 
 def _rows_of(reading: Reading, lines: Int64) -> Int64:
@@ -177,7 +228,9 @@ def _rows_of(reading: Reading, lines: Int64) -> Int64:
 
 
 def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
-    """Whether the reader has sorted a new event before an earlier one, so that counting on gives a wrong order."""
+    """Whether the reader has sorted a new event before an earlier one, so that counting on gives a
+    wrong order.
+    """
     trace = reading.trace
     earlier = np.flatnonzero(reading.lines < excerpt.own.start)
     new = np.flatnonzero(excerpt.owns(reading.lines))
@@ -185,11 +238,16 @@ def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
         return False
     lasts = np.full(len(trace.processes), -1)
     np.maximum.at(lasts, trace.process[earlier], earlier)
-    return has_line_order(trace) or (not trace.numbered and bool((new < lasts[trace.process[new]]).any()))
+    return has_line_order(trace) or (
+        not trace.numbered and bool((new < lasts[trace.process[new]]).any())
+    )
 
 
 def _of_new_lines(skipped: SetAsides, block: Block, excerpt: Excerpt) -> SetAsides:
-    """Removes what `assemble` has skipped in lines that are not new. The ledger has left out the rest."""
+    """Removes what `assemble` has skipped in lines that are not new.
+
+    The ledger has left out the rest.
+    """
     counts = dict(skipped.counts)
     first = []
     for entry in skipped.first:
@@ -202,7 +260,10 @@ def _of_new_lines(skipped: SetAsides, block: Block, excerpt: Excerpt) -> SetAsid
 
 
 def _loosely_typed(piece: Trace) -> dict[str, AnyColumn]:
-    """Returns the columns. One without values or a fixed type holds integers, which fit in with any later type."""
+    """Returns the columns.
+
+    One without values or a fixed type holds integers, which fit in with any later type.
+    """
     columns = dict(piece.columns)
     for name, column in columns.items():
         if (
@@ -216,6 +277,9 @@ def _loosely_typed(piece: Trace) -> dict[str, AnyColumn]:
 
 
 def _select(trace: Trace, rows: Int64) -> Trace:
-    """Does what `Trace.select` does and forgets the rows' numbers. Consecutive rows are not copied."""
+    """Does what `Trace.select` does and forgets the rows' numbers.
+
+    Consecutive rows are not copied.
+    """
     is_run = len(rows) and rows[-1] - rows[0] < len(rows)
     return replace(trace.select(slice(rows[0], rows[-1] + 1) if is_run else rows), kept=None)

@@ -1,4 +1,7 @@
-"""Adds up the metadata of a log's pieces: accounts, skipped input and guesses. The sum has a bounded size."""
+"""Adds up the metadata of a log's pieces: accounts, skipped input and guesses.
+
+The sum has a bounded size.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,8 @@ LIKE_LATER_EVENTS = "the line looks like events that come later in the log"
 MAX_ACCOUNTS = 100
 MAX_GUESSES = 200
 OLD_CARRIED_KEY = " is carried over from an earlier line in \0row\0"
-"""What follows the field's name in a count that version 0.1.0 has saved. It is a stored format: do not reword it."""
+"""What follows the field's name in a count that version 0.1.0 has saved. It is a stored format: do
+not reword it."""
 
 
 class Totals:
@@ -31,29 +35,41 @@ class Totals:
     ----------
     guesses: those of the readers. A guess about one piece is a guess about the log.
     tallies: the number of rows for each thing that the reader counts.
-    unmatched: the notes about values in a mapping that no piece has had, or None before the first piece.
+    unmatched: the notes about values in a mapping that no piece has had, or None before the first
+        piece.
     harmless: the shapes whose lines do not count as unreadable.
     """
 
     def __init__(self, state: Mapping[str, Any]) -> None:
         skipped = state.get("set_aside", {"counts": {}, "first": ()})
-        self.set_aside = SetAsides(dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"]))
+        self.set_aside = SetAsides(
+            dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"])
+        )
         self.accounts = [_account_from(entry) for entry in state.get("accounts", ())]
-        self.guesses = {_subject(guess): guess for guess in map(_guess_from, state.get("guesses", ()))}
+        self.guesses = {
+            _subject(guess): guess for guess in map(_guess_from, state.get("guesses", ()))
+        }
         self.tallies = _tallies_from(state)
         notes = state.get("unmatched")
-        self.unmatched: list[str] | None = None if notes is None else list(map(statement_from, notes))
+        self.unmatched: list[str] | None = (
+            None if notes is None else list(map(statement_from, notes))
+        )
         self.harmless: set[str] = set(state.get("harmless", ()))
         self.sampled: Any = state.get("sampled")
 
     def state(self) -> dict[str, Any]:
         """Returns what the constructor takes."""
         return {
-            "set_aside": {"counts": dict(self.set_aside.counts), "first": list(map(asdict, self.set_aside.first))},
+            "set_aside": {
+                "counts": dict(self.set_aside.counts),
+                "first": list(map(asdict, self.set_aside.first)),
+            },
             "accounts": list(map(asdict, self.accounts)),
             "guesses": list(map(statement_to_json, self.guesses.values())),
             "tallies": [[*tally, rows] for tally, rows in self.tallies.items()],
-            "unmatched": None if self.unmatched is None else list(map(statement_to_json, self.unmatched)),
+            "unmatched": None
+            if self.unmatched is None
+            else list(map(statement_to_json, self.unmatched)),
             "harmless": sorted(self.harmless),
             "sampled": self.sampled,
         }
@@ -67,12 +83,29 @@ class Totals:
         self.set_aside += piece.set_aside
         self._add_account(account, piece, used_before)
         unmatched = [note for note in account.notes if UNMATCHED in facts_of(note)]
-        self.unmatched = [note for note in unmatched if self.unmatched is None or note in self.unmatched]
-        notes = tuple(note for note in account.notes if note not in unmatched or note in self.unmatched)
+        self.unmatched = [
+            note for note in unmatched if self.unmatched is None or note in self.unmatched
+        ]
+        notes = tuple(
+            note for note in account.notes if note not in unmatched or note in self.unmatched
+        )
         self.sampled = self.sampled or piece.run.other.get(SAMPLED)
-        run = replace(piece.run, other={**piece.run.other, SAMPLED: self.sampled}) if self.sampled else piece.run
-        accounts = tuple(replace(one, notes=notes) if one.source == account.source else one for one in self.accounts)
-        return replace(piece, set_aside=self.set_aside, accounts=accounts, run=run, inferred=self._inferred(piece))
+        run = (
+            replace(piece.run, other={**piece.run.other, SAMPLED: self.sampled})
+            if self.sampled
+            else piece.run
+        )
+        accounts = tuple(
+            replace(one, notes=notes) if one.source == account.source else one
+            for one in self.accounts
+        )
+        return replace(
+            piece,
+            set_aside=self.set_aside,
+            accounts=accounts,
+            run=run,
+            inferred=self._inferred(piece),
+        )
 
     def _add_account(self, new: Account, piece: Trace, used_before: Collection[str]) -> None:
         if all(account.source != new.source for account in self.accounts):
@@ -82,44 +115,78 @@ class Totals:
         judged = {_form(shape): shape for shape in new.shapes if shape.fields}
         known = {_form(shape) for account in self.accounts for shape in account.shapes}
         self.accounts = [
-            replace(account, shapes=tuple(self._judge_again(shape, judged, piece) for shape in account.shapes))
+            replace(
+                account,
+                shapes=tuple(self._judge_again(shape, judged, piece) for shape in account.shapes),
+            )
             for account in self.accounts
         ]
         # A line that gave an event may prove to lack a field that the log records only later.
-        late = [s for form, s in judged.items() if not s.count and form not in known and s.place in used_before]
-        shapes = [*(shape for shape in new.shapes if shape.count), *(replace(shape, count=1) for shape in late)]
+        late = [
+            s
+            for form, s in judged.items()
+            if not s.count and form not in known and s.place in used_before
+        ]
+        shapes = [
+            *(shape for shape in new.shapes if shape.count),
+            *(replace(shape, count=1) for shape in late),
+        ]
         new = replace(new, used=new.used - len(late), shapes=tuple(shapes))
-        self.accounts = [_sum(account, new) if account.source == new.source else account for account in self.accounts]
+        self.accounts = [
+            _sum(account, new) if account.source == new.source else account
+            for account in self.accounts
+        ]
         self.harmless |= {_form(shape) for shape in shapes if not _matters(shape, piece)}
         self.harmless -= {form for form, shape in judged.items() if _matters(shape, piece)}
         self.harmless &= {_form(shape) for account in self.accounts for shape in account.shapes}
 
     def _judge_again(self, shape: Shape, judged: Mapping[str, Shape], piece: Trace) -> Shape:
-        """Returns a shape of earlier lines with what they could have recorded, now that more of the log is known."""
+        """Returns a shape of earlier lines with what they could have recorded, now that more of the
+        log is known.
+        """
         form = _form(shape)
         if form not in judged:
             return shape
         shape = replace(shape, fields=tuple(dict.fromkeys(shape.fields + judged[form].fields)))
-        if form in self.harmless and _matters(shape, piece) and self.set_aside.counts.get(NO_EVENT, 0) >= shape.count:
+        if (
+            form in self.harmless
+            and _matters(shape, piece)
+            and self.set_aside.counts.get(NO_EVENT, 0) >= shape.count
+        ):
             entry = SetAside(shape.place, LIKE_LATER_EVENTS, shape.example)
-            total = self.set_aside + SetAsides({LIKE_LATER_EVENTS: shape.count, NO_EVENT: -shape.count}, (entry,))
-            self.set_aside = SetAsides({reason: n for reason, n in total.counts.items() if n}, total.first)
+            total = self.set_aside + SetAsides(
+                {LIKE_LATER_EVENTS: shape.count, NO_EVENT: -shape.count}, (entry,)
+            )
+            self.set_aside = SetAsides(
+                {reason: n for reason, n in total.counts.items() if n}, total.first
+            )
         return shape
 
     def _inferred(self, piece: Trace) -> tuple[str, ...]:
-        """Returns the guesses of all pieces, with the other statements of the latest. Its reader saw the context."""
+        """Returns the guesses of all pieces, with the other statements of the latest.
+
+        Its reader saw the context.
+        """
         current: dict[str | Tally, str] = {}
         for statement in piece.inferred:
-            if isinstance(statement, Guess) and statement.code is Assumed.READER and SO_FAR not in statement.facts:
+            if (
+                isinstance(statement, Guess)
+                and statement.code is Assumed.READER
+                and SO_FAR not in statement.facts
+            ):
                 current[self._add_guess(statement.frozen())] = ""
             elif counted := tally_of(statement):
                 tally, rows = counted
                 self.tallies[tally] = self.tallies.get(tally, 0) + rows
                 current[tally] = ""
             else:
-                current[statement] = statement.frozen() if isinstance(statement, Guess) else statement
+                current[statement] = (
+                    statement.frozen() if isinstance(statement, Guess) else statement
+                )
         subjects = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
-        stand = {key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)}
+        stand = {
+            key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)
+        }
         self.guesses = stand
         sums = {tally: tally.statement(rows) for tally, rows in self.tallies.items()}
         return tuple(filter(None, (current | stand | sums).values()))
@@ -129,10 +196,17 @@ class Totals:
         subject = _subject(guess)
         if subject not in self.guesses and len(self.guesses) >= MAX_GUESSES:
             other = Alternative("one of them is wrong", "there are too many to list", guess.declare)
-            guess = Guess(Assumed.READER, "the reader's remaining guesses are right", "assumed", guess.declare, [other])
+            guess = Guess(
+                Assumed.READER,
+                "the reader's remaining guesses are right",
+                "assumed",
+                guess.declare,
+                [other],
+            )
             subject = guess.chosen
         first = self.guesses.setdefault(subject, guess)
-        if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):  # It has proved to be a 12-hour clock.
+        # It has proved to be a 12-hour clock.
+        if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):
             first = guess
         readings = {other.reading for other in first.alternatives}
         news = [other for other in guess.alternatives if other.reading not in readings]
@@ -145,7 +219,9 @@ def _subject(guess: Guess) -> str:
 
 
 def _tallies_from(state: Mapping[str, Any]) -> dict[Tally, int]:
-    tallies = {Tally(code, field, source): rows for code, field, source, rows in state.get("tallies", ())}
+    tallies = {
+        Tally(code, field, source): rows for code, field, source, rows in state.get("tallies", ())
+    }
     for key, rows in state.get("counts", {}).items():
         if key.endswith(OLD_CARRIED_KEY):
             tallies[Tally(CARRIED, key.removesuffix(OLD_CARRIED_KEY))] = rows
@@ -169,7 +245,9 @@ def _sum(earlier: Account, later: Account) -> Account:
         key: object = (_form(shape), frozenset(shape.fields))
         if key not in shapes and len(shapes) >= MAX_SHAPES:
             key = frozenset(shape.fields)
-        shapes[key] = replace(shapes[key], count=shapes[key].count + shape.count) if key in shapes else shape
+        shapes[key] = (
+            replace(shapes[key], count=shapes[key].count + shape.count) if key in shapes else shape
+        )
     return Account(
         later.source,
         later.reader,
@@ -183,7 +261,9 @@ def _sum(earlier: Account, later: Account) -> Account:
 
 
 def _account_from(entry: Mapping[str, Any]) -> Account:
-    shapes = tuple(Shape(**{**shape, "fields": tuple(shape["fields"])}) for shape in entry["shapes"])
+    shapes = tuple(
+        Shape(**{**shape, "fields": tuple(shape["fields"])}) for shape in entry["shapes"]
+    )
     uses = tuple(TemplateUse(**use) for use in entry.get("templates", ()))
     return Account(**{**entry, "shapes": shapes, "templates": uses, "notes": ()})
 
@@ -191,16 +271,30 @@ def _account_from(entry: Mapping[str, Any]) -> Account:
 def statement_to_json(statement: str) -> dict[str, Any]:
     """Returns a statement or a guess as plain data."""
     assert isinstance(statement, Statement), "plain strings need no conversion"
-    entry: dict[str, Any] = {"code": str(statement.code), "text": str(statement), "facts": dict(statement.facts)}
+    entry: dict[str, Any] = {
+        "code": str(statement.code),
+        "text": str(statement),
+        "facts": dict(statement.facts),
+    }
     if isinstance(statement, Guess):
-        others = [[o.reading, o.evidence, o.declare, list(o.reverses), list(o.fields)] for o in statement.alternatives]
-        entry |= {"guess": [statement.chosen, statement.evidence, statement.declare], "alternatives": others}
+        others = [
+            [o.reading, o.evidence, o.declare, list(o.reverses), list(o.fields)]
+            for o in statement.alternatives
+        ]
+        entry |= {
+            "guess": [statement.chosen, statement.evidence, statement.declare],
+            "alternatives": others,
+        }
     return entry
 
 
 def statement_from(entry: Mapping[str, Any]) -> Statement:
     """Does the opposite of `statement_to_json`."""
-    return _guess_from(entry) if "guess" in entry else Statement(Assumed(entry["code"]), entry["text"], **_facts(entry))
+    return (
+        _guess_from(entry)
+        if "guess" in entry
+        else Statement(Assumed(entry["code"]), entry["text"], **_facts(entry))
+    )
 
 
 def _guess_from(entry: Mapping[str, Any]) -> Guess:
@@ -213,4 +307,7 @@ def _guess_from(entry: Mapping[str, Any]) -> Guess:
 
 
 def _facts(entry: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: tuple(value) if isinstance(value, list) else value for name, value in entry["facts"].items()}
+    return {
+        name: tuple(value) if isinstance(value, list) else value
+        for name, value in entry["facts"].items()
+    }

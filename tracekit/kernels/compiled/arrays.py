@@ -11,14 +11,25 @@ import numpy as np
 from tracekit.kernels.compiled.assembly import Assembly
 from tracekit.kernels.compiled.failures import Failure
 from tracekit.kernels.compiled.numbers import extreme, is_true, to_float, to_integer
-from tracekit.kernels.compiled.values import FLOAT, INTEGER, POINTER, ZERO, Array, Scalar, Unsupported, integer
+from tracekit.kernels.compiled.values import (
+    FLOAT,
+    INTEGER,
+    POINTER,
+    ZERO,
+    Array,
+    Scalar,
+    Unsupported,
+    integer,
+)
 
 Index = Scalar | tuple[Scalar | None, Scalar | None]
 """A position, or the start and stop of a slice."""
 
 
 def item_type(dtype: np.dtype[Any]) -> str:
-    """How an item is stored. uint64 is missing because its values do not fit into a kernel's integers."""
+    """How an item is stored. uint64 is missing because its values do not fit into a kernel's
+    integers.
+    """
     if dtype == np.float64:
         return FLOAT
     if dtype.kind in "biu" and dtype != np.uint64 and dtype.isnative:
@@ -48,7 +59,9 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
     """The part of an array that a subscript names. One item is an array without dimensions."""
     if len(indices) > len(array.shape):
         raise Unsupported("an array has too many indices")
-    strides = [*array.strides[:-1], integer(array.dtype.itemsize)] if array.dense else list(array.strides)
+    strides = (
+        [*array.strides[:-1], integer(array.dtype.itemsize)] if array.dense else list(array.strides)
+    )
     data = array.data
     shape = []
     kept_strides = []
@@ -56,19 +69,34 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
         if isinstance(index, Scalar):
             start = locate(code, index, size)
         else:
-            start = ZERO if index[0] is None else _clamp(code, _from_start(code, index[0], size), ZERO, size)
-            stop = size if index[1] is None else _clamp(code, _from_start(code, index[1], size), start, size)
+            start = (
+                ZERO
+                if index[0] is None
+                else _clamp(code, _from_start(code, index[0], size), ZERO, size)
+            )
+            stop = (
+                size
+                if index[1] is None
+                else _clamp(code, _from_start(code, index[1], size), start, size)
+            )
             shape.append(code.apply("sub", stop, start))
             kept_strides.append(stride)
-        data = code.compute(POINTER, f"getelementptr i8, {data}, {code.apply('mul nsw', start, stride)}")
+        data = code.compute(
+            POINTER, f"getelementptr i8, {data}, {code.apply('mul nsw', start, stride)}"
+        )
     rest = len(indices)
     keeps_rows = rest < len(array.shape) or not isinstance(indices[-1], Scalar)
     dense = array.dense and keeps_rows
-    return Array(array.dtype, dense, data, (*shape, *array.shape[rest:]), (*kept_strides, *strides[rest:]))
+    return Array(
+        array.dtype, dense, data, (*shape, *array.shape[rest:]), (*kept_strides, *strides[rest:])
+    )
 
 
 def locate(code: Assembly, index: Scalar, size: Scalar) -> Scalar:
-    """The position that an index names. If the code checks indices, it fails unless there is such a position."""
+    """The position that an index names.
+
+    If the code checks indices, it fails unless there is such a position.
+    """
     position = _from_start(code, index, size)
     if code.checks_indices:
         # As an unsigned number, a negative position is too large.
@@ -80,7 +108,9 @@ def _from_start(code: Assembly, index: Scalar, size: Scalar) -> Scalar:
     """A negative index counts from the end."""
     if index.literal is not None and index.literal >= 0:
         return index
-    return code.select(code.apply("icmp slt", index, ZERO), code.apply("add nsw", index, size), index)
+    return code.select(
+        code.apply("icmp slt", index, ZERO), code.apply("add nsw", index, size), index
+    )
 
 
 def _clamp(code: Assembly, number: Scalar, low: Scalar, high: Scalar) -> Scalar:
@@ -96,10 +126,14 @@ def read(code: Assembly, part: Array) -> Scalar | Array:
 
 
 def fill(code: Assembly, part: Array, source: Scalar | Array) -> None:
-    """Sets each item to a number, or to the item of another array that has the same shape and does not overlap."""
+    """Sets each item to a number, or to the item of another array that has the same shape and does
+    not overlap.
+    """
     if part.shape:
         with code.count(ZERO, part.shape[0]) as position:
-            member = source if isinstance(source, Scalar) else read(code, view(code, source, [position]))
+            member = (
+                source if isinstance(source, Scalar) else read(code, view(code, source, [position]))
+            )
             fill(code, view(code, part, [position]), member)
     else:
         assert isinstance(source, Scalar)
@@ -113,7 +147,11 @@ def zeros(code: Assembly, shape: tuple[Scalar, ...], dtype: np.dtype[Any]) -> Ar
     strides = []
     for size in reversed(shape):
         strides.append(code.apply("mul", items, integer(dtype.itemsize)))
-        product = code.compute("{i64, i1}", f"call {{i64, i1}} @llvm.umul.with.overflow.i64({items}, {size})")
+        product = code.compute(
+            "{i64, i1}", f"call {{i64, i1}} @llvm.umul.with.overflow.i64({items}, {size})"
+        )
         overflows = code.compute("i1", f"extractvalue {product}, 1")
-        items = code.select(overflows, integer(-1), code.compute(INTEGER, f"extractvalue {product}, 0"))
+        items = code.select(
+            overflows, integer(-1), code.compute(INTEGER, f"extractvalue {product}, 0")
+        )
     return Array(dtype, True, code.allocate(items, dtype.itemsize), shape, tuple(reversed(strides)))

@@ -65,7 +65,9 @@ class Assembly:
 
     def apply(self, operation: str, left: Scalar, right: Scalar) -> Scalar:
         """Adds an instruction with two operands. The result of a comparison is a condition."""
-        return self.compute("i1" if "cmp " in operation else left.type, f"{operation} {left}, {right.name}")
+        return self.compute(
+            "i1" if "cmp " in operation else left.type, f"{operation} {left}, {right.name}"
+        )
 
     def select(self, condition: Scalar, yes: Scalar, no: Scalar) -> Scalar:
         """One of two values."""
@@ -94,7 +96,9 @@ class Assembly:
     def store(self, variable: Value, value: Value) -> None:
         """Sets a variable."""
         if type_of(variable) != type_of(value):
-            raise Unsupported("a variable, a result or a conditional expression has values of two types")
+            raise Unsupported(
+                "a variable, a result or a conditional expression has values of two types"
+            )
         for address, scalar in zip(scalars(variable), scalars(value), strict=True):
             self.do(f"store {scalar}, ptr {address.name}")
 
@@ -135,7 +139,10 @@ class Assembly:
     def _expect(self, condition: Scalar, label: str) -> None:
         """Like `jump_unless`, but tells LLVM that the jump is rare."""
         following = self.label()
-        self._lines += [f"br {condition}, label %{following}, label %{label}, !prof !0", f"{following}:"]
+        self._lines += [
+            f"br {condition}, label %{following}, label %{label}, !prof !0",
+            f"{following}:",
+        ]
 
     @contextmanager
     def loop(self, again: str, done: str) -> Iterator[None]:
@@ -189,7 +196,9 @@ class Assembly:
         returned = Scalar(structure(result), "zeroinitializer")
         for position, scalar in enumerate(scalars(self.load((self._failure, result)))):
             returned = self.compute(returned.type, f"insertvalue {returned}, {scalar}, {position}")
-        header = f"define internal {returned.type} @{name}({parameter_list(parameters)}) nounwind {{"
+        header = (
+            f"define internal {returned.type} @{name}({parameter_list(parameters)}) nounwind {{"
+        )
         return "\n".join([header, *self._prologue, *self._lines, f"ret {returned}", "}"])
 
 

@@ -1,7 +1,7 @@
 """The folder for compiled kernels. They are run as they are, so it must be safe from other users.
 
-A file's name depends on the sources of the kernels and the translator, the argument types, the processor and LLVM's
-version. A file that is damaged or cannot be loaded is compiled again.
+A file's name depends on the sources of the kernels and the translator, the argument types, the
+processor and LLVM's version. A file that is damaged or cannot be loaded is compiled again.
 """
 
 from __future__ import annotations
@@ -25,14 +25,19 @@ def say_once(message: str) -> None:
 
 
 def read(name: str) -> bytes | None:
-    """Reads what `write` wrote under this name; None if it is missing or damaged, or if others can write to it."""
+    """Reads what `write` wrote under this name; None if it is missing or damaged, or if others can
+    write to it.
+    """
     home = folder()
     if home is None:
         return None
     try:
         with (home / name).open("rb") as file:
             if _is_shared(os.fstat(file.fileno())):
-                say_once(f"other users can write to files in {home}, so these kernels are compiled again.")
+                say_once(
+                    f"other users can write to files in {home}, so these kernels are compiled "
+                    "again."
+                )
                 return None
             checksum = file.read(32)
             data = file.read()
@@ -52,7 +57,9 @@ def write(name: str, data: bytes) -> None:
     if home:
         with suppress(OSError):
             (home / name).unlink(missing_ok=True)  # It would keep its owner and mode.
-            with open(home / name, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            with open(
+                home / name, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)
+            ) as file:
                 file.write(_checksum(name, data) + data)
 
 
@@ -65,19 +72,26 @@ def tally(name: str) -> int:
 
 
 def add_to_tally(name: str, amount: int) -> None:
-    """Adds to a small number. It is kept as the size of a file, so runs can append to it without a lock."""
+    """Adds to a small number.
+
+    It is kept as the size of a file, so runs can append to it without a lock.
+    """
     if home := folder():
         with suppress(OSError), (home / name).open("ab") as file:
             file.write(bytes(amount))
 
 
 def _checksum(name: str, data: bytes) -> bytes:
-    """It covers the name, because code for another kernel or processor would crash the process as damaged code does."""
+    """It covers the name, because code for another kernel or processor would crash the process as
+    damaged code does.
+    """
     return hashlib.sha256(name.encode() + b"\0" + data).digest()
 
 
 def folder() -> Path | None:
-    """The folder for this version of the kernels, created if needed; None if there is no private one."""
+    """The folder for this version of the kernels, created if needed; None if there is no private
+    one.
+    """
     return _private_folder(_base())[0]
 
 
@@ -100,7 +114,10 @@ def _private_folder(base: str) -> tuple[Path | None, Path | None]:
 
 
 def _is_shared(status: os.stat_result, may_be_sticky: bool = False) -> bool:
-    """Whether anybody but this user and root can write. In a sticky folder such as /tmp, they cannot replace ours."""
+    """Whether anybody but this user and root can write.
+
+    In a sticky folder such as /tmp, they cannot replace ours.
+    """
     if not hasattr(os, "geteuid"):  # The modes on Windows do not show its access lists.
         return False
     if status.st_uid not in (os.geteuid(), 0):
@@ -112,7 +129,10 @@ def _is_shared(status: os.stat_result, may_be_sticky: bool = False) -> bool:
 
 
 def _is_personal_group(number: int) -> bool:
-    """Whether this is the user's own group. Systems that give each user one often let it write to every new folder."""
+    """Whether this is the user's own group.
+
+    Systems that give each user one often let it write to every new folder.
+    """
     import grp
     import pwd
 

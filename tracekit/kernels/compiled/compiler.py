@@ -1,4 +1,6 @@
-"""Everything that needs LLVM: compiling a kernel to an object file, and loading one where `linker` cannot."""
+"""Everything that needs LLVM: compiling a kernel to an object file, and loading one where `linker`
+cannot.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +22,9 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
 
     number = Scalar(INTEGER)
     arguments = tuple(
-        Array(array[0], array[2], Scalar(POINTER), (number,) * array[1], (number,) * array[1]) if array else number
+        Array(array[0], array[2], Scalar(POINTER), (number,) * array[1], (number,) * array[1])
+        if array
+        else number
         for array in types
     )
     machine = _target()
@@ -47,7 +51,9 @@ def load(object_file: bytes) -> tuple[int, object]:
         llvm.add_symbol(name, ctypes.cast(getattr(ctypes.pythonapi, name), ctypes.c_void_p).value)
     engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), _target())
     llvm.check_jit_execution()  # SELinux, for example, may forbid it.
-    missing = sorted(name for name in undefined_symbols(object_file) if not llvm.address_of_symbol(name))
+    missing = sorted(
+        name for name in undefined_symbols(object_file) if not llvm.address_of_symbol(name)
+    )
     if missing:
         raise LookupError(f"this system has no function {', '.join(missing)}")
     engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
@@ -69,7 +75,9 @@ def _target() -> Any:
         reloc = "pic"
     else:
         reloc = "default"
-    return llvm.Target.from_triple(triple).create_target_machine(cpu, features, 2, reloc, "jitdefault", jit=True)
+    return llvm.Target.from_triple(triple).create_target_machine(
+        cpu, features, 2, reloc, "jitdefault", jit=True
+    )
 
 
 @cache

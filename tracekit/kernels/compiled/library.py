@@ -11,9 +11,29 @@ import numpy as np
 
 from tracekit.kernels.compiled import arrays, numbers
 from tracekit.kernels.compiled.assembly import Assembly
-from tracekit.kernels.compiled.values import FLOAT, ONE, ZERO, Scalar, Value, as_array, as_integer, as_number, integer
+from tracekit.kernels.compiled.values import (
+    FLOAT,
+    ONE,
+    ZERO,
+    Scalar,
+    Value,
+    as_array,
+    as_integer,
+    as_number,
+    integer,
+)
 
-TYPES = (np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.uint32, np.int64, np.float64)
+TYPES = (
+    np.bool_,
+    np.int8,
+    np.uint8,
+    np.int16,
+    np.uint16,
+    np.int32,
+    np.uint32,
+    np.int64,
+    np.float64,
+)
 """The types to which a number can be converted, and of which an array can be made."""
 
 
@@ -34,7 +54,9 @@ def _convert(dtype: np.dtype[Any], code: Assembly, number: Value) -> Value:
     return arrays.widen(code, dtype, arrays.narrow(code, dtype, as_number(number)))
 
 
-def _extreme(beats: type[ast.cmpop], code: Assembly, first: Value, second: Value, *others: Value) -> Value:
+def _extreme(
+    beats: type[ast.cmpop], code: Assembly, first: Value, second: Value, *others: Value
+) -> Value:
     return numbers.extreme(code, beats, *map(as_number, (first, second, *others)))
 
 
@@ -43,11 +65,17 @@ def _absolute(code: Assembly, number: Value) -> Value:
 
 
 def _zeros(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
-    return arrays.zeros(code, tuple(map(as_integer, shape if isinstance(shape, tuple) else (shape,))), dtype)
+    return arrays.zeros(
+        code, tuple(map(as_integer, shape if isinstance(shape, tuple) else (shape,))), dtype
+    )
 
 
 def _full(code: Assembly, shape: Value, number: Value, dtype: np.dtype[Any] | None = None) -> Value:
-    result = as_array(_zeros(code, shape, dtype or np.dtype(float if as_number(number).type == FLOAT else np.int64)))
+    result = as_array(
+        _zeros(
+            code, shape, dtype or np.dtype(float if as_number(number).type == FLOAT else np.int64)
+        )
+    )
     arrays.fill(code, result, as_number(number))
     return result
 

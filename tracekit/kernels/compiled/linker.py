@@ -1,7 +1,9 @@
-"""Loads an object file on Linux for x86-64 without LLVM, whose own start takes a tenth of a second and 50 MB.
+"""Loads an object file on Linux for x86-64 without LLVM, whose own start takes a tenth of a second
+and 50 MB.
 
-A kernel is compiled so that it refers to everything by an absolute address, and it has no variables. So loading it is
-only this: copy its sections into memory, fill in the addresses, and make the memory executable instead of writable.
+A kernel is compiled so that it refers to everything by an absolute address, and it has no
+variables. So loading it is only this: copy its sections into memory, fill in the addresses, and
+make the memory executable instead of writable.
 """
 
 from __future__ import annotations
@@ -15,7 +17,14 @@ from pathlib import Path
 from struct import iter_unpack, pack_into
 from typing import NamedTuple
 
-from tracekit.kernels.compiled.symbols import ELF, ENTRY, SHT_SYMTAB, Section, elf_sections, elf_symbols
+from tracekit.kernels.compiled.symbols import (
+    ELF,
+    ENTRY,
+    SHT_SYMTAB,
+    Section,
+    elf_sections,
+    elf_symbols,
+)
 
 SHT_PROGBITS = 1
 SHT_RELA = 4
@@ -25,7 +34,10 @@ R_X86_64_64 = 1
 
 
 class Unlinkable(Exception):
-    """The file needs more than this linker does, or the system forbids it. LLVM may still load it, or say why not."""
+    """The file needs more than this linker does, or the system forbids it.
+
+    LLVM may still load it, or say why not.
+    """
 
 
 class Image(NamedTuple):
@@ -46,14 +58,17 @@ def processor() -> tuple[str, ...]:
     if sys.platform != "linux" or sys.maxsize < 2**32 or not hasattr(mmap, "PROT_READ"):
         return ()
     try:
-        # Under an emulator, the system describes the real processor, but NumPy has asked the emulated one.
+        # Under an emulator, the system describes the real processor, but NumPy has asked the
+        # emulated one.
         from numpy._core._multiarray_umath import __cpu_features__ as features  # type: ignore[import-not-found]
 
         with Path("/proc/cpuinfo").open(encoding="ascii", errors="replace") as file:
             first = list(takewhile(str.strip, file))
     except (ImportError, OSError):
         return ()
-    described = [line for line in first if line.startswith(("vendor_id", "cpu family", "model", "flags"))]
+    described = [
+        line for line in first if line.startswith(("vendor_id", "cpu family", "model", "flags"))
+    ]
     if not features.get("SSE2") or not described:
         return ()
     return *described, *(name for name, present in features.items() if present)

@@ -19,7 +19,10 @@ from tracekit.kernels.compiled.signatures import Types, as_array, checks_indices
 
 
 class MachineCode:
-    """A compiled kernel for one signature. A call releases the GIL, and can raise MemoryError or IndexError."""
+    """A compiled kernel for one signature.
+
+    A call releases the GIL, and can raise MemoryError or IndexError.
+    """
 
     def __init__(self, function: FunctionType, object_file: bytes) -> None:
         address, self._owner = _load(object_file)
@@ -39,9 +42,14 @@ class MachineCode:
         return results if len(results) > 1 else next(iter(results), None)
 
     def _inputs(self, arguments: tuple[Any, ...]) -> Any:
-        """The arguments as words. They are cached, because a search resumes many times with the same arrays."""
+        """The arguments as words.
+
+        They are cached, because a search resumes many times with the same arrays.
+        """
         arrays, inputs = self._last
-        if arrays and all(array() is argument for array, argument in zip(arrays, arguments, strict=True)):
+        if arrays and all(
+            array() is argument for array, argument in zip(arrays, arguments, strict=True)
+        ):
             return inputs
         words: list[int] = []
         for value in map(as_array, arguments):
@@ -50,7 +58,8 @@ class MachineCode:
             elif isinstance(value, np.bool_) or -(2**63) <= operator.index(value) < 2**63:
                 words.append(int(value))
             else:
-                raise OverflowError(f"{value} does not fit into 64 bits")  # ctypes would silently truncate it.
+                # ctypes would silently truncate it.
+                raise OverflowError(f"{value} does not fit into 64 bits")
         inputs = (ctypes.c_int64 * len(words))(*words)
         if all(isinstance(argument, np.ndarray) for argument in arguments):
             self._last = list(map(weakref.ref, arguments)), inputs
@@ -68,7 +77,9 @@ def _load(object_file: bytes) -> tuple[int, object]:
 
 
 def cache_name(function: FunctionType, types: Types) -> str:
-    """A file name that covers everything but the sources: the types, the checks, the processor and LLVM's version."""
+    """A file name that covers everything but the sources: the types, the checks, the processor and
+    LLVM's version.
+    """
     described = function.__module__, types, checks_indices(types), _platform(), llvmlite.__version__
     key = hashlib.sha256(repr(described).encode())
     return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"

@@ -1,4 +1,6 @@
-"""Arithmetic as NumPy does it on int64 and float64: integers wrap around, and division rounds down."""
+"""Arithmetic as NumPy does it on int64 and float64: integers wrap around, and division rounds
+down.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,12 @@ _INTEGER_OPERATIONS: dict[type[ast.operator], str] = {
     ast.BitOr: "or",
     ast.BitXor: "xor",
 }
-_FLOAT_OPERATIONS: dict[type[ast.operator], str] = {ast.Add: "fadd", ast.Sub: "fsub", ast.Mult: "fmul", ast.Div: "fdiv"}
+_FLOAT_OPERATIONS: dict[type[ast.operator], str] = {
+    ast.Add: "fadd",
+    ast.Sub: "fsub",
+    ast.Mult: "fmul",
+    ast.Div: "fdiv",
+}
 _COMPARISONS: dict[type[ast.cmpop], tuple[str, str]] = {
     ast.Eq: ("eq", "oeq"),
     ast.NotEq: ("ne", "une"),
@@ -72,7 +79,11 @@ def extreme(code: Assembly, beats: type[ast.cmpop], first: Scalar, *others: Scal
 
 def negate(code: Assembly, number: Scalar) -> Scalar:
     """The negative."""
-    return code.compute(FLOAT, f"fneg {number}") if number.type == FLOAT else code.apply("sub", ZERO, number)
+    return (
+        code.compute(FLOAT, f"fneg {number}")
+        if number.type == FLOAT
+        else code.apply("sub", ZERO, number)
+    )
 
 
 def calculate(code: Assembly, operator: type[ast.operator], left: Scalar, right: Scalar) -> Scalar:
@@ -92,7 +103,12 @@ def calculate(code: Assembly, operator: type[ast.operator], left: Scalar, right:
         if operator is ast.LShift:
             return code.select(in_range, code.apply("shl", left, right), ZERO)
         return code.apply("ashr", left, code.select(in_range, right, integer(63)))
-    if operator is ast.Pow and left.literal is not None and right.literal is not None and right.literal >= 0:
+    if (
+        operator is ast.Pow
+        and left.literal is not None
+        and right.literal is not None
+        and right.literal >= 0
+    ):
         return integer(left.literal**right.literal)
     raise Unsupported("this operator is not available; a power needs literals")
 

@@ -1,4 +1,5 @@
-"""Tries machine code in a child process before it is used on a platform, or with an llvmlite, that nobody has tested.
+"""Tries machine code in a child process before it is used on a platform, or with an llvmlite, that
+nobody has tested.
 
 If LLVM does not work there, it may end the process instead of raising an error.
 """
@@ -23,8 +24,13 @@ TABLE = np.array([3, -4, 5, 1 << 40])
 
 
 def require_working() -> None:
-    """Raises an error unless machine code is known to work here. A test that has passed is remembered in the cache."""
-    if compiler.processor()[0] in TESTED_PLATFORMS and llvmlite.__version__.startswith(TESTED_VERSIONS):
+    """Raises an error unless machine code is known to work here.
+
+    A test that has passed is remembered in the cache.
+    """
+    if compiler.processor()[0] in TESTED_PLATFORMS and llvmlite.__version__.startswith(
+        TESTED_VERSIONS
+    ):
         return
     name = machine_code.cache_name(cast(FunctionType, probe), ())
     if cache.read(name) is None:
@@ -33,15 +39,21 @@ def require_working() -> None:
         # The child imports what this process would, and nothing from the current folder.
         command = [sys.executable, "-P", "-m", __name__]
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
-        done = subprocess.run(command, input=b"", capture_output=True, env=environment, timeout=TIMEOUT_S)
+        done = subprocess.run(
+            command, input=b"", capture_output=True, env=environment, timeout=TIMEOUT_S
+        )
         if done.returncode or not done.stdout.rstrip().endswith(b"passed"):
             lines = done.stderr.decode(errors="replace").strip().splitlines()
-            raise RuntimeError(f"the self-test failed: {lines[-1] if lines else f'exit code {done.returncode}'}")
+            raise RuntimeError(
+                f"the self-test failed: {lines[-1] if lines else f'exit code {done.returncode}'}"
+            )
         cache.write(name, b"")
 
 
 def probe(values: Any, narrow: Any, divisor: int, sums_out: Any) -> tuple[int, int, bool]:
-    """A kernel with what differs between platforms: calls, allocation, constants, floats, division and vectors."""
+    """A kernel with what differs between platforms: calls, allocation, constants, floats, division
+    and vectors.
+    """
     copy = values.copy()
     total = 0
     mean = 0.0

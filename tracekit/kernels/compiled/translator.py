@@ -1,4 +1,7 @@
-"""Translates a kernel and those that it calls into LLVM's language. `tracekit.kernels` lists what is allowed."""
+"""Translates a kernel and those that it calls into LLVM's language.
+
+`tracekit.kernels` lists what is allowed.
+"""
 
 from __future__ import annotations
 
@@ -36,11 +39,17 @@ from tracekit.kernels.compiled.values import (
 
 
 def translate(
-    function: FunctionType, arguments: tuple[Value, ...], results: int, entry: str, checks_indices: bool
+    function: FunctionType,
+    arguments: tuple[Value, ...],
+    results: int,
+    entry: str,
+    checks_indices: bool,
 ) -> str:
-    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``, which returns its `Failure` or 0.
+    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``, which returns its
+    `Failure` or 0.
 
-    Inputs and outputs are arrays of 64-bit words, one for each scalar of the arguments and of the result.
+    Inputs and outputs are arrays of 64-bit words, one for each scalar of the arguments and of the
+    result.
     """
     module = _Module(checks_indices)
     code = Assembly(checks_indices)
@@ -51,11 +60,16 @@ def translate(
         return code.compute(POINTER, f"getelementptr i64, {words}, i64 {position}")
 
     positions = iter(range(len(list(scalars(arguments)))))
-    loaded = map_scalars(lambda s: code.compute(s.type, f"load {s.type}, {word(inputs, next(positions))}"), arguments)
+    loaded = map_scalars(
+        lambda s: code.compute(s.type, f"load {s.type}, {word(inputs, next(positions))}"), arguments
+    )
     assert isinstance(loaded, tuple)
     result = list(scalars(module.call(code, function, loaded)))
     if [scalar.type for scalar in result] != [INTEGER] * results:
-        raise Unsupported(f"{function.__name__} must return the integers and truth values that its annotation names")
+        raise Unsupported(
+            f"{function.__name__} must return the integers and truth values that its annotation "
+            "names"
+        )
     for position, scalar in enumerate(result):
         code.do(f"store {scalar}, {word(outputs, position)}")
     wrapper = f"""
@@ -64,7 +78,9 @@ define i64 @{entry}(ptr %inputs, ptr %outputs) nounwind {{
 %failure = extractvalue {{i64}} %returned, 0
 ret i64 %failure
 }}"""
-    return "\n".join([DECLARATIONS, *module.definitions, code.finish("unpack", (inputs, outputs), ()), wrapper])
+    return "\n".join(
+        [DECLARATIONS, *module.definitions, code.finish("unpack", (inputs, outputs), ()), wrapper]
+    )
 
 
 @dataclass(frozen=True)
@@ -75,7 +91,9 @@ class _Callee:
 
 
 class _Module:
-    """The translated functions, one for each kernel and combination of argument types, and their constant tables."""
+    """The translated functions, one for each kernel and combination of argument types, and their
+    constant tables.
+    """
 
     def __init__(self, checks_indices: bool) -> None:
         self.checks_indices = checks_indices
@@ -93,11 +111,16 @@ class _Module:
         if callee is None:
             raise Unsupported("a kernel cannot be recursive")
         returns = structure(callee.result)
-        returned = code.compute(returns, f"call {returns} @{callee.name}({parameter_list(arguments)})")
+        returned = code.compute(
+            returns, f"call {returns} @{callee.name}({parameter_list(arguments)})"
+        )
         if callee.may_fail:
             code.pass_on(code.compute(INTEGER, f"extractvalue {returned}, 0"))
         positions = count(1)
-        return map_scalars(lambda s: code.compute(s.type, f"extractvalue {returned}, {next(positions)}"), callee.result)
+        return map_scalars(
+            lambda s: code.compute(s.type, f"extractvalue {returned}, {next(positions)}"),
+            callee.result,
+        )
 
     def constant(self, value: object) -> Value:
         """A literal, or a constant of the kernel's file."""
@@ -127,7 +150,10 @@ def _definitions(path: str) -> dict[str, ast.FunctionDef]:
 
 
 class _Function:
-    """Translates one kernel. A variable has the type of the first value that the source assigns to it."""
+    """Translates one kernel.
+
+    A variable has the type of the first value that the source assigns to it.
+    """
 
     def __init__(self, module: _Module, function: FunctionType) -> None:
         self._module = module
@@ -142,7 +168,10 @@ class _Function:
         definition = _definitions(source.co_filename)[source.co_name]
         if len(arguments) != len(inspect.signature(self._function).parameters):
             raise Unsupported(f"{source.co_name} is called with the wrong number of arguments")
-        parameters = tuple(map_scalars(lambda scalar: code.register(scalar.type), argument) for argument in arguments)
+        parameters = tuple(
+            map_scalars(lambda scalar: code.register(scalar.type), argument)
+            for argument in arguments
+        )
         for parameter, value in zip(definition.args.args, parameters, strict=True):
             self._set(parameter.arg, value)
         self._block(definition.body)
@@ -163,7 +192,9 @@ class _Function:
                 self._statement(statement)
             except Unsupported as error:
                 if not hasattr(error, "__notes__"):
-                    error.add_note(f"in {self._function.__code__.co_filename}, line {statement.lineno}")
+                    error.add_note(
+                        f"in {self._function.__code__.co_filename}, line {statement.lineno}"
+                    )
                 raise
 
     def _statement(self, statement: ast.stmt) -> None:
@@ -184,7 +215,9 @@ class _Function:
             case ast.AugAssign(ast.Subscript() as target, operator, source):
                 item = self._view(as_array(self._value(target.value)), target.slice)
                 old = as_number(arrays.read(code, item))
-                arrays.fill(code, item, numbers.calculate(code, type(operator), old, self._number(source)))
+                arrays.fill(
+                    code, item, numbers.calculate(code, type(operator), old, self._number(source))
+                )
             case ast.If(test, body, otherwise):
                 other = code.label()
                 done = code.label()
@@ -236,7 +269,11 @@ class _Function:
                 for one, member in zip(targets, value, strict=True):
                     self._assign(one, member)
             case ast.Subscript(array, subscript):
-                arrays.fill(self._code, self._view(as_array(self._value(array)), subscript), as_number(value))
+                arrays.fill(
+                    self._code,
+                    self._view(as_array(self._value(array)), subscript),
+                    as_number(value),
+                )
             case _:
                 raise Unsupported("this assignment is not available")
 
@@ -264,7 +301,9 @@ class _Function:
                     return arrays.read(code, self._view(sequence, subscript))
                 return self._member(sequence, as_integer(self._value(subscript)))
             case ast.BinOp(left, operator, right):
-                return numbers.calculate(code, type(operator), self._number(left), self._number(right))
+                return numbers.calculate(
+                    code, type(operator), self._number(left), self._number(right)
+                )
             case ast.UnaryOp(ast.USub(), ast.Constant(int(literal))):
                 return integer(-literal)
             case ast.UnaryOp(ast.USub(), operand):
@@ -325,7 +364,10 @@ class _Function:
 
     def _index(self, part: ast.expr) -> arrays.Index:
         if isinstance(part, ast.Slice) and part.step is None:
-            start, stop = (as_integer(self._value(bound)) if bound else None for bound in (part.lower, part.upper))
+            start, stop = (
+                as_integer(self._value(bound)) if bound else None
+                for bound in (part.lower, part.upper)
+            )
             return start, stop
         return as_integer(self._value(part))
 
@@ -339,7 +381,9 @@ class _Function:
         position = arrays.locate(code, position, integer(len(sequence)))
         chosen = as_integer(sequence[0])
         for number, member in enumerate(sequence[1:], 1):
-            chosen = code.select(code.apply("icmp eq", position, integer(number)), as_integer(member), chosen)
+            chosen = code.select(
+                code.apply("icmp eq", position, integer(number)), as_integer(member), chosen
+            )
         return chosen
 
     def _conditional(self, test: ast.expr, yes: ast.expr, no: ast.expr) -> Value:
@@ -364,11 +408,15 @@ class _Function:
         for operand in operands:
             value = self._number(operand)
             code.store(result, value)
-            code.jump_unless(numbers.compare(code, ast.NotEq if conjunction else ast.Eq, value, ZERO), done)
+            code.jump_unless(
+                numbers.compare(code, ast.NotEq if conjunction else ast.Eq, value, ZERO), done
+            )
         code.enter(done)
         return code.load(result)
 
-    def _comparison(self, left: Scalar, operators: list[ast.cmpop], operands: list[ast.expr]) -> Value:
+    def _comparison(
+        self, left: Scalar, operators: list[ast.cmpop], operands: list[ast.expr]
+    ) -> Value:
         """A chain of comparisons, or a test of membership in a tuple."""
         code = self._code
         if isinstance(operators[0], ast.In | ast.NotIn):
@@ -379,7 +427,9 @@ class _Function:
             present = code.apply("xor", absent, ONE)
             outcome = absent
             for member in members:
-                outcome = code.select(numbers.compare(code, ast.Eq, left, as_number(member)), present, outcome)
+                outcome = code.select(
+                    numbers.compare(code, ast.Eq, left, as_number(member)), present, outcome
+                )
             return outcome
         result = code.variable(ZERO)
         done = code.label()

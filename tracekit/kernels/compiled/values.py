@@ -1,4 +1,6 @@
-"""The values of a kernel while it is translated: numbers, arrays and tuples, all made of LLVM's scalars."""
+"""The values of a kernel while it is translated: numbers, arrays and tuples, all made of LLVM's
+scalars.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,10 @@ class Unsupported(Exception):
 
 @dataclass(frozen=True)
 class Scalar:
-    """A register or a literal. Every integer has 64 bits, and a truth value is the integer 0 or 1."""
+    """A register or a literal.
+
+    Every integer has 64 bits, and a truth value is the integer 0 or 1.
+    """
 
     type: str
     name: str = ""
@@ -35,7 +40,10 @@ class Scalar:
 
 @dataclass(frozen=True)
 class Array:
-    """A view of memory. Strides are in bytes. In a `dense` array, the items of a row are adjacent."""
+    """A view of memory.
+
+    Strides are in bytes. In a `dense` array, the items of a row are adjacent.
+    """
 
     dtype: np.dtype[Any]
     dense: bool
@@ -71,7 +79,9 @@ def scalars(value: Value) -> Iterator[Scalar]:
 
 
 def map_scalars(function: Callable[[Scalar], Scalar], value: Value) -> Value:
-    """A value of the same structure, with the function applied to each scalar in the order of `scalars`."""
+    """A value of the same structure, with the function applied to each scalar in the order of
+    `scalars`.
+    """
     if isinstance(value, Scalar):
         return function(value)
     if isinstance(value, Array):

@@ -1,8 +1,9 @@
 """Makes interpreted kernels compute with 64 bits, as compiled ones do.
 
-NumPy computes in the type of the items, so the product of two int32 would wrap around, and the sum of two truth values
-would be a truth value. So an interpreted kernel sees every narrow array through `WideItems`, whether it is an argument,
-a constant or one that the kernel creates. The kernel's code is unchanged; only its globals are replaced.
+NumPy computes in the type of the items, so the product of two int32 would wrap around, and the sum
+of two truth values would be a truth value. So an interpreted kernel sees every narrow array through
+`WideItems`, whether it is an argument, a constant or one that the kernel creates. The kernel's code
+is unchanged; only its globals are replaced.
 """
 
 from __future__ import annotations
@@ -19,7 +20,9 @@ NARROW_TYPES = (np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.u
 
 
 class WideItems:
-    """A narrow array whose items are read as Python's integers, and truncated when they are stored."""
+    """A narrow array whose items are read as Python's integers, and truncated when they are
+    stored.
+    """
 
     __slots__ = ("_array", "_items", "dtype", "shape")
 
@@ -80,7 +83,10 @@ def _truncate(dtype: np.dtype[Any], number: Any) -> Any:
 
 
 class _NarrowType:
-    """Takes the place of `np.int32` and its like. NumPy accepts anything with a `dtype` as the type of an array."""
+    """Takes the place of `np.int32` and its like.
+
+    NumPy accepts anything with a `dtype` as the type of an array.
+    """
 
     def __init__(self, kind: type) -> None:
         self.dtype: np.dtype[Any] = np.dtype(kind)

@@ -1,1 +1,4 @@
-"""What the user says that lines mean, parsed and validated. `tracekit.mappings.lines` applies it to logs."""
+"""What the user says that lines mean, parsed and validated.
+
+`tracekit.mappings.lines` applies it to logs.
+"""

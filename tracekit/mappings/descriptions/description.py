@@ -1,4 +1,6 @@
-"""All the lines of a mapping together: which fields each verb gets, where they go, and which checks they require."""
+"""All the lines of a mapping together: which fields each verb gets, where they go, and which checks
+they require.
+"""
 
 from __future__ import annotations
 
@@ -17,13 +19,26 @@ from tracekit.vocabulary import find_field, find_vocabulary
 
 OF_EVERY_VERB = ("process", "lamport", "vclock")
 ONLY_IF_SET = ("kind", "name", "seq")
-"""Columns of a trace that a setting can fill. A placeholder with such a name is more likely a coincidence."""
+"""Columns of a trace that a setting can fill. A placeholder with such a name is more likely a
+coincidence."""
 TIME_FIELD = re.compile(r"(?P<role>time|start|took)(?:_(?P<unit>ns|us|ms|s))?")
 TIME_COLUMNS = {"time": "time_ns", "start": "start", "took": "duration"}
-TAKEN = (*FIELD, "old", "answer", "argument", "outcome", "start", "end", "duration", "transaction", "entry_term")
+TAKEN = (
+    *FIELD,
+    "old",
+    "answer",
+    "argument",
+    "outcome",
+    "start",
+    "end",
+    "duration",
+    "transaction",
+    "entry_term",
+)
 """The names that a column of the user's own must not have, because it would get their meaning."""
 INSTANCES = ("raft.group", "smr.machine", "lock.name", "commit.txn", "key")
-"""The columns that say which thing an event is about. Events without one would be about yet another thing."""
+"""The columns that say which thing an event is about. Events without one would be about yet another
+thing."""
 RESPONSES = ("ok", "fail", "info")
 
 
@@ -41,12 +56,22 @@ class Description:
     @cached_property
     def defaults(self) -> dict[str, str]:
         """The settings for every line."""
-        return {name: value for line in self.lines if line.has("") for name, value in line.clauses[0].settings.items()}
+        return {
+            name: value
+            for line in self.lines
+            if line.has("")
+            for name, value in line.clauses[0].settings.items()
+        }
 
     @cached_property
     def of_headers(self) -> set[str]:
         """The fields that headers set."""
-        headers = ((line, clause) for line in self.lines for clause in line.clauses if clause.name == HEADER)
+        headers = (
+            (line, clause)
+            for line in self.lines
+            for clause in line.clauses
+            if clause.name == HEADER
+        )
         return {name for line, clause in headers for name in (*line.placeholders, *clause.settings)}
 
     @cached_property
@@ -70,7 +95,9 @@ class Description:
     def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
         """Returns the column that a field goes to, or None if the verb has no such field."""
         if time := TIME_FIELD.fullmatch(field):
-            is_call = ("f" in clause.verb.constants and not clause.is_instant) or clause.name in RESPONSES
+            is_call = (
+                "f" in clause.verb.constants and not clause.is_instant
+            ) or clause.name in RESPONSES
             return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
         column = clause.verb.fields.get(field)
         is_set = field in ONLY_IF_SET and field in clause.settings and column is None
@@ -80,14 +107,20 @@ class Description:
             return "carried.vclock"
         if column == "op" and not self._pairs_by_request:
             return None
-        if column == "snapshot.value" and clause.name in ("send", "receive") and not self.has("record"):
+        if (
+            column == "snapshot.value"
+            and clause.name in ("send", "receive")
+            and not self.has("record")
+        ):
             return None
         return column
 
     @cached_property
     def _pairs_by_request(self) -> bool:
         """An id that only the calls or only the responses have pairs nothing."""
-        verbs = {clause.name for line, clause in self.events if "request" in self.fields_of(line, clause)}
+        verbs = {
+            clause.name for line, clause in self.events if "request" in self.fields_of(line, clause)
+        }
         return "call" in verbs and not verbs.isdisjoint(RESPONSES)
 
     def _carries_vectors(self, line: Line, clause: Clause) -> bool:
@@ -99,7 +132,12 @@ class Description:
         """Returns what a clause provides, in the terms of `Evidence`."""
         fields = self.fields_of(line, clause)
         columns = filter(None, (self.column_of(line, clause, field) for field in fields))
-        return {clause.name, *clause.verb.constants, *columns, *(f"{clause.name} {field}" for field in fields)}
+        return {
+            clause.name,
+            *clause.verb.constants,
+            *columns,
+            *(f"{clause.name} {field}" for field in fields),
+        }
 
     def claims(self, seen: Collection[str]) -> tuple[str, ...]:
         """Returns the required checks, given the `evidence_of` the clauses that occur in a log."""
@@ -110,9 +148,17 @@ class Description:
             if _is_met(needs[0], seen) and all(_is_met(need, described) for need in needs)
         ]
         has_sums = "in-flight" in described and "in-flight peer" not in described
-        if "snapshot.chandy-lamport" in checks and "record vclock" not in described and not has_sums:
+        if (
+            "snapshot.chandy-lamport" in checks
+            and "record vclock" not in described
+            and not has_sums
+        ):
             checks.remove("snapshot.consistent")  # The rules for markers include it.
-        names = (name for line, clause in self.events for name in (clause.name, *self.fields_of(line, clause)))
+        names = (
+            name
+            for line, clause in self.events
+            for name in (clause.name, *self.fields_of(line, clause))
+        )
         has_full_names = any("." in name for name in names)
         return (*checks, DEFAULTS) if has_full_names else tuple(checks)
 
@@ -139,7 +185,9 @@ class Description:
         """A misspelled field would be kept as a column, and no check would read it."""
         given = self.fields_of(line, clause)
         unused = [field for field in (*OF_EVERY_VERB, *clause.verb.fields) if field not in given]
-        referred = {name for other in self.lines for one in other.clauses for name in one.references}
+        referred = {
+            name for other in self.lines for one in other.clauses for name in one.references
+        }
         for name in sorted(given):
             domain = find_vocabulary(name.partition(".")[0]) if "." in name else None
             if domain and not find_field(name):
@@ -160,7 +208,8 @@ def how_to_give(field: str) -> str:
     """Says how to supply a field."""
     counted = f"; {field}={{#}} counts the matches" if field in ("index", "txn") else ""
     return (
-        f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after the verb{counted}\n"
+        f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after "
+        f"the verb{counted}\n"
         f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'"
     )
 

@@ -10,7 +10,13 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError, nearest
-from tracekit.mappings.descriptions.verbs import DIRECTIVES, IGNORE, describe_verbs, find_verb, verb_names
+from tracekit.mappings.descriptions.verbs import (
+    DIRECTIVES,
+    IGNORE,
+    describe_verbs,
+    find_verb,
+    verb_names,
+)
 from tracekit.vocabulary.verbs import Verb
 
 ARROW = "=>"
@@ -24,7 +30,8 @@ PART = re.compile(
     r"|(?P<feed>(?:\s*\.\.\.)?[ \t]*(?:\\n|\n)\s*(?:\.\.\.\s*)?)"
     r"|(?P<gap>(?:\s*\.\.\.)+\s*)|(?P<blank>\s+)|(?P<text>.)"
 )
-"""Matches one part of a template: a placeholder, a line break, ``...``, blanks, or a character of fixed text."""
+"""Matches one part of a template: a placeholder, a line break, ``...``, blanks, or a character of
+fixed text."""
 _QUOTED = re.compile("\"[^\"]*\"|'[^']*'")
 REFERENCE = re.compile(r"\{([^{}]+?)(?:\.\.\.)?\}")
 """Matches a placeholder or a column on the right side."""
@@ -46,7 +53,9 @@ class Clause:
     @property
     def is_instant(self) -> bool:
         """Whether it is a whole call with ``took=0``, so that its place in the log orders it."""
-        return "f" in self.verb.constants and bool(re.fullmatch(r"0[a-z]*", self.settings.get("took", "")))
+        return "f" in self.verb.constants and bool(
+            re.fullmatch(r"0[a-z]*", self.settings.get("took", ""))
+        )
 
     @property
     def references(self) -> list[str]:
@@ -100,18 +109,26 @@ def parse_line(text: str, at: str = "") -> Line:
     template, arrow, meaning = text.rpartition(ARROW)
     if not arrow or not template.strip() or not meaning.strip():
         example = "'{process} leads term {term} => leader'"
-        raise invalid_line("a line needs a template and a verb", at, want=f"TEMPLATE => VERB, as in {example}")
+        raise invalid_line(
+            "a line needs a template and a verb", at, want=f"TEMPLATE => VERB, as in {example}"
+        )
     clauses = _split_clauses(meaning, at)
     is_optional = any(words[0].endswith("?") and "=" not in words[0] for words in clauses)
     parsed = tuple(_parse_clause(words, template.strip(), at) for words in clauses)
-    line = Line(template.strip(), meaning.strip(), parsed, is_optional or parsed[0].name in ("", IGNORE), at)
+    line = Line(
+        template.strip(), meaning.strip(), parsed, is_optional or parsed[0].name in ("", IGNORE), at
+    )
     _validate(line)
     return line
 
 
-def invalid_line(summary: str, at: str, *, want: str | None = None, help: str = "") -> TracekitError:
+def invalid_line(
+    summary: str, at: str, *, want: str | None = None, help: str = ""
+) -> TracekitError:
     """Returns error TK211."""
-    return TracekitError("TK211", clean(summary), at=at, want=want, help=help or f"{MANUAL} has examples")
+    return TracekitError(
+        "TK211", clean(summary), at=at, want=want, help=help or f"{MANUAL} has examples"
+    )
 
 
 def _split_clauses(meaning: str, at: str) -> list[list[str]]:
@@ -157,8 +174,12 @@ def _parse_settings(words: list[str], at: str) -> dict[str, str]:
     for word in words:
         name, sign, value = word.partition("=")
         if not sign or not re.fullmatch(r"[A-Za-z_][\w.]*", name):
-            advice = 'separate verbs with `;`, and quote a value that has blanks: command="{op} {key}"'
-            raise invalid_line(f"`{word}` does not set a field", at, want="FIELD=VALUE", help=advice)
+            advice = (
+                'separate verbs with `;`, and quote a value that has blanks: command="{op} {key}"'
+            )
+            raise invalid_line(
+                f"`{word}` does not set a field", at, want="FIELD=VALUE", help=advice
+            )
         if name in settings:
             raise invalid_line(f"`{name}` is set twice", at)
         settings[name] = value
@@ -168,12 +189,18 @@ def _parse_settings(words: list[str], at: str) -> dict[str, str]:
 def _validate(line: Line) -> None:
     if len(line.template) > MAX_TEMPLATE or line.template.count("{") > MAX_PLACEHOLDERS:
         limits = f"at most {MAX_TEMPLATE:,} characters and {MAX_PLACEHOLDERS} placeholders"
-        raise invalid_line("the template is too long", line.at, want=limits, help="skip text with ...")
+        raise invalid_line(
+            "the template is too long", line.at, want=limits, help="skip text with ..."
+        )
     if re.search("[\ud800-\udfff]", str(line)):
-        raise invalid_line("the line is not valid UTF-8", line.at, help="skip the odd characters with ...")
+        raise invalid_line(
+            "the line is not valid UTF-8", line.at, help="skip the odd characters with ..."
+        )
     names = line.placeholders
     for name in names:
         if names.count(name) > 1:
-            raise invalid_line(f"the template has {{{name}}} twice", line.at, help="write {} for one of them")
+            raise invalid_line(
+                f"the template has {{{name}}} twice", line.at, help="write {} for one of them"
+            )
     if len(line.clauses) > 1 and (line.has("") or line.has(IGNORE)):
         raise invalid_line("each part between semicolons needs a verb other than `ignore`", line.at)

@@ -1,4 +1,6 @@
-"""Finds a verb: among those of the vocabularies, the calls of the models, or the full names of events."""
+"""Finds a verb: among those of the vocabularies, the calls of the models, or the full names of
+events.
+"""
 
 from __future__ import annotations
 
@@ -16,15 +18,20 @@ IGNORE = "ignore"
 DIRECTIVES = (HEADER, NEW_RUN, IGNORE)
 """The verbs that make no event."""
 NOT_VERBS = ("acquire", "lock", "unlock", "txn")
-"""Calls that only ``call f=...`` can name. People who write the first three mean `grant` and `release`."""
+"""Calls that only ``call f=...`` can name. People who write the first three mean `grant` and
+`release`."""
 
 
 @cache
 def short_verbs() -> dict[str, Verb]:
     """Returns the verbs that are not the full name of an event."""
-    functions = (name for model in MODELS.values() for name in model.functions or () if name not in NOT_VERBS)
+    functions = (
+        name for model in MODELS.values() for name in model.functions or () if name not in NOT_VERBS
+    )
     calls = {name: Verb({"kind": "ok", "f": name}, WHOLE_CALL) for name in functions}
-    of_domains = {name: verb for domain in vocabularies().values() for name, verb in domain.verbs.items()}
+    of_domains = {
+        name: verb for domain in vocabularies().values() for name, verb in domain.verbs.items()
+    }
     return calls | verbs.VERBS | of_domains | dict.fromkeys(DIRECTIVES, Verb())
 
 
@@ -38,7 +45,9 @@ def find_verb(name: str) -> Verb | None:
         return None
     kind = event if event in ("crash", "restart") else "internal"
     fields = {field.name.partition(".")[2]: field.name for field in domain.fields}
-    is_about_agreement = any(name in needs[0] for check, needs in domain.evidence.items() if "agreement" in check)
+    is_about_agreement = any(
+        name in needs[0] for check, needs in domain.evidence.items() if "agreement" in check
+    )
     fields = {"peer": "peer", "message": "message"} | fields
     return Verb({"name": name, "kind": kind}, fields, compares=is_about_agreement)
 
@@ -78,4 +87,6 @@ def describe_verbs() -> str:
         **{name: list(domain.verbs) for name, domain in vocabularies().items() if domain.verbs},
         "others": ["crash", "restart", *DIRECTIVES],
     }
-    return "\n".join(f"{subject + ':':<11}{', '.join(names)}" for subject, names in subjects.items())
+    return "\n".join(
+        f"{subject + ':':<11}{', '.join(names)}" for subject, names in subjects.items()
+    )

@@ -1,4 +1,6 @@
-"""Drafts mappings for logs of calls, which have a line per operation, or one per request and response."""
+"""Drafts mappings for logs of calls, which have a line per operation, or one per request and
+response.
+"""
 
 from __future__ import annotations
 
@@ -50,15 +52,29 @@ def calls(log: LogColumns) -> Tables | None:
     """Drafts tables for calls whose names are in a column or in sentences."""
     f = MEANING if log.templates else log.of_words(CALLS, set(CALLS.values()), 0.5)
     timed = log.named("duration") or (log.named("start") and log.named("end"))
-    if not f and (log.of_words(KINDS, ("invoke",), 0.95) or (timed and (log.named("start") or log.named("argument")))):
+    if not f and (
+        log.of_words(KINDS, ("invoke",), 0.95)
+        or (timed and (log.named("start") or log.named("argument")))
+    ):
         f = log.named("f")
-    if not f or not any(len(word) > 1 or is_named(f, "f") or log.named("key") for word in log.words(f)):
+    if not f or not any(
+        len(word) > 1 or is_named(f, "f") or log.named("key") for word in log.words(f)
+    ):
         return None
-    is_clocked = not timed and (log.named("vclock") or log.named("lamport")) and log.of_words(KINDS, ("receive",))
+    is_clocked = (
+        not timed
+        and (log.named("vclock") or log.named("lamport"))
+        and log.of_words(KINDS, ("receive",))
+    )
     if is_clocked or any(has_word(word, "entries") for word in log.words(f)):
         return None  # these are messages, as Raft's AppendEntries is
     drafter = _Calls(
-        log, f, {word: _acknowledged_call(word) or meaning(word, CALLS) or word for word in log.words(log.take(f))}
+        log,
+        f,
+        {
+            word: _acknowledged_call(word) or meaning(word, CALLS) or word
+            for word in log.words(log.take(f))
+        },
     )
     if drafter.words("add"):  # only a set has "remove"; deleting a register writes nil
         drafter.names |= dict.fromkeys(drafter.words("delete"), "remove")
@@ -70,7 +86,11 @@ def calls(log: LogColumns) -> Tables | None:
     if untimed and not {"read", "cas", "inc"} & set(drafter.names.values()):
         return None  # these are events of a queue or a lock
     if "queue" in map(str.lower, log.paths):  # otherwise these are the calls of a stack
-        drafter.names |= {w: f for w in drafter.names if (f := {"push": "enqueue", "pop": "dequeue"}.get(w.lower()))}
+        drafter.names |= {
+            w: f
+            for w in drafter.names
+            if (f := {"push": "enqueue", "pop": "dequeue"}.get(w.lower()))
+        }
     if log.templates and not (log.named("answer") or log.named("argument")):
         return None
     return drafter.tables()
@@ -79,7 +99,9 @@ def calls(log: LogColumns) -> Tables | None:
 def statements(log: LogColumns) -> Tables | None:
     """Drafts tables for reads, writes and the commits of their transactions."""
     names = {word: word.split()[0] for word in log.words(MEANING)} if log.templates else {}
-    if not ({"commit", "sql"} <= {*names.values()} or {"commit", "read", "write"} <= {*names.values()}):
+    if not (
+        {"commit", "sql"} <= {*names.values()} or {"commit", "read", "write"} <= {*names.values()}
+    ):
         return None
     rows = log.present(MEANING)
     txn = log.covering(rows, "commit.txn")
@@ -87,14 +109,21 @@ def statements(log: LogColumns) -> Tables | None:
     commits = log.meant("commit ok")
     if txn and len(log.labels(txn, commits)) < commits.sum() and not log.meant("begin ok").any():
         return None  # several participants commit each transaction
-    if not txn and any("{" in t.text.lower().partition("commit")[2] for t in log.templates if "sql" not in t.meaning):
+    if not txn and any(
+        "{" in t.text.lower().partition("commit")[2]
+        for t in log.templates
+        if "sql" not in t.meaning
+    ):
         return None  # these commits are of log entries or offsets
     log.file = log.file if session else txn or log.file
     return _Calls(log, MEANING, names, transaction=log.take(txn) or session or log.file).tables()
 
 
 def queue(log: LogColumns) -> Tables | None:
-    """Drafts tables for a work queue or an id generator. A topic has many readers, so it is not a queue."""
+    """Drafts tables for a work queue or an id generator.
+
+    A topic has many readers, so it is not a queue.
+    """
     names = {word: word for word in log.words(MEANING)}
     text = " ".join([*log.paths, *(template.text for template in log.templates)]).lower()
     queued = "ack" in names or any_of("@queued").search(text)
@@ -115,7 +144,9 @@ def queue(log: LogColumns) -> Tables | None:
     consumers = [log.file, *log.actors(taking, "client", "process")[:1]] if taking.any() else []
     tables = _Calls(log, MEANING, names, member).tables()
     if any(len(log.labels(path, taking)) > 1 for path in consumers):
-        tables.lines.extend(["", "[run]", 'model = "bag"    # several consumers; "queue" also checks the order'])
+        tables.lines.extend(
+            ["", "[run]", 'model = "bag"    # several consumers; "queue" also checks the order']
+        )
     return tables
 
 
@@ -159,9 +190,13 @@ class _Calls:
                 and self.log.labels(path, self.rows())
             ):
                 return path
-        if self.f != MEANING and 0.4 < self.rows().mean() < 0.6:  # as in JSON-RPC, only the request names the call
+        # as in JSON-RPC, only the request names the call
+        if self.f != MEANING and 0.4 < self.rows().mean() < 0.6:
             ids = filter(self.log.is_pair, self.log.ranked("op"))
-            if any(self.log.labels(path, self.rows()) & self.log.labels(path, ~self.rows()) for path in ids):
+            if any(
+                self.log.labels(path, self.rows()) & self.log.labels(path, ~self.rows())
+                for path in ids
+            ):
                 return self.f
         return None
 
@@ -174,26 +209,43 @@ class _Calls:
         if set(self.names.values()) <= TIMELESS and not self.member and not log.named("argument"):
             self.member = log.take(log.named("member"))
         keyed = self.rows() & ~self.rows(*BOUNDS)
-        key = log.take(log.covering(keyed, "key", share=1 if self.member else 0.45) or self.unnamed_key())
-        server = log.take(next((path for path in log.ranked("replica.server") if not is_named(path, "process")), None))
+        key = log.take(
+            log.covering(keyed, "key", share=1 if self.member else 0.45) or self.unnamed_key()
+        )
+        server = log.take(
+            next(
+                (path for path in log.ranked("replica.server") if not is_named(path, "process")),
+                None,
+            )
+        )
         process = log.process(rows, "client", "process", threads=True)
         self.ignore_idle_calls(key)
         log.needed.add(op or self.f)
         outcome = self.outcome(phase)
         key, arguments, answers = self.values(key)
         lines = self.name_lines() + log.scoped("key", key)
-        if set(self.names.values()) == {"inc"} and (number := log.named("answer") or log.named("argument")):
+        if set(self.names.values()) == {"inc"} and (
+            number := log.named("answer") or log.named("argument")
+        ):
             # A client that only increments a counter wants a unique number.
             lines = ['f = { constant = "generate" }']
             arguments = []
             answers = [{"join": [key, number]} if key else {"column": number}]
-        server = server or next((p for p in log.ranked("replica.server") if len(log.labels(p, rows)) > 1), None)
+        server = server or next(
+            (p for p in log.ranked("replica.server") if len(log.labels(p, rows)) > 1), None
+        )
         lines += log.line("replica.server", None if self.transaction else log.take(server))
-        checkable = bool(answers) or not (self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2)
+        checkable = bool(answers) or not (
+            self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2
+        )
         if phase or not (times or self.transaction):
-            lines += self.event_lines(op, outcome if phase else [*outcome, {"constant": "ok"}], arguments, answers)
+            lines += self.event_lines(
+                op, outcome if phase else [*outcome, {"constant": "ok"}], arguments, answers
+            )
             lines += log.time("time_ns", times.get("end"))
-            return Tables("one line per invocation or response", ["[event]", *process, *lines], checkable)
+            return Tables(
+                "one line per invocation or response", ["[event]", *process, *lines], checkable
+            )
         if self.words(*ANSWERED) and not answers:
             outcome = [{"constant": "info"}]
             lines.append("# No column holds the responses, so nothing can be checked.")
@@ -201,17 +253,31 @@ class _Calls:
             outcome = [{"constant": "info"}]
             checkable = False
             lines.append("# No column holds the written values, so nothing can be checked.")
-        lines += assignment("argument", arguments) + assignment("answer", answers) + assignment("outcome", outcome)
-        return Tables("one line per operation", ["[operation]", *process, *lines, *self.time_lines(times)], checkable)
+        lines += (
+            assignment("argument", arguments)
+            + assignment("answer", answers)
+            + assignment("outcome", outcome)
+        )
+        return Tables(
+            "one line per operation",
+            ["[operation]", *process, *lines, *self.time_lines(times)],
+            checkable,
+        )
 
     def event_lines(
         self, op: str | None, kinds: list[Source], arguments: list[Source], answers: list[Source]
     ) -> list[str]:
-        """Writes the lines for a log in which a request and its response are events of their own."""
+        """Writes the lines for a log in which a request and its response are events of their
+        own.
+        """
         if not self.log.present(op or self.f).all():  # other lines are not calls
             kinds = [kind | {"when": {op or self.f: "*"} | kind.get("when", {})} for kind in kinds]
-        plain = [answer["column"] for answer in answers if "column" in answer and "unless" not in answer]
-        values = [argument for argument in arguments if argument.get("column") not in plain] + answers
+        plain = [
+            answer["column"] for answer in answers if "column" in answer and "unless" not in answer
+        ]
+        values = [
+            argument for argument in arguments if argument.get("column") not in plain
+        ] + answers
         return assignment("kind", kinds) + self.log.line("op", op) + assignment("value", values)
 
     def time_lines(self, times: dict[str, str]) -> list[str]:
@@ -223,57 +289,92 @@ class _Calls:
             lines += [
                 "",
                 "[run]",
-                'claims = ["isolation.serializable"]    # the isolation level that your database guarantees',
+                (
+                    'claims = ["isolation.serializable"]    # the isolation level that your '
+                    "database guarantees"
+                ),
             ]
         elif len(times) == 1 and self.words("read"):
-            lines.append("# No column says when calls began, so each process must make one call at a time.")
-            lines.append('# duration = { constant = "100ms" }    # the longest that a call can take, if you know it')
+            lines.append(
+                "# No column says when calls began, so each process must make one call at a time."
+            )
+            lines.append(
+                '# duration = { constant = "100ms" }    # the longest that a call can take, '
+                "if you know it"
+            )
         return lines
 
     def name_lines(self) -> list[str]:
-        """Writes the line for the names of the calls. One that no model has is listed, ready to be given a meaning."""
+        """Writes the line for the names of the calls.
+
+        One that no model has is listed, ready to be given a meaning.
+        """
         unknown = [word for word, name in self.names.items() if name.lower() not in KNOWN_CALLS]
-        values = {word: "write" if name == "delete" else name for word, name in self.names.items() if name != REPLY}
-        values |= {word: word.lower() for word in self.words("inc") if word.lower() in COUNTING}  # Findings quote it.
+        values = {
+            word: "write" if name == "delete" else name
+            for word, name in self.names.items()
+            if name != REPLY
+        }
+        # Findings quote it.
+        values |= {word: word.lower() for word in self.words("inc") if word.lower() in COUNTING}
         values = {word: name for word, name in values.items() if word != name or word in unknown}
         replies = {self.f: self.words(REPLY)} if self.words(REPLY) else None
         note = (
-            '# Some of these calls are not in any model. In `values`, map each one to an operation such as "read" '
-            'or "write".'
+            "# Some of these calls are not in any model. In `values`, "
+            'map each one to an operation such as "read" or "write".'
         )
-        line = self.log.line("f", self.f, values=values or None, keep=bool(values) or None, unless=replies)
+        line = self.log.line(
+            "f", self.f, values=values or None, keep=bool(values) or None, unless=replies
+        )
         return [note, *line] if unknown else line
 
     def shared(self) -> list[str]:
-        """Returns the columns without an informative name in which reads repeat values of writes."""
+        """Returns the columns without an informative name in which reads repeat values of
+        writes.
+        """
         log = self.log
         roles = ("process", "client", "outcome", "op", "to", "level")
         paths = [p for p in log.free() if "id" in words(p) or not is_named(p, *roles)]
-        return [p for p in paths if log.labels(p, self.rows("write")) & log.labels(p, self.rows("read"))]
+        return [
+            p for p in paths if log.labels(p, self.rows("write")) & log.labels(p, self.rows("read"))
+        ]
 
     def bodies(self) -> tuple[str, str] | None:
-        """Finds a column that only writes have, and another in which reads mostly return its values."""
+        """Finds a column that only writes have, and another in which reads mostly return its
+        values.
+        """
         log = self.log
         reads = self.rows("read")
         writes = self.rows("write")
         read = {path: log.labels(path, reads) for path in log.free()}
         written = {path: log.labels(path, writes) for path in read if not read[path]}
-        common = {(given, got): len(written[given] & read[got]) for given in written for got in read}
+        common = {
+            (given, got): len(written[given] & read[got]) for given in written for got in read
+        }
         return max(
-            (pair for pair in common if common[pair] * 2 > len(read[pair[1]])), key=common.__getitem__, default=None
+            (pair for pair in common if common[pair] * 2 > len(read[pair[1]])),
+            key=common.__getitem__,
+            default=None,
         )
 
     def unnamed_key(self) -> str | None:
-        """Finds the key by its behavior: reads return what was written under the same value of this column."""
+        """Finds the key by its behavior: reads return what was written under the same value of this
+        column.
+        """
         log = self.log
         shared = self.shared()
         reads = self.rows("read")
         writes = self.rows("write")
-        value = log.named("argument") or max(reversed(shared), key=lambda p: len(log.labels(p, writes)), default="")
+        value = log.named("argument") or max(
+            reversed(shared), key=lambda p: len(log.labels(p, writes)), default=""
+        )
         given, got = self.bodies() or (value, value)
 
         def pairs(key: str, path: str, rows: Bool) -> list[tuple[int, str]]:
-            keys, values = (log.table.column(name).codes[rows & log.present(path)].tolist() for name in (key, path))
+            keys, values = (
+                log.table.column(name).codes[rows & log.present(path)].tolist()
+                for name in (key, path)
+            )
             texts = log.table.column(path).labels
             return [(k, texts[v]) for k, v in zip(keys, values, strict=True)]
 
@@ -287,13 +388,21 @@ class _Calls:
             telling = len(log.labels(path, reads)) > 1 or "id" in words(path)
             if hits and telling and log.present(path)[reads | writes].all():
                 shares[path] = sum(hits) / len(hits)
-        return max((path for path in shares if shares[path] > 0.9), key=shares.__getitem__, default=None)
+        return max(
+            (path for path in shares if shares[path] > 0.9), key=shares.__getitem__, default=None
+        )
 
     def ignore_idle_calls(self, key: str | None) -> None:
-        """Ignores unknown calls that touch no key, such as health checks, unless they may touch all keys."""
+        """Ignores unknown calls that touch no key, such as health checks, unless they may touch all
+        keys.
+        """
         log = self.log
         column = self.log.table.column(self.f)
-        idle = [w for w in self.names if key and not meaning(w, CALLS) and not log.labels(key, column.among([w]))]
+        idle = [
+            w
+            for w in self.names
+            if key and not meaning(w, CALLS) and not log.labels(key, column.among([w]))
+        ]
         idle = [word for word in idle if not any_of("@sweeping_calls").search(word.lower())]
         if idle and self.f != MEANING:
             log.ignore[self.f] = idle
@@ -307,7 +416,12 @@ class _Calls:
         if not (end or lasted) and not self.phase and (pair := self.interval(start or time)):
             return {"start": log.take(pair[0]), "end": log.take(pair[1])}
         vague = lasted and not end and words(lasted)[0] == "response"
-        if start and lasted and vague and (self.in_ns(lasted, start) >= self.in_ns(start))[log.present(lasted)].all():
+        if (
+            start
+            and lasted
+            and vague
+            and (self.in_ns(lasted, start) >= self.in_ns(start))[log.present(lasted)].all()
+        ):
             # a "response time" may be a timestamp
             end = lasted
             log.units[lasted] = log.units[start]
@@ -322,22 +436,35 @@ class _Calls:
         return {"start" if begins else "end": stamp, "duration": lasted}
 
     def interval(self, known: str | None) -> tuple[str, str] | None:
-        """Finds two columns of times, whatever their names, where the second is always a little after the first."""
+        """Finds two columns of times, whatever their names, where the second is always a little
+        after the first.
+        """
         log = self.log
         rows = self.rows()
-        paths = [p for p in log.units if (p == known or p not in log.used) and log.present(p)[rows].all()]
+        paths = [
+            p for p in log.units if (p == known or p not in log.used) and log.present(p)[rows].all()
+        ]
         paths = [p for p in paths if not is_named(p, "argument", "op", "offset", "expected")]
-        times = {path: self.in_ns(path)[rows] for path in paths if len(log.labels(path, rows)) > 0.7 * rows.sum()}
+        times = {
+            path: self.in_ns(path)[rows]
+            for path in paths
+            if len(log.labels(path, rows)) > 0.7 * rows.sum()
+        }
         for start, end in permutations(times, 2):
             took = times[end] - times[start]
-            if known in (None, start, end) and took.min() >= 0 and 0 < np.median(took) < np.ptp(times[start]) / 2:
+            if (
+                known in (None, start, end)
+                and took.min() >= 0
+                and 0 < np.median(took) < np.ptp(times[start]) / 2
+            ):
                 return start, end
         return None
 
     def stamped_at_start(self, time: str, lasted: str) -> bool:
         """Whether a line's only time is the start of its call.
 
-        The better reading is the one in which a client's calls overlap less, and lines are written as calls end.
+        The better reading is the one in which a client's calls overlap less, and lines are written
+        as calls end.
         """
         log = self.log
         rows = np.flatnonzero(self.rows() & log.present(time) & log.present(lasted))
@@ -357,7 +484,9 @@ class _Calls:
         """Converts a column of times to ns, using its own unit or that of the column `like`."""
         column = written_times(self.log.table.column(path), self.log.table)
         times = nanoseconds(column, self.log.units[like or path])
-        return np.append(times.to_numpy(zero_copy_only=False).astype(np.float64), np.nan)[column.codes]
+        return np.append(times.to_numpy(zero_copy_only=False).astype(np.float64), np.nan)[
+            column.codes
+        ]
 
     @cached_property
     def statuses(self) -> list[str]:
@@ -365,10 +494,20 @@ class _Calls:
         log = self.log
         changes = ~self.rows(*ANSWERED)
         paths = [path for path in log.free() if is_named(path, "outcome")]
-        paths = [path for path in paths if any(map(outcome_of, log.labels(path, changes) or log.words(path)))]
+        paths = [
+            path
+            for path in paths
+            if any(map(outcome_of, log.labels(path, changes) or log.words(path)))
+        ]
         changes &= log.present(self.f)
-        numbers = [p for p in paths if any(t.isdecimal() and not outcome_of(t) for t in log.labels(p, changes))]
-        return sorted((p for p in paths if p not in numbers), key=lambda path: rank(path, "outcome") or 0)
+        numbers = [
+            p
+            for p in paths
+            if any(t.isdecimal() and not outcome_of(t) for t in log.labels(p, changes))
+        ]
+        return sorted(
+            (p for p in paths if p not in numbers), key=lambda path: rank(path, "outcome") or 0
+        )
 
     def is_mixed(self, status: str) -> bool:
         """Whether a column has the results of reads as well as the outcomes of other calls."""
@@ -376,9 +515,14 @@ class _Calls:
         return is_named(status, "answer") and any(not outcome_of(text) for text in read)
 
     def errors(self, *, alone: bool) -> list[Source]:
-        """Returns the source that marks failed calls. A call with an unexplained error may have taken effect."""
+        """Returns the source that marks failed calls.
+
+        A call with an unexplained error may have taken effect.
+        """
         log = self.log
-        error = log.take(log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()]))
+        error = log.take(
+            log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()])
+        )
         if error:
             fine = {text: "ok" for text in log.words(error) if MISSING.fullmatch(text) or not text}
             return [log.source(error, values=fine, default="info", absent="ok" if alone else None)]
@@ -388,7 +532,10 @@ class _Calls:
         return [{"constant": "info", "when": {log.take(level): errors}}] if errors else []
 
     def status(self, path: str, *, required: bool) -> list[Source]:
-        """Returns the sources that translate a column of statuses. If `required`, a call without one is reported."""
+        """Returns the sources that translate a column of statuses.
+
+        If `required`, a call without one is reported.
+        """
         log = self.log
         mixed = self.is_mixed(path)
         tries = self.words("cas", "acquire")
@@ -401,12 +548,22 @@ class _Calls:
             sources.append({"constant": "fail", "when": {self.f: tries, path: refused}})
         absent = list(filter(MISSING.fullmatch, known))
         if (self.rows("write", "cas") & log.table.column(path).among(absent)).any():
-            sources.append({"constant": "fail", "when": {self.f: self.words("write", "cas"), path: absent}})
+            sources.append(
+                {"constant": "fail", "when": {self.f: self.words("write", "cas"), path: absent}}
+            )
         if mixed:  # an unknown outcome stays as it is, so that it is reported
             changes = sorted(log.labels(path, self.rows("write", "cas")) - known.keys())
-            return [*sources, log.source(path, values=known | {t: t for t in changes if t.isalpha()}, default="ok")]
+            return [
+                *sources,
+                log.source(
+                    path, values=known | {t: t for t in changes if t.isalpha()}, default="ok"
+                ),
+            ]
         has_gaps = required and not log.present(path)[self.rows()].all()
-        return [*sources, log.source(path, values=known, keep=True, absent="not given" if has_gaps else None)]
+        return [
+            *sources,
+            log.source(path, values=known, keep=True, absent="not given" if has_gaps else None),
+        ]
 
     def outcome(self, phase: str | None) -> list[Source]:
         """Returns the sources for a call's outcome, and for whether a line is its request."""
@@ -428,8 +585,9 @@ class _Calls:
     def kinds(self, path: str) -> dict[str, str]:
         """Returns the kind of event for each label in a column.
 
-        An ack is the response only if its call has no other. Between ``write-start`` and ``write-done``, it may be
-        one replica's. Among the names of calls, a bare ``ack`` is a queue's call.
+        An ack is the response only if its call has no other. Between ``write-start`` and
+        ``write-done``, it may be one replica's. Among the names of calls, a bare ``ack`` is a
+        queue's call.
         """
         column = self.log.table.column(path)
         kinds = {label: _phase(label) for label in self.log.words(path)}
@@ -465,34 +623,67 @@ class _Calls:
             answers = [bodies[1]]
         if not argument:
             variety = {path: len(log.labels(path, changes)) for path in reversed(self.shared())}
-            argument = max((path for path in variety if variety[path] > 1), key=variety.__getitem__, default=None)
+            argument = max(
+                (path for path in variety if variety[path] > 1),
+                key=variety.__getitem__,
+                default=None,
+            )
             answers += filter(None, [argument])
         if asked.any():  # try the columns that only writes have, and those that only reads have
-            argument = argument or next((path for path in log.free() if (log.present(path) == changes).all()), None)
+            argument = argument or next(
+                (path for path in log.free() if (log.present(path) == changes).all()), None
+            )
             answers += [path for path in log.free() if (log.present(path) == asked).all()]
-        given: list[Source] = [{"list": [old, new], "when": {self.f: self.words("cas")}}] if old and new else []
+        given: list[Source] = (
+            [{"list": [old, new], "when": {self.f: self.words("cas")}}] if old and new else []
+        )
         if argument and changes.any():
             given.append(self.without(argument, {self.f: self.words("delete", *ANSWERED)}))
         if log.templates and not asked.any():
             return key, given, []
-        return key, given, self.answer(answers, asked, changes, log.labels(argument, changes) if argument else set())
+        return (
+            key,
+            given,
+            self.answer(
+                answers, asked, changes, log.labels(argument, changes) if argument else set()
+            ),
+        )
 
-    def answer(self, paths: list[str], asked: Bool, changes: Bool, written: set[str]) -> list[Source]:
-        """Returns the source of results: the first of some columns in which reads show what was written."""
+    def answer(
+        self, paths: list[str], asked: Bool, changes: Bool, written: set[str]
+    ) -> list[Source]:
+        """Returns the source of results: the first of some columns in which reads show what was
+        written.
+        """
         log = self.log
         first = "\n".join(self.log.table.texts.filter(self.rows(*ANSWERED))[:100].to_pylist())
         filled = [path for path in paths if log.labels(path, asked if asked.any() else changes)]
-        if not filled and not (paths and re.search(rf"(?i)\b(?:{any_of('@missing').pattern})\b", first)):
+        if not filled and not (
+            paths and re.search(rf"(?i)\b(?:{any_of('@missing').pattern})\b", first)
+        ):
             return []
         answer = max(filled or paths, key=lambda path: bool(log.labels(path, asked) & written))
-        nothing = {p: list(filter(MISSING.fullmatch, log.table.column(p).labels)) for p in self.statuses[:1]}
-        nothing[answer] = [t for t in sorted(log.labels(answer, asked) - written) if MISSING.fullmatch(t) or not t]
-        return [self.without(answer, nothing | {self.f: self.words("cas", "delete", "add", "remove")})]
+        nothing = {
+            p: list(filter(MISSING.fullmatch, log.table.column(p).labels))
+            for p in self.statuses[:1]
+        }
+        nothing[answer] = [
+            t for t in sorted(log.labels(answer, asked) - written) if MISSING.fullmatch(t) or not t
+        ]
+        return [
+            self.without(answer, nothing | {self.f: self.words("cas", "delete", "add", "remove")})
+        ]
 
     def without(self, path: str, words: dict[str, list[str]]) -> Source:
-        """Returns a column as a source, excluding the rows with the given words if it has values there."""
+        """Returns a column as a source, excluding the rows with the given words if it has values
+        there.
+        """
         log = self.log
-        unless = {name: some for name, some in words.items() if log.labels(path, log.table.column(name).among(some))}
+        unless = {
+            name: some
+            for name, some in words.items()
+            if log.labels(path, log.table.column(name).among(some))
+        }
         return log.source(path, unless=unless or None)
 
 

@@ -1,4 +1,7 @@
-"""Tests a draft's choices against the whole run. One that leaves a check nothing to compare carries no pass."""
+"""Tests a draft's choices against the whole run.
+
+One that leaves a check nothing to compare carries no pass.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +24,13 @@ def doubt_choices(run: Trace) -> Trace:
         if other is None:
             return guess
         advice = f"in {guess.facts['mapping']}, {other.declare}"
-        return guess.with_alternatives([*guess.alternatives, replace(other, declare=advice, reverses=(PASS,))])
+        return guess.with_alternatives(
+            [*guess.alternatives, replace(other, declare=advice, reverses=(PASS,))]
+        )
 
-    return replace(run, inferred=tuple(doubt(one) if isinstance(one, Guess) else one for one in run.inferred))
+    return replace(
+        run, inferred=tuple(doubt(one) if isinstance(one, Guess) else one for one in run.inferred)
+    )
 
 
 def _uncontested_locks(run: Trace) -> Alternative | None:
@@ -31,8 +38,12 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
     holder = run.get("lock.holder")
     if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.present).any():
         return None
-    holders = run.process if holder is None else np.where(holder.present, holder.values, -1 - run.process)
-    locks, holders = (np.unique(codes[grants], return_inverse=True)[1] for codes in (name.values, holders))
+    holders = (
+        run.process if holder is None else np.where(holder.present, holder.values, -1 - run.process)
+    )
+    locks, holders = (
+        np.unique(codes[grants], return_inverse=True)[1] for codes in (name.values, holders)
+    )
     if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
         return None
     return Alternative(
@@ -44,11 +55,16 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
 
 
 def _other_subject(run: Trace) -> Alternative | None:
-    """Finds lines about something else in a log of which only clocks and messages were understood."""
+    """Finds lines about something else in a log of which only clocks and messages were
+    understood.
+    """
     if any(name == "f" or "." in name for name in run.columns):
         return None
     shapes = (shape for account in run.accounts for shape in account.shapes)
-    shape = next((shape for shape in shapes if any(name == "f" or "." in name for name in shape.fields)), None)
+    shape = next(
+        (shape for shape in shapes if any(name == "f" or "." in name for name in shape.fields)),
+        None,
+    )
     if shape is None:
         return None
     return Alternative(

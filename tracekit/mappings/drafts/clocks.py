@@ -1,4 +1,7 @@
-"""Finds a log's logical clocks. Names help, but a clock is what grows by one with each event of its process."""
+"""Finds a log's logical clocks.
+
+Names help, but a clock is what grows by one with each event of its process.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,8 @@ class Clocks:
 
     Attributes
     ----------
-    own: by `vclock` and `lamport`, if the log has them, and then by act: the column with the process's own clock.
+    own: by `vclock` and `lamport`, if the log has them, and then by act: the column with the
+        process's own clock.
     stamps: all columns that could hold a clock, parsed.
     groups: the columns that were put together from one column per process, with these.
     """
@@ -51,19 +55,30 @@ class Clocks:
             if own := self._choose(target, list(found)):
                 self.own[target] = own
                 parts = (part for path in own.values() for part in self.groups.get(path, [path]))
-                self.log.used |= {*parts, *(p for p in self.log.paths if p.rpartition(".")[0] in own.values())}
-        self.vectors = parties.by_act({act: self.stamps[path] for act, path in self.own.get("vclock", {}).items()})
+                self.log.used |= {
+                    *parts,
+                    *(p for p in self.log.paths if p.rpartition(".")[0] in own.values()),
+                }
+        self.vectors = parties.by_act(
+            {act: self.stamps[path] for act, path in self.own.get("vclock", {}).items()}
+        )
 
     def _join_components(self) -> dict[str, list[str]]:
-        """Adds a column for each group of columns whose names end in numbers or in the names of processes."""
+        """Adds a column for each group of columns whose names end in numbers or in the names of
+        processes.
+        """
         log = self.log
         groups: dict[str, list[str]] = {}
-        ending = re.compile(rf"(?i)(.*?)(?:{'|'.join(map(re.escape, self.parties.names[:99]))}|\d+)\W?")
+        ending = re.compile(
+            rf"(?i)(.*?)(?:{'|'.join(map(re.escape, self.parties.names[:99]))}|\d+)\W?"
+        )
         for path in sorted({*log.free()} - log.slots, key=lambda path: (len(path), path)):
             if match := ending.fullmatch(path):
                 groups.setdefault(f"{match[1]}*", []).append(path)
         groups = {name: paths for name, paths in groups.items() if len(paths) > 1}
-        log.table.columns |= {name: Values.listed([*map(log.table.column, paths)]) for name, paths in groups.items()}
+        log.table.columns |= {
+            name: Values.listed([*map(log.table.column, paths)]) for name, paths in groups.items()
+        }
         return groups
 
     def _vectors(self) -> dict[str, Stamps]:
@@ -72,7 +87,9 @@ class Clocks:
         return {path: stamps for path in paths if (stamps := self._parse(self.log.cells(path)))}
 
     def _parse(self, cells: Strings) -> Stamps | None:
-        """Parses a column if it has lists with a number for each process, or objects whose keys are processes."""
+        """Parses a column if it has lists with a number for each process, or objects whose keys are
+        processes.
+        """
         parsed: dict[str | None, list[int] | dict[str, int]] = {}
         names = self.parties.names
         for number, cell in enumerate(dict.fromkeys(filter(None, cells)), 1):
@@ -84,14 +101,19 @@ class Clocks:
         if keys := {key for clock in parsed.values() if isinstance(clock, dict) for key in clock}:
             fits = not keys.isdisjoint(names) or bool(self.parties.translation(keys))
         else:
-            fits = any(size >= max(len(names), 2) for size, _ in Counter(map(len, parsed.values())).most_common(1))
+            fits = any(
+                size >= max(len(names), 2)
+                for size, _ in Counter(map(len, parsed.values())).most_common(1)
+            )
         return [parsed.get(cell) for cell in cells] if fits else None
 
     def _counts(self) -> dict[str, Stamps]:
         return {
             path: [[int(float(text))] if text else None for text in self.log.cells(path)]
             for path in self.log.free()
-            if all(re.fullmatch(r"[0-9]{1,9}(?:\.0+)?", text) for text in self.log.cells(path) if text)
+            if all(
+                re.fullmatch(r"[0-9]{1,9}(?:\.0+)?", text) for text in self.log.cells(path) if text
+            )
         }
 
     def _choose(self, target: str, paths: list[str]) -> dict[str, str]:
@@ -102,12 +124,20 @@ class Clocks:
         named = [path for path in paths if self._is_named(path, target)]
         timed = [path for path in paths if is_named(path, "time") and path not in named]
         if not self.parties.kind:
-            return self._best(named or [path for path in paths if target == "vclock" and self._grows(path)])
+            return self._best(
+                named or [path for path in paths if target == "vclock" and self._grows(path)]
+            )
         for some, least in ((named, 0), (named + timed, 0.7), (paths, MOST)):
             own = self._best(some)
             ticks, steps, jumps = self._ticks(own)
-            is_counter = target == "lamport" and least == MOST and not jumps  # of events, which also grows by one
-            if own and not self._lacks_messages(own) and (not least or ticks >= least * steps > 0) and not is_counter:
+            # of events, which also grows by one
+            is_counter = target == "lamport" and least == MOST and not jumps
+            if (
+                own
+                and not self._lacks_messages(own)
+                and (not least or ticks >= least * steps > 0)
+                and not is_counter
+            ):
                 return own
         return self._best(named)
 
@@ -119,14 +149,23 @@ class Clocks:
         return is_named(path, target)
 
     def _best(self, paths: Sequence[str]) -> dict[str, str]:
-        """Returns the column for each act with which most steps are right. A tie goes to the later clock."""
+        """Returns the column for each act with which most steps are right.
+
+        A tie goes to the later clock.
+        """
         options = {}
         for act in ACTS:
-            counts = {path: sum(self.stamps[path][k] is not None for k in self.parties.rows[act]) for path in paths}
+            counts = {
+                path: sum(self.stamps[path][k] is not None for k in self.parties.rows[act])
+                for path in paths
+            }
             if some := [path for path in paths if counts[path] * 2 > max(counts.values())]:
                 options[act] = some[:MAX_OPTIONS]
         choices = (dict(zip(options, choice, strict=True)) for choice in product(*options.values()))
-        return max(choices, key=lambda own: (self._ticks(own)[0], sum(step.size for step in self._steps(own))))
+        return max(
+            choices,
+            key=lambda own: (self._ticks(own)[0], sum(step.size for step in self._steps(own))),
+        )
 
     def _steps(self, own: Mapping[str, str]) -> list[Step]:
         who = self.parties.who
@@ -142,31 +181,47 @@ class Clocks:
     def _ticks(self, own: Mapping[str, str]) -> tuple[int, int, int]:
         """Counts the steps that are right for a clock, all steps, and the receives that jump."""
         acts = self.parties.acts  # not every recorder advances its clock at other events than sends
-        steps = [step for step in self._steps(own) if step.is_later and (step.size or acts[step.row] == SEND)]
+        steps = [
+            step
+            for step in self._steps(own)
+            if step.is_later and (step.size or acts[step.row] == SEND)
+        ]
         jumps = sum(step.size > 1 and acts[step.row] == RECEIVE for step in steps)
         return jumps + sum(step.size == 1 for step in steps), len(steps), jumps
 
     def _grows(self, path: str) -> bool:
         sizes = [step.size for step in self._steps(dict.fromkeys(ACTS, path)) if step.is_later]
-        return sizes.count(1) * 3 > len(sizes) and sum(size > 0 for size in sizes) >= MOST * len(sizes)
+        return sizes.count(1) * 3 > len(sizes) and sum(size > 0 for size in sizes) >= MOST * len(
+            sizes
+        )
 
     def _lacks_messages(self, own: Mapping[str, str]) -> bool:
         rows = [(k, act) for act in (SEND, RECEIVE) for k in self.parties.rows[act]]
-        stamped = Counter(act for k, act in rows if act in own and self.stamps[own[act]][k] is not None)
+        stamped = Counter(
+            act for k, act in rows if act in own and self.stamps[own[act]][k] is not None
+        )
         return any(stamped[act] * 2 < len(self.parties.rows[act]) for act in (SEND, RECEIVE))
 
     def order(self) -> list[str]:
-        """Returns the processes in the order of a list's components. Each advances its own at every event."""
+        """Returns the processes in the order of a list's components.
+
+        Each advances its own at every event.
+        """
         parties = self.parties
         grown = Counter[tuple[str, int]]()
         last: dict[str, list[int]] = {}
         size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
         for who, clock in zip(parties.who, self.vectors, strict=True):
             if who and isinstance(clock, list) and len(clock) == size:
-                grown.update((who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was)
+                grown.update(
+                    (who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was
+                )
                 last[who] = clock
         usual = dict(enumerate(parties.names))
-        own = {max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who for n, who in usual.items()}
+        own = {
+            max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who
+            for n, who in usual.items()
+        }
         own = own if len(own) == len(usual) else usual
         silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
         return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
@@ -174,7 +229,8 @@ class Clocks:
     def lines(self, idle: Collection[str], *, matched: bool) -> list[str]:
         """Writes the lines for the clocks, and asks about those that cannot be judged in full.
 
-        idle: words in the meanings of lines that may only print a clock. They do if it never grows there.
+        idle: words in the meanings of lines that may only print a clock. They do if it never grows
+            there.
         matched: whether ids say which receive belongs to which send.
         """
         lines = []
@@ -182,7 +238,9 @@ class Clocks:
         for target, own in self.own.items():
             steps = self._steps(own)
             sources = self.parties.sources(own)
-            still = {meanings[step.row] for step in steps} - {meanings[step.row] for step in steps if step.size > 0}
+            still = {meanings[step.row] for step in steps} - {
+                meanings[step.row] for step in steps if step.size > 0
+            }
             printing = sorted(word for word in still if word and {*words(word)} & {*idle})
             for source in sources:
                 if printing:
@@ -195,13 +253,17 @@ class Clocks:
         return lines
 
     def name_lines(self) -> list[str]:
-        """Writes a line that names a table's start-up and shutdown lines, so that the checks can tell them apart."""
+        """Writes a line that names a table's start-up and shutdown lines, so that the checks can
+        tell them apart.
+        """
         log = self.log
         acts = self.parties.acts
         steps = [step for own in self.own.values() for step in self._steps(own)]
         for path in (path for path in log.paths if steps and path != MEANING and log.words(path)):
             cells = log.cells(path)
-            events = {cells[step.row] for step in steps if step.size > 0 or acts[step.row] != INTERNAL}
+            events = {
+                cells[step.row] for step in steps if step.size > 0 or acts[step.row] != INTERNAL
+            }
             idle = {cells[step.row] for step in steps} - events
             if printing := sorted(word for word in idle if word and has_word(word, "@reports")):
                 return log.line("name", path, when={path: printing})
@@ -209,14 +271,23 @@ class Clocks:
 
     def _question(self, own: Mapping[str, str], steps: Sequence[Step], *, matched: bool) -> str:
         parties = self.parties
-        needs_messages = "vclock" not in self.own or any(map(self.log.named, ("message", "to", "from", "peer")))
+        needs_messages = "vclock" not in self.own or any(
+            map(self.log.named, ("message", "to", "from", "peer"))
+        )
         if needs_messages and not parties.rows[RECEIVE]:
-            return "No receives were recognized, so no clock is compared with the sender's clock. Map `kind`."
+            return (
+                "No receives were recognized, so no clock is compared with the sender's clock. "
+                "Map `kind`."
+            )
         if self._lacks_messages(own):
-            return "Some sends or receives lack their own process's clock. Is it in another column or on another line?"
+            return (
+                "Some sends or receives lack their own process's clock. "
+                "Is it in another column or on another line?"
+            )
         is_blind = any(parties.acts[step.row] == RECEIVE and step.size <= 1 for step in steps)
         if is_blind and not matched and RECEIVE not in parties.peers:
             return (
-                "Some receives merge nothing into their clock, and no column names the sender. Map `peer` or `message`."
+                "Some receives merge nothing into their clock, and no column names the sender. "
+                "Map `peer` or `message`."
             )
         return ""

@@ -1,9 +1,12 @@
-"""Tests a draft against its own log, and adds a question to each line that the log does not support.
+"""Tests a draft against its own log, and adds a question to each line that the log does not
+support.
 
-A real fault in the system affects a few lines. A wrong guess affects most of them, or leaves a pattern unexplained.
+A real fault in the system affects a few lines. A wrong guess affects most of them, or leaves a
+pattern unexplained.
 
-The draft asks instead of repairing, because a real fault can leave the same signs. A question is an entry, not a
-comment, so that it cannot be overlooked: ``unsure`` withholds VIOLATED, and ``unread`` withholds HOLDS.
+The draft asks instead of repairing, because a real fault can leave the same signs. A question is an
+entry, not a comment, so that it cannot be overlooked: ``unsure`` withholds VIOLATED, and ``unread``
+withholds HOLDS.
 """
 
 from __future__ import annotations
@@ -25,8 +28,24 @@ from tracekit.formats.times import UNITS
 from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words
 from tracekit.history.models.objects import COUNTING
-from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, any_of, has_word, is_named, outcome_of, words
-from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, SAMPLE, Doubt, LogColumns, Strings, as_key, inline
+from tracekit.mappings.drafts.guesses import (
+    CALLS,
+    TIMELESS,
+    any_of,
+    has_word,
+    is_named,
+    outcome_of,
+    words,
+)
+from tracekit.mappings.drafts.log_columns import (
+    LIKE_A_PROCESS,
+    SAMPLE,
+    Doubt,
+    LogColumns,
+    Strings,
+    as_key,
+    inline,
+)
 from tracekit.mappings.drafts.other_readings import other_readings
 from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import mapped_columns
@@ -43,14 +62,21 @@ OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term"
 """The fields by which the rules of a protocol group events."""
 
 
-def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns, *, is_asked: bool) -> list[str]:
-    """Adds the questions about a draft. is_asked: whether its subject is beyond question."""
+def with_doubts(
+    lines: list[str], mapping: MappingFile, log: LogColumns, *, is_asked: bool
+) -> list[str]:
+    """Adds the questions about a draft.
+
+    is_asked: whether its subject is beyond question.
+    """
     trial = _Trial(mapping, log, is_asked)
     return with_questions(lines, [*trial.doubts(), *other_readings(mapping, log)])
 
 
 def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
-    """Inserts each question above the line of the draft that it concerns, unless one about that line is there."""
+    """Inserts each question above the line of the draft that it concerns, unless one about that
+    line is there.
+    """
     lines = list(lines)
     table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
     doubts: dict[str, Doubt] = {}
@@ -59,19 +85,25 @@ def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
         if not any(line.startswith(key) for line in lines):
             doubts.setdefault(key, doubt)
     for sort, target, question in doubts.values():
-        ends = (k for k, line in enumerate([*lines, ""]) if not line or line.startswith(f"{as_key(target)} ="))
+        ends = (
+            k
+            for k, line in enumerate([*lines, ""])
+            if not line or line.startswith(f"{as_key(target)} =")
+        )
         if isinstance(question, str):
             entry = clean(question)
         elif len(question) > 1:
             entry = question
         else:
             entry = question[0]
-        lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}")
+        lines.insert(
+            next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}"
+        )
     if doubts and not any(line.startswith("# Answer each") for line in lines):
         lines.insert(
             table,
-            "# Answer each `unsure` or `unread` question, then delete its line. Until then, it can make a verdict "
-            "UNKNOWN.",
+            "# Answer each `unsure` or `unread` question, then delete its line. "
+            "Until then, it can make a verdict UNKNOWN.",
         )
     return lines
 
@@ -84,7 +116,11 @@ def _is_determined(cells: Strings, rows: Sequence[int], *causes: Strings) -> boo
 
 def _in_unit(path: str, unit: str, evidence: str) -> dict[str, Any]:
     """Returns the reading in which a column has another unit."""
-    return {"if": clean(f"`{path}` is in {unit}"), "because": evidence, "then": {"column": path, "unit": unit}}
+    return {
+        "if": clean(f"`{path}` is in {unit}"),
+        "because": evidence,
+        "then": {"column": path, "unit": unit},
+    }
 
 
 class _Trial:
@@ -101,7 +137,8 @@ class _Trial:
         wanted = [~log.present(None), *map(log.present, log.needed)]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
-        kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]  # per file
+        # per file
+        kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]
         is_kept = isin(np.arange(len(log.log)), kept)
 
         def cells(values: Values) -> Strings:
@@ -110,8 +147,13 @@ class _Trial:
         columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
         self.targets = set(columns)
         self.rows = range(len(kept))
-        self.of = defaultdict[str, Strings](lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()})
-        used = {*mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
+        self.of = defaultdict[str, Strings](
+            lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()}
+        )
+        used = {
+            *mapping.layout.templates,
+            *(path for source in mapping.sources for path in source.paths),
+        }
         used |= {path.partition("[")[0] for path in used}
         self.spare = {path: cells(log.table.column(path)) for path in log.paths if path not in used}
         self.is_anonymous = self.sources("process") == [log.file] and not log.log.any()
@@ -121,8 +163,14 @@ class _Trial:
         """Whether the lines differ in something that the draft does not use."""
         texts = [t.text for t in self.log.templates]
         meanings = {t.meaning for t in self.log.templates}
-        varies = any(len({*cells}) > 1 for path, cells in self.spare.items() if not is_named(path, "level"))
-        return varies or len(texts) > len(meanings) or any("{}" in text or "..." in text for text in texts)
+        varies = any(
+            len({*cells}) > 1 for path, cells in self.spare.items() if not is_named(path, "level")
+        )
+        return (
+            varies
+            or len(texts) > len(meanings)
+            or any("{}" in text or "..." in text for text in texts)
+        )
 
     def doubts(self) -> Iterator[Doubt]:
         if "f" in self.targets:
@@ -142,7 +190,12 @@ class _Trial:
         yield from (*self.clocks(), *self.containers())
 
     def sources(self, target: str) -> list[str]:
-        return [path for source in self.mapping.sources if source.target == target for path in source.paths]
+        return [
+            path
+            for source in self.mapping.sources
+            if source.target == target
+            for path in source.paths
+        ]
 
     def where(self, target: str, *wanted: str) -> list[int]:
         return [k for k, text in enumerate(self.of[target]) if text in wanted]
@@ -154,14 +207,20 @@ class _Trial:
         return [k for k in self.rows if self.of[target][k] is not None]
 
     def succeeded(self, *calls: str) -> list[int]:
-        return [k for k in self.where("f", *calls) if (self.of["outcome"][k] or self.of["kind"][k] or "ok") == "ok"]
+        return [
+            k
+            for k in self.where("f", *calls)
+            if (self.of["outcome"][k] or self.of["kind"][k] or "ok") == "ok"
+        ]
 
     def value(self, row: int, part: str) -> str | None:
         return self.of[part if self.mapping.operation else "value"][row]
 
     @cached_property
     def reads_from(self) -> list[tuple[int, int]]:
-        """Pairs each read with the last earlier write of its value, or else with the first later one."""
+        """Pairs each read with the last earlier write of its value, or else with the first later
+        one.
+        """
         writes = defaultdict(list)
         pairs = []
         for k in self.where("f", "write"):
@@ -173,16 +232,24 @@ class _Trial:
         return pairs
 
     def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Strings]]:
-        """Yields the spare columns that split the rows into groups, and are neither a server nor an amount."""
+        """Yields the spare columns that split the rows into groups, and are neither a server nor an
+        amount.
+        """
         for path, cells in self.spare.items():
-            known = is_named(path, "duration", "time", "to", "from", "thread") or has_word(path, "@measures @server")
+            known = is_named(path, "duration", "time", "to", "from", "thread") or has_word(
+                path, "@measures @server"
+            )
             known |= words(path)[-1:] != ["id"] and is_named(path, "process")
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
                 yield path, cells
 
     def clients(self) -> Iterator[Doubt]:
-        """Without start times or call ids, everything depends on each client making one call at a time."""
-        if self.targets & {"start", "duration", "op", "transaction"} or not self.where("f", "read", "cas"):
+        """Without start times or call ids, everything depends on each client making one call at a
+        time.
+        """
+        if self.targets & {"start", "duration", "op", "transaction"} or not self.where(
+            "f", "read", "cas"
+        ):
             return
         who = self.of["process"]
         begun = self.where("kind", "invoke")
@@ -191,43 +258,67 @@ class _Trial:
                 yield Doubt(
                     "unsure",
                     "process",
-                    "Calls from one process overlap. Which column identifies the client, or the operation (`op`)?",
+                    "Calls from one process overlap. Which column identifies the client, "
+                    "or the operation (`op`)?",
                 )
             return
         named = any(is_named(path, "client") for path in self.sources("process"))
-        named |= any(re.search(r"(?i)client \{subject", template.text) for template in self.log.templates)
+        named |= any(
+            re.search(r"(?i)client \{subject", template.text) for template in self.log.templates
+        )
         if self.is_anonymous or not (named or all(CLIENT.search(name) for name in {*who} if name)):
-            yield Doubt("unsure", "process", "Does each process make one call at a time? If not, give a `duration`.")
+            yield Doubt(
+                "unsure",
+                "process",
+                "Does each process make one call at a time? If not, give a `duration`.",
+            )
 
     def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
         """Returns the rows in which a process logs a word twice in succession."""
         before: dict[object, str | None] = {}
         repeats = []
         for k in rows:
-            who = self.of["lock.holder"][k] or self.of["process"][k], self.of["lock.name"][k], self.of["lock.mode"][k]
+            who = (
+                self.of["lock.holder"][k] or self.of["process"][k],
+                self.of["lock.name"][k],
+                self.of["lock.mode"][k],
+            )
             repeats += [k] * (before.get(who) == self.of[target][k] == word)
             before[who] = self.of[target][k]
         return repeats
 
     def times(self) -> Iterator[Doubt]:
-        """Calls that are too long excuse any result, and calls that are shifted make correct results look wrong."""
+        """Calls that are too long excuse any result, and calls that are shifted make correct
+        results look wrong.
+        """
         took = [int(text) for text in self.of["duration"] if text]
         at = [int(text) for text in (*self.of["start"], *self.of["end"]) if text]
         if min(len(took), len(at)) > STATES and median(took) > (max(at) - min(at)) / 2:
-            yield Doubt("unread", "duration", "Most calls last half of the run or longer. Are the units right?")
+            yield Doubt(
+                "unread",
+                "duration",
+                "Most calls last half of the run or longer. Are the units right?",
+            )
         target = "start" if "start" in self.targets else "end"
-        # A logger stamps a line when the call ends. A table may have either time, and without clients we cannot test
-        # it.
+        # A logger stamps a line when the call ends. A table may have either time, and without
+        # clients we cannot test it.
         named = any(is_named(path, target) for path in self.sources(target))
         untested = self.mapping.layout.kind == "csv" and self.is_anonymous and not named
-        here, there = (self.reads_of_the_future(target, taken_as) for taken_as in (target, OTHER_END[target]))
+        here, there = (
+            self.reads_of_the_future(target, taken_as) for taken_as in (target, OTHER_END[target])
+        )
         if took and (untested or here > there):
             yield Doubt(
-                "unsure", target, f"Is this time really the `{target}` of a call, or its `{OTHER_END[target]}`?"
+                "unsure",
+                target,
+                f"Is this time really the `{target}` of a call, or its `{OTHER_END[target]}`?",
             )
 
     def units(self) -> Iterator[Doubt]:
-        """A unit that the log does not give decides how long calls are. Other units may fit the calls as well."""
+        """A unit that the log does not give decides how long calls are.
+
+        Other units may fit the calls as well.
+        """
         stamp = "start" if "start" in self.targets else "end"
         if "duration" not in self.targets:
             return
@@ -245,7 +336,12 @@ class _Trial:
                     others.append(_in_unit(path, unit, "the durations are in that unit"))
                 elif round(scale) == 1000 and not self.overlaps(stamp, scale):
                     others.append(_in_unit(path, unit, "the calls would still not overlap"))
-                elif scale < 1 and crowded and not self.is_anonymous and self.overlaps(stamp, scale * 1000) > 0.25:
+                elif (
+                    scale < 1
+                    and crowded
+                    and not self.is_anonymous
+                    and self.overlaps(stamp, scale * 1000) > 0.25
+                ):
                     others.append(_in_unit(path, unit, "the calls of one process overlap"))
                 elif round(1 / scale) == 1000 and sign > 0 and median(took or [0]) >= SLOW_NS:
                     others.append(_in_unit(path, unit, "the calls would be slow"))
@@ -257,13 +353,19 @@ class _Trial:
         return None if self.log.has_guessed_unit(path) else self.log.units.get(path)
 
     def overlaps(self, stamp: str, scale: float) -> float:
-        """Returns the share of calls that overlap the previous one of their process, if durations are scaled."""
+        """Returns the share of calls that overlap the previous one of their process, if durations
+        are scaled.
+        """
         rows = [k for k in self.rows if self.of[stamp][k] and self.of["duration"][k]]
         calls = sorted(
-            (self.of["process"][k], int(self.of[stamp][k] or 0), int(self.of["duration"][k] or 0)) for k in rows
+            (self.of["process"][k], int(self.of[stamp][k] or 0), int(self.of["duration"][k] or 0))
+            for k in rows
         )
         pairs = [(a, b) for a, b in pairwise(calls) if a[0] == b[0] and a[1] < b[1]]
-        return fmean([(a if stamp == "start" else b)[2] * scale > 1.5 * (b[1] - a[1]) for a, b in pairs] or [scale > 1])
+        return fmean(
+            [(a if stamp == "start" else b)[2] * scale > 1.5 * (b[1] - a[1]) for a, b in pairs]
+            or [scale > 1]
+        )
 
     def leases(self) -> Iterator[Doubt]:
         """A lease is compared with times, so both units matter."""
@@ -272,16 +374,26 @@ class _Trial:
             return
         if any(map(self.log.has_guessed_unit, self.sources("time_ns"))):
             for sort in BOTH:
-                yield Doubt(sort, "time_ns", "Leases are compared with these times. Is their unit right?")
+                yield Doubt(
+                    sort, "time_ns", "Leases are compared with these times. Is their unit right?"
+                )
             return
         is_long = any(int(text) >= 100 * UNITS["s"] for text in self.of["lock.lease_ns"] if text)
         if is_long and self.log.has_guessed_unit(leases[0]) and self.log.units[leases[0]] == "s":
-            yield Doubt("unsure", "lock.lease_ns", [_in_unit(leases[0], "ms", "the leases would last minutes")])
+            yield Doubt(
+                "unsure",
+                "lock.lease_ns",
+                [_in_unit(leases[0], "ms", "the leases would last minutes")],
+            )
 
     def reads_of_the_future(self, target: str, taken_as: str) -> int:
-        """Counts the reads that end before their write starts, if a line's time is taken as its start or end."""
+        """Counts the reads that end before their write starts, if a line's time is taken as its
+        start or end.
+        """
         at, took = ([int(text or 0) for text in self.of[name]] for name in (target, "duration"))
-        return sum(at[w] - at[r] > took[r if taken_as == "start" else w] for r, w in self.reads_from)
+        return sum(
+            at[w] - at[r] > took[r if taken_as == "start" else w] for r, w in self.reads_from
+        )
 
     def statements(self) -> Iterator[Doubt]:
         """A transaction is judged by all of its statements, and a row by a single value."""
@@ -292,43 +404,82 @@ class _Trial:
                 yield Doubt(
                     sort,
                     "transaction",
-                    "Some lines are not mapped. Is any of them a statement, or a statement's error?",
+                    "Some lines are not mapped. Is any of them a statement, or a statement's "
+                    "error?",
                 )
         fields = self.spare.get("field", ())
-        if not _is_determined(fields, [k for k, field in enumerate(fields) if field], self.of["key"]):
-            yield Doubt("unsure", "key", "Statements use several fields of one row. Should the key `join` the `field`?")
+        if not _is_determined(
+            fields, [k for k, field in enumerate(fields) if field], self.of["key"]
+        ):
+            yield Doubt(
+                "unsure",
+                "key",
+                "Statements use several fields of one row. Should the key `join` the `field`?",
+            )
 
     def outcomes(self) -> Iterator[Doubt]:
-        """A spare column may mark failed calls. Nobody reads such writes, and such reads return nothing."""
+        """A spare column may mark failed calls.
+
+        Nobody reads such writes, and such reads return nothing.
+        """
         rows = self.succeeded(*filter(None, {*self.of["f"]}))
         if (len(rows) + 1) * 2 < len(self.events("f")) - len(self.where("kind", "invoke")):
-            yield Doubt("unread", "outcome", "Most calls do not count as ok. Which words of the log mean success?")
-        writes = [template.text for template in self.log.templates if template.meaning == "write ok"]
+            yield Doubt(
+                "unread",
+                "outcome",
+                "Most calls do not count as ok. Which words of the log mean success?",
+            )
+        writes = [
+            template.text for template in self.log.templates if template.meaning == "write ok"
+        ]
         silent = next((text for text in writes if not outcome_of(text.replace(".", " "))), None)
         if silent and any(outcome_of(text.replace(".", " ")) == "ok" for text in writes):
             yield Doubt(
-                "unsure", "outcome", f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?"
+                "unsure",
+                "outcome",
+                f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?",
             )
         effective = {k for pair in self.reads_from for k in pair}
         for path, cells in self.dividers(rows):
             states = {cells[k] for k in rows}
             names = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
-            explained = any(_is_determined(cells, rows, self.of[target]) for target in ("f", "key", "process"))
-            if len(states) <= STATES and states - {cells[k] for k in effective} and not (names or explained):
-                yield Doubt("unsure", "outcome", f"Does `{path}` say whether a call took effect? If so, map it.")
+            explained = any(
+                _is_determined(cells, rows, self.of[target]) for target in ("f", "key", "process")
+            )
+            if (
+                len(states) <= STATES
+                and states - {cells[k] for k in effective}
+                and not (names or explained)
+            ):
+                yield Doubt(
+                    "unsure",
+                    "outcome",
+                    f"Does `{path}` say whether a call took effect? If so, map it.",
+                )
 
     def keys(self) -> Iterator[Doubt]:
-        """A spare column is part of the key if reads see only writes that have the same value in it."""
+        """A spare column is part of the key if reads see only writes that have the same value in
+        it.
+        """
         rows = self.where("f", "read", "write")
         for path, cells in self.dividers(rows):
             alike = [cells[read] == cells[write] is not None for read, write in self.reads_from]
             several = len({cells[read] for read, _ in self.reads_from}) > 1 or not alike
-            divides = several and all(cells[k] for k in rows) and not _is_determined(cells, rows, self.of["key"])
-            if divides and sum(alike) >= 0.9 * len(alike) and not _is_determined(cells, rows, self.of["f"]):
+            divides = (
+                several
+                and all(cells[k] for k in rows)
+                and not _is_determined(cells, rows, self.of["key"])
+            )
+            if (
+                divides
+                and sum(alike) >= 0.9 * len(alike)
+                and not _is_determined(cells, rows, self.of["f"])
+            ):
                 yield Doubt(
                     "unsure",
                     "key",
-                    f"Is `{path}` the key, or part of it? If so, map it. Use `join` for several columns.",
+                    f"Is `{path}` the key, or part of it? If so, map it. "
+                    "Use `join` for several columns.",
                 )
 
     def values(self) -> Iterator[Doubt]:
@@ -336,75 +487,129 @@ class _Trial:
         target = "answer" if self.mapping.operation else "value"
         odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
         if odd and self.where("f", "write"):
-            yield Doubt("unsure", "f", f"Is the call `{min(odd)}` a read, a write, or something to ignore?")
+            yield Doubt(
+                "unsure", "f", f"Is the call `{min(odd)}` a read, a write, or something to ignore?"
+            )
         if not self.where("f", "write") or self.where("f", "cas", "append", *COUNTING, "add"):
             return
         reads = self.succeeded("read")
         seen = {self.value(k, "answer") for k in reads}
         written = {self.value(k, "argument") for k in self.where("f", "write")} - {None}
-        if len(seen - written - {None}) > max(2, len(seen) / 2) or (len(reads) > 3 and not seen & written):
+        if len(seen - written - {None}) > max(2, len(seen) / 2) or (
+            len(reads) > 3 and not seen & written
+        ):
             for sort in BOTH:
                 yield Doubt(
-                    sort, target, "Most reads return values that were never written. Which columns hold the values?"
+                    sort,
+                    target,
+                    "Most reads return values that were never written. "
+                    "Which columns hold the values?",
                 )
 
     def processes(self) -> Iterator[Doubt]:
-        """A single process trivially agrees with itself, and seems inconsistent if it really stands for several."""
+        """A single process trivially agrees with itself, and seems inconsistent if it really stands
+        for several.
+        """
         if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
             for sort in BOTH:
-                yield Doubt(sort, "process", "Are all lines about one process? If not, which column names the process?")
+                yield Doubt(
+                    sort,
+                    "process",
+                    "Are all lines about one process? If not, which column names the process?",
+                )
 
     def scopes(self, target: str) -> Iterator[Doubt]:
         """A spare column may say that events concern different objects, or did not happen."""
         who = self.of["process"]
         rows = self.where("raft.role", "leader") if target == "raft.term" else self.events(target)
         for path, cells in self.dividers(rows):
-            explained = any(_is_determined(cells, rows, self.of[cause]) for cause in (target, "name"))
+            explained = any(
+                _is_determined(cells, rows, self.of[cause]) for cause in (target, "name")
+            )
             explained |= _is_determined(cells, rows, who) and _is_determined(
                 who, rows, cells
             )  # another name for the process
             if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
-                question = f"Does `{path}` change what a line means? If so, map it, or select lines with `only`."
+                question = (
+                    f"Does `{path}` change what a line means? If so, map it, or select lines with "
+                    "`only`."
+                )
                 yield Doubt("unsure", target, question)
 
     def locks(self) -> Iterator[Doubt]:
-        """A holder should alternate between acquiring and releasing. If not, some message may lack a meaning."""
-        if any("{lock}" in template.text for template in self.log.templates) and "lock.name" not in self.targets:
-            yield Doubt("unsure", "lock.name", "Only some templates name their lock. Is there more than one lock?")
+        """A holder should alternate between acquiring and releasing.
+
+        If not, some message may lack a meaning.
+        """
+        if (
+            any("{lock}" in template.text for template in self.log.templates)
+            and "lock.name" not in self.targets
+        ):
+            yield Doubt(
+                "unsure",
+                "lock.name",
+                "Only some templates name their lock. Is there more than one lock?",
+            )
         if all(self.of["name"]):
             return
         rows = self.where("name", "lock.grant", "lock.release", "lock.expire")
         if self.repeated("name", rows, "lock.grant") and "lock.lease_ns" not in self.targets:
-            yield Doubt("unsure", "name", "A process acquires a lock twice in a row. Does another message release it?")
-        if self.repeated("name", rows, "lock.release") or len(self.where("name", "lock.release")) * 2 > len(rows):
             yield Doubt(
-                "unread", "name", "A process releases a lock that it never acquired. Does another message grant it?"
+                "unsure",
+                "name",
+                "A process acquires a lock twice in a row. Does another message release it?",
+            )
+        if self.repeated("name", rows, "lock.release") or len(
+            self.where("name", "lock.release")
+        ) * 2 > len(rows):
+            yield Doubt(
+                "unread",
+                "name",
+                "A process releases a lock that it never acquired. Does another message grant it?",
             )
 
     def clocks(self) -> Iterator[Doubt]:
-        """A process's clock seldom goes back, even in a faulty run. If it often does, it may not be the process's."""
+        """A process's clock seldom goes back, even in a faulty run.
+
+        If it often does, it may not be the process's.
+        """
         for target in self.targets & {"lamport", "vclock"} if "seq" not in self.targets else ():
             sums = defaultdict[str | None, list[int]](list)
             for k in self.events(target):
                 sums[self.of["process"][k]].append(
-                    sum(map(int, re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or "")))
+                    sum(
+                        map(int, re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or ""))
+                    )
                 )
             back = [later < earlier for own in sums.values() for earlier, later in pairwise(own)]
-            if sum(back) > max(STATES, len(back) / 10) or (self.is_anonymous and any(back) and self.skips_values):
+            if sum(back) > max(STATES, len(back) / 10) or (
+                self.is_anonymous and any(back) and self.skips_values
+            ):
                 yield Doubt(
                     "unsure",
                     target,
-                    "A process's clock often goes backward. Are this column and `process` mapped correctly?",
+                    "A process's clock often goes backward. Are this column and `process` mapped "
+                    "correctly?",
                 )
 
     def containers(self) -> Iterator[Doubt]:
         """Both queues and stacks have push and pop."""
         texts = [template.text.lower() for template in self.log.templates]
-        is_queue = any(any_of("@queued").search(re.sub(r"\bpush", "", text)) for text in (*texts, *self.log.paths))
-        if self.where("f", "enqueue") and not is_queue and any(re.search(r"\bpop\b", text) for text in texts):
+        is_queue = any(
+            any_of("@queued").search(re.sub(r"\bpush", "", text))
+            for text in (*texts, *self.log.paths)
+        )
+        if (
+            self.where("f", "enqueue")
+            and not is_queue
+            and any(re.search(r"\bpop\b", text) for text in texts)
+        ):
             for sort in BOTH:
                 yield Doubt(
-                    sort, "f", 'Is this a queue? If it is a stack, give the templates the meanings "push" and "pop".'
+                    sort,
+                    "f",
+                    'Is this a queue? If it is a stack, give the templates the meanings "push" '
+                    'and "pop".',
                 )
 
     def messages(self) -> Iterator[Doubt]:
@@ -416,27 +621,56 @@ class _Trial:
         if not (has_clocks or has_messages):  # the log may still be joined with one that passes
             if subject or any(map(any_of("@basic_calls").fullmatch, self.words)):
                 yield Doubt(
-                    "unread", "kind", "No check can use this log yet, but some of its lines look like events. Map them."
+                    "unread",
+                    "kind",
+                    "No check can use this log yet, but some of its lines look like events. "
+                    "Map them.",
                 )
         elif subject:
-            question = f"The log seems to be about {subject}, but only clocks and messages are checked. Map its fields."
+            question = (
+                f"The log seems to be about {subject}, but only clocks and messages are checked. "
+                "Map its fields."
+            )
             yield Doubt("unread", "kind", question)
         elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
-            question = "Only sends and receives are checked. If the log has clocks or protocol fields, map them."
+            question = (
+                "Only sends and receives are checked. If the log has clocks or protocol fields, "
+                "map them."
+            )
             yield Doubt("unread", "kind", question)
         elif "vclock" not in self.targets and (path := self.unused_vector_clock()):
-            yield Doubt("unread", "kind", f"`{path}` looks like a vector clock. Map it to `vclock` to check it.")
+            yield Doubt(
+                "unread",
+                "kind",
+                f"`{path}` looks like a vector clock. Map it to `vclock` to check it.",
+            )
 
     def unused_vector_clock(self) -> str | None:
-        """Returns a column that has the name of a vector clock and several numbers in a cell, if no line uses it."""
+        """Returns a column that has the name of a vector clock and several numbers in a cell, if no
+        line uses it.
+        """
         named = (path for path in self.spare if is_named(re.split(r"[.\[]", path)[0], "vclock"))
         several = re.compile(r"\d\D*[,;|]\D*\d")
-        return next((path for path in named if any(several.search(cell or "") for cell in self.spare[path])), None)
+        return next(
+            (
+                path
+                for path in named
+                if any(several.search(cell or "") for cell in self.spare[path])
+            ),
+            None,
+        )
 
     def other_subject(self) -> str | None:
-        """Returns what the log's words show it to be about, if that is something that has checks of its own."""
+        """Returns what the log's words show it to be about, if that is something that has checks of
+        its own.
+        """
         return next(
-            (name for name, lists in WORDS["subjects"].items() if all(self.words & {*s.split()} for s in lists)), None
+            (
+                name
+                for name, lists in WORDS["subjects"].items()
+                if all(self.words & {*s.split()} for s in lists)
+            ),
+            None,
         )
 
     @cached_property

@@ -1,4 +1,7 @@
-"""Finds the lines in which a server repeats a client's call. They carry its request id, so they are not other calls."""
+"""Finds the lines in which a server repeats a client's call.
+
+They carry its request id, so they are not other calls.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,8 @@ LABEL = r"""(?i:\b(?:req|request|(?:req|request|trace|correlation|op)[_-]?id|rid
 REQUEST_ID = rf"{LABEL}(?P<id>[\w-]*\d[\w-]*)"
 """Matches a request id with its label, in Python and in RE2."""
 MAX_LISTED = 2000
-"""If a server also has requests of its own, the repeated ones are ignored by name, up to this many."""
+"""If a server also has requests of its own, the repeated ones are ignored by name, up to this
+many."""
 
 
 def is_client(name: str) -> bool:
@@ -38,27 +42,39 @@ def _rank(name: str) -> int:
 
 
 def repeated_ids(ids: Mapping[str, Set[str]]) -> dict[str, set[str]]:
-    """Returns, for each server, its request ids that a client has too. ids: by writer."""
+    """Returns, for each server, its request ids that a client has too.
+
+    ids: by writer.
+    """
     repeated = {}
     for name, own in ids.items():
-        of_clients = set().union(*(others for other, others in ids.items() if _rank(other) > _rank(name)))
+        of_clients = set().union(
+            *(others for other, others in ids.items() if _rank(other) > _rank(name))
+        )
         if shared := own & of_clients:
             repeated[name] = set(shared)
     return repeated
 
 
 def in_files(texts: Mapping[str, str]) -> dict[str, str]:
-    """Returns, for each server's log, a pattern for the lines that repeat a call. texts: by the log's name."""
+    """Returns, for each server's log, a pattern for the lines that repeat a call.
+
+    texts: by the log's name.
+    """
     ids = {name: set(re.findall(REQUEST_ID, text)) for name, text in texts.items()}
     patterns = {name: _pattern(shared, ids[name]) for name, shared in repeated_ids(ids).items()}
     return {name: pattern for name, pattern in patterns.items() if pattern}
 
 
 def _pattern(shared: Set[str], every: Set[str]) -> str | None:
-    """Returns a pattern for the shared ids, unless they would have to be listed and are too many."""
+    """Returns a pattern for the shared ids, unless they would have to be listed and are too
+    many.
+    """
     if shared == every:
         return rf"{LABEL}[\w-]*\d"
-    return rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)" if len(shared) <= MAX_LISTED else None
+    return (
+        rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)" if len(shared) <= MAX_LISTED else None
+    )
 
 
 def request_ids(texts: pa.Array) -> Values:
@@ -67,7 +83,9 @@ def request_ids(texts: pa.Array) -> Values:
 
 
 def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
-    """Finds the rows that repeat a call in a log that clients and servers share, and a pattern for their lines."""
+    """Finds the rows that repeat a call in a log that clients and servers share, and a pattern for
+    their lines.
+    """
     requests = request_ids(log.table.texts)
     for path in log.actors(requests.present, "client", "process") if requests.present.any() else ():
         writers = log.table.column(path)
@@ -84,7 +102,9 @@ def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
 
 
 def _as_writer(servers: Sequence[str], line: str) -> str:
-    """Returns a pattern for the servers' names with what precedes one in its line, since clients mention them too."""
+    """Returns a pattern for the servers' names with what precedes one in its line, since clients
+    mention them too.
+    """
     names = "|".join(map(re.escape, servers))
     own = re.search(rf"""((?:[A-Za-z_]+["']?[=:] ?)?[^\w\s]?)\b(?:{names})\b""", line)
     return rf"{re.escape(own[1]) if own else ''}\b(?:{names})\b"

@@ -1,4 +1,6 @@
-"""Matches a log's receives to its sends, and writes the lines of a mapping for processes, messages and clocks."""
+"""Matches a log's receives to its sends, and writes the lines of a mapping for processes, messages
+and clocks.
+"""
 
 from __future__ import annotations
 
@@ -13,12 +15,15 @@ from tracekit.mappings.drafts.parties import INTERNAL, MOST, RECEIVE, SEND, SOME
 from tracekit.mappings.templates import MEANING
 
 SCOPES = (None, "sender", "channel")
-"""Where an id may be unique: in the run, for its sender, or between its two ends. These are the values of `per`."""
+"""Where an id may be unique: in the run, for its sender, or between its two ends. These are the
+values of `per`."""
 CHECKS = {"vclock": "clock.vector", "lamport": "clock.lamport"}
 
 
 class Exchange(Parties):
-    """The events of a log, with their clocks and messages. An id is what is sent once and then received.
+    """The events of a log, with their clocks and messages.
+
+    An id is what is sent once and then received.
 
     Attributes
     ----------
@@ -37,23 +42,33 @@ class Exchange(Parties):
         self.claims = [CHECKS[target] for target in self.clocks.own]
 
     def _find_ids(self) -> tuple[dict[str, str], str | None]:
-        """Tries each column, a column of receives that points to sends, and the timestamp that a message carries."""
+        """Tries each column, a column of receives that points to sends, and the timestamp that a
+        message carries.
+        """
         named = self.log.ranked("message")
         paths = list(dict.fromkeys([*named, *self.log.free()])) if self.kind else []
-        pointers = [path for path in paths if not any(self.log.cells(path)[k] for k in self.rows[SEND])]
+        pointers = [
+            path for path in paths if not any(self.log.cells(path)[k] for k in self.rows[SEND])
+        ]
         stamped = [own[SEND] for own in self.clocks.own.values() if own.get(SEND) in self.log.paths]
         pairs = [*zip(paths, paths, strict=True), *product(named, pointers[:MAX_OPTIONS])]
         pairs += product(stamped, (path for path in paths if path in self.clocks.stamps))
         best: tuple[float, dict[str, str], str | None] = (0, {}, None)
         for (sent, got), per in product(pairs, SCOPES):
             is_id = sent == got and is_named(sent, "message")
-            share = self._share_matched(sent, got, SCOPES.index(per) + 1, is_id=is_id) if best[0] < 1 else 0
+            share = (
+                self._share_matched(sent, got, SCOPES.index(per) + 1, is_id=is_id)
+                if best[0] < 1
+                else 0
+            )
             if share > max(best[0], SOME if is_id else MOST - 0.01):
                 best = share, {SEND: sent, RECEIVE: got}, per
         return best[1:]
 
     def _share_matched(self, sent: str, got: str, width: int, *, is_id: bool) -> float:
-        """Returns the share of receives that have one send. Unless a name says `is_id`, their ends must agree too.
+        """Returns the share of receives that have one send.
+
+        Unless a name says `is_id`, their ends must agree too.
 
         width: how many of the value, the sender and the receiver name a message.
         """
@@ -63,11 +78,19 @@ class Exchange(Parties):
         receives = [(second[k], self.peer[k], self.who[k]) for k in self.rows[RECEIVE] if second[k]]
         senders = {send[:width]: send[1] for send in sends}
         distinct = {*sends}
-        if len(distinct) < len(sends) or any(senders[s[:width]] != s[1] or None in s[:width] for s in sends):
+        if len(distinct) < len(sends) or any(
+            senders[s[:width]] != s[1] or None in s[:width] for s in sends
+        ):
             return 0
-        found = [(receive, sender) for receive in receives if (sender := senders.get(receive[:width]))]
+        found = [
+            (receive, sender) for receive in receives if (sender := senders.get(receive[:width]))
+        ]
         if is_id:  # with one process, the other ends are in other logs
-            return bool(sends or receives) and not found if len(self.names) == 1 else len(found) / (len(receives) or 1)
+            return (
+                bool(sends or receives) and not found
+                if len(self.names) == 1
+                else len(found) / (len(receives) or 1)
+            )
         fitting = {
             (value, sender, receiver)
             for (value, named, receiver), sender in found
@@ -90,20 +113,32 @@ class Exchange(Parties):
         return self.log.lines("process", [*map(self.name_source, self.sources(self.actor))])
 
     def kind_lines(self) -> list[str]:
-        """Writes the lines for an event's kind, and for its position if the rows are in no order."""
-        kind = self.log.line("kind", self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL)
-        return (kind if self.kinds else ['kind = { constant = "internal" }']) + self.log.line("seq", self.seq)
+        """Writes the lines for an event's kind, and for its position if the rows are in no
+        order.
+        """
+        kind = self.log.line(
+            "kind", self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL
+        )
+        return (kind if self.kinds else ['kind = { constant = "internal" }']) + self.log.line(
+            "seq", self.seq
+        )
 
     def peer_sources(self) -> list[Source]:
         """Returns the sources of the other end of a message."""
-        apart = [self.name_source(self.sources({act: path})[0], act) for act, path in self.peers.items()]
-        is_one = len({*self.peers.values()}) == 1 and apart[0].get("values") == apart[-1].get("values")
+        apart = [
+            self.name_source(self.sources({act: path})[0], act) for act, path in self.peers.items()
+        ]
+        is_one = len({*self.peers.values()}) == 1 and apart[0].get("values") == apart[-1].get(
+            "values"
+        )
         return [self.name_source(self.sources(self.peers)[0])] if is_one else apart
 
     def message_lines(self) -> list[str]:
         """Writes the lines that name the peer and match receives to sends."""
         ids = self.log.lines("message", self.sources(self.ids, per=self.per))
-        missing = ["# No column says which receive belongs to which send, so `message` is left out."]
+        missing = [
+            "# No column says which receive belongs to which send, so `message` is left out."
+        ]
         return self.log.lines("peer", self.peer_sources()) + (ids or missing) if self.kind else []
 
     def clock_lines(self, idle: Collection[str] = ("report",)) -> list[str]:
@@ -111,10 +146,16 @@ class Exchange(Parties):
         return self.clocks.lines(idle, matched=bool(self.ids))
 
     def run_lines(self, *, always: bool = False) -> list[str]:
-        """Writes the line that lists the processes, if vectors are lists or `always`, and what clocks need."""
-        line = f"processes = {inline([self.renamed.get(name, name) for name in self.clocks.order()])}"
+        """Writes the line that lists the processes, if vectors are lists or `always`, and what
+        clocks need.
+        """
+        line = (
+            f"processes = {inline([self.renamed.get(name, name) for name in self.clocks.order()])}"
+        )
         once = (
-            ["channels = { duplicates = false }    # no message arrives twice"] if self.claims and not self.ids else []
+            ["channels = { duplicates = false }    # no message arrives twice"]
+            if self.claims and not self.ids
+            else []
         )
         if any(isinstance(clock, list) for clock in self.clocks.vectors):
             return [f"{line}    # in the order of the vector clocks' components", *once]

@@ -1,4 +1,7 @@
-"""Guesses what a log's columns and values mean from their names. The words are in ``formats/words.toml``."""
+"""Guesses what a log's columns and values mean from their names.
+
+The words are in ``formats/words.toml``.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,9 @@ from tracekit.formats.words import WORDS, split_words
 
 @cache
 def listed(spec: str) -> list[str]:
-    """Splits a list of words, in which ``@hedges``, ``@raft.term`` or ``@verbs.lock`` stands for a part of the data."""
+    """Splits a list of words, in which ``@hedges``, ``@raft.term`` or ``@verbs.lock`` stands for a
+    part of the data.
+    """
     found: list[str] = []
     for word in spec.split():
         name = word.removeprefix("@")
@@ -35,7 +40,11 @@ def listed(spec: str) -> list[str]:
 
 
 def _flatten(part: Any) -> list[str]:
-    return part.split() if isinstance(part, str) else [word for inner in part.values() for word in _flatten(inner)]
+    return (
+        part.split()
+        if isinstance(part, str)
+        else [word for inner in part.values() for word in _flatten(inner)]
+    )
 
 
 @cache
@@ -52,15 +61,20 @@ def _meanings(table: str) -> Mapping[str, str]:
 COLUMNS: Mapping[str, str] = WORDS["columns"]
 """For each role, the names of columns that may have it, most likely first."""
 
-KINDS, CALLS, OUTCOMES, ROLES, FLAGS = map(_meanings, ("kinds", "calls", "outcomes", "roles", "flags"))
-DECISIONS, UNDECIDED, VOTES, RAFT_EVENTS = map(_meanings, ("decisions", "undecided", "votes", "raft_events"))
+KINDS, CALLS, OUTCOMES, ROLES, FLAGS = map(
+    _meanings, ("kinds", "calls", "outcomes", "roles", "flags")
+)
+DECISIONS, UNDECIDED, VOTES, RAFT_EVENTS = map(
+    _meanings, ("decisions", "undecided", "votes", "raft_events")
+)
 LOCK_MODES, REPLICAS, UNIT_WORDS = map(_meanings, ("lock_modes", "replicas", "unit_words"))
 ANSWERED = ("read", "dequeue", "generate")
 """The calls whose purpose is their result."""
 REPLY = "reply"
 """The meaning of a message that responds to a call without naming it."""
 TIMELESS = {"enqueue", "dequeue", "ack", "nack", "generate"}
-"""The calls that can be judged without times. For example, nothing may come out of a queue twice."""
+"""The calls that can be judged without times. For example, nothing may come out of a queue
+twice."""
 MISSING = re.compile(rf"(?i)\W?(?:{any_of('@missing').pattern})\W?")
 """Matches the ways in which logs say that a key has no value."""
 _ENTRY = r"\W?[\w.-]+\W?[:=] ?\d+"
@@ -70,19 +84,24 @@ CLOCK = rf"\{{{_ENTRY}\}}|[\[(<{{] ?(?:{_ENTRIES}) ?[\])}}>]"
 
 _OPENING = re.compile(
     r"\b[A-Z]\w{0,80}\[|\w\{|\w\((?=[^()]*[=:])"  # Name[...], name{...}, name(a=1)
-    r"|(?<=[^\s{])[ &]*\{(?=\s*[A-Za-z_]\w*[=:])|(?<=[a-z]) \[(?=\w+=[^\]=]+=)"  # name { a: 1 }, name [a=1 b=2]
+    # name { a: 1 }, name [a=1 b=2]
+    r"|(?<=[^\s{])[ &]*\{(?=\s*[A-Za-z_]\w*[=:])|(?<=[a-z]) \[(?=\w+=[^\]=]+=)"
 )
 _OPENING_OR_JSON = re.compile(rf"""{_OPENING.pattern}|(?<=[^\s{{]) *\{{(?=["'])""")
 _BRACKET = re.compile(r"[{\[(]|(?P<closing>[}\])])")
 
 
 def printed_structures(text: str, *, json: bool = False) -> list[range]:
-    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or ``Vote { term: 3 }``.
+    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or
+    ``Vote { term: 3 }``.
 
-    json: whether an object with quoted keys counts. It does not if its keys are the columns of the log.
+    json: whether an object with quoted keys counts. It does not if its keys are the columns of the
+        log.
     """
     structures: list[range] = []
-    while opening := (_OPENING_OR_JSON if json else _OPENING).search(text, structures[-1].stop if structures else 0):
+    while opening := (_OPENING_OR_JSON if json else _OPENING).search(
+        text, structures[-1].stop if structures else 0
+    ):
         depth = 1
         end = len(text)
         for bracket in _BRACKET.finditer(text, opening.end()):
@@ -95,11 +114,14 @@ def printed_structures(text: str, *, json: bool = False) -> list[range]:
 
 
 MAX_PARTS = 3
-"""A value with more parts than ``rpc_out`` has is prose, unless it is one word like ``SendAppendEntriesRequest``."""
+"""A value with more parts than ``rpc_out`` has is prose, unless it is one word like
+``SendAppendEntriesRequest``."""
 
 
 def words(name: str) -> list[str]:
-    """Returns the words of a value, or of the last part of a path: ``msg.clientID`` gives client, id."""
+    """Returns the words of a value, or of the last part of a path: ``msg.clientID`` gives client,
+    id.
+    """
     before, _, last = re.sub(r"\[.*", "", name).replace("@", "at").rpartition(".")
     if last in ("id", "name", "ip"):  # these need the previous part to mean anything
         last = f"{before.rpartition('.')[2]}_{last}"
@@ -152,7 +174,11 @@ def rank(path: str, role: str) -> int | None:
         return None  # a field of a message is not the state of the process
     names = COLUMNS[role].split()
     parts = words(path)
-    if role == "lock.name" and len(parts) > 1 and (parts[0] not in names or parts[-1] not in listed("@naming")):
+    if (
+        role == "lock.name"
+        and len(parts) > 1
+        and (parts[0] not in names or parts[-1] not in listed("@naming"))
+    ):
         return None  # excludes thread_name and lock_wait
     if role == "key" and parts[1:] and parts[-1] in listed("@property"):
         return None  # item_version is not an item
@@ -162,10 +188,19 @@ def rank(path: str, role: str) -> int | None:
     whole = "".join(parts[:-1] if len(parts) > 1 and parts[-1] in UNIT_WORDS else parts)
     depth = path.count(".") * 3
     if whole in names:
-        within = words(path.rpartition(".")[0])[-1:]  # in output.value, "output" is more informative
-        return names.index(within[0] if within and within[0] in names else whole) + depth * (not set(within) & {*names})
-    inside = [names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2]
-    return min(inside) + len(names) + depth if inside and ("." not in role or role == "lock.name") else None
+        # in output.value, "output" is more informative
+        within = words(path.rpartition(".")[0])[-1:]
+        return names.index(within[0] if within and within[0] in names else whole) + depth * (
+            not set(within) & {*names}
+        )
+    inside = [
+        names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2
+    ]
+    return (
+        min(inside) + len(names) + depth
+        if inside and ("." not in role or role == "lock.name")
+        else None
+    )
 
 
 NOT_MEASURED = re.compile(f"{FORMULA_ERROR}|{UNIT_NAME}")
@@ -178,11 +213,19 @@ def is_since_1970(number: str) -> bool:
 
 
 def plain_numbers(texts: Iterable[str]) -> list[str]:
-    """Returns the cells of a column of times, without exponents, separators, and the cells that hold no time."""
-    cells = [text for text in texts if text and not re.match(NO_TIME, text) and not NOT_MEASURED.fullmatch(text)]
+    """Returns the cells of a column of times, without exponents, separators, and the cells that
+    hold no time.
+    """
+    cells = [
+        text
+        for text in texts
+        if text and not re.match(NO_TIME, text) and not NOT_MEASURED.fullmatch(text)
+    ]
     column = pa.array(cells, pa.string())
     if may_have_separators(column):  # If 1,500 may be a fraction, the unit must leave room for one.
-        cells = in_plain_notation(column, notation_of(column, EITHER_MARK) or EITHER_MARK).to_pylist()
+        cells = in_plain_notation(
+            column, notation_of(column, EITHER_MARK) or EITHER_MARK
+        ).to_pylist()
     return [re.sub(r"^(\d{16,})\.0+$", r"\1", without_exponent(cell)) for cell in cells]
 
 
@@ -192,7 +235,9 @@ def unit_of(path: str, texts: Iterable[str]) -> str | None:
     if unit := unit_of_times(sample):
         return unit
     numbers = [text for text in sample if re.match(r"-?\d+([.,]\d+)? ?([a-zµ][a-zµ\d.]*)?$", text)]
-    has_one_odd_cell = len(sample) - 1 == len(numbers) > 0 and is_named(path, "start", "end", "duration", "time")
+    has_one_odd_cell = len(sample) - 1 == len(numbers) > 0 and is_named(
+        path, "start", "end", "duration", "time"
+    )
     if len(numbers) <= 0.9 * len(sample) and not has_one_odd_cell:
         return None
     if has_one_odd_cell:

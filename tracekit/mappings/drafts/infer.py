@@ -1,4 +1,6 @@
-"""Drafts a mapping from a log: how it is written, what its columns mean, and how much of it the draft understands."""
+"""Drafts a mapping from a log: how it is written, what its columns mean, and how much of it the
+draft understands.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +55,8 @@ from tracekit.vocabulary import summarize
 
 MAX_BYTES = 1 << 24
 MAX_LINE = 1 << 12
-"""Longer lines are skipped unless they are JSON, because searching them for words would take too long."""
+"""Longer lines are skipped unless they are JSON, because searching them for words would take too
+long."""
 SAMPLE = 2000
 DEPTH = 3
 PATHS = 120
@@ -76,7 +79,8 @@ class Draft:
     text: the TOML, with comments that say what was found.
     kind: what a line of the log represents, such as ``one line an operation``.
     understood, total: numbers of rows.
-    checkable: whether a check can use what it maps. Only then is a file drafted without being asked.
+    checkable: whether a check can use what it maps. Only then is a file drafted without being
+        asked.
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
     """
@@ -111,16 +115,23 @@ class Draft:
             return False
         layout = self.mapping.layout
         texts = [template.text for templates in layout.templates.values() for template in templates]
-        return len(layout.templates) == 1 and layout.kind != "csv" and any(re.search("[ {]", text) for text in texts)
+        return (
+            len(layout.templates) == 1
+            and layout.kind != "csv"
+            and any(re.search("[ {]", text) for text in texts)
+        )
 
     def ignoring(self, patterns: Sequence[str]) -> Draft:
         """Returns the draft with `ignore` set to some patterns."""
         text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
-        return replace(self, text=text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1))
+        return replace(
+            self, text=text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
+        )
 
 
 def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
-    """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a new one.
+    """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a
+    new one.
 
     Only the start of a large log is read.
 
@@ -131,7 +142,8 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
 
     Raises
     ------
-    TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be read.
+    TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be
+        read.
     """
     with collector_paused():
         logs = _samples(paths)
@@ -145,25 +157,35 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
                 help="draft a mapping for each kind, then give --from once for each",
             )
         for known in FORMATS:
-            if known.scattered and not any(known.can_read(path, data) for path, data in logs.items()):
+            if known.scattered and not any(
+                known.can_read(path, data) for path, data in logs.items()
+            ):
                 continue
             try:
-                if not known.scattered:  # its first lines show most cheaply that a log is of another kind
+                # its first lines show most cheaply that a log is of another kind
+                if not known.scattered:
                     _read(
-                        {path: data[: data.find(b"\n", 1 << 16) + 1] or data for path, data in logs.items()},
+                        {
+                            path: data[: data.find(b"\n", 1 << 16) + 1] or data
+                            for path, data in logs.items()
+                        },
                         known.example,
                     )
                 traces = _read(logs, known.example)
             except TracekitError:
                 continue
             if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
-                return _annotate(paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}")
+                return _annotate(
+                    paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}"
+                )
         stripped = [strip_headers(data) for data in logs.values()]
         has_tests = any(announces_test(headers) for _, headers in stripped)
         texts = [text for text, _ in stripped] if has_tests else logs.values()
         kept = [_without_damage(_without(data, echoes)) for data in texts]
         tables = _draft_tables(list(logs), kept, about, echoes)
-        body = "\n".join([*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""])
+        body = "\n".join(
+            [*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""]
+        )
         if has_tests:
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
@@ -181,7 +203,11 @@ def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
 def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
     kinds: dict[tuple[str, ...], list[Path]] = {}
     for path, data in logs.items():
-        lines = [line.strip() for line in data[: 1 << 16].decode("utf-8", "replace").splitlines() if line.strip()]
+        lines = [
+            line.strip()
+            for line in data[: 1 << 16].decode("utf-8", "replace").splitlines()
+            if line.strip()
+        ]
         if lines:
             objects = sum(line.startswith(("{", "[{")) for line in lines) * 2 > len(lines)
             kinds.setdefault(("JSON",) if objects else tuple(_header(lines)), []).append(path)
@@ -190,7 +216,9 @@ def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
 
 @lru_cache(maxsize=8)
 def _parse_draft(text: str) -> MappingFile:
-    """Compiling the templates takes longer than reading a small log, and each file asks for them."""
+    """Compiling the templates takes longer than reading a small log, and each file asks for
+    them.
+    """
     return parse_mapping(text, UNSAVED)
 
 
@@ -201,17 +229,24 @@ def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
         try:
             traces.append(read_with(path, parsed, data))
         except TracekitError as error:
-            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):  # an idle process is not a mistake
+            # an idle process is not a mistake
+            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):
                 raise
     return traces
 
 
 def _samples(paths: Sequence[Path]) -> dict[Path, bytes]:
-    return {path: _sample(_start_of(path), max(MAX_BYTES // len(paths), MAX_BYTES // 64)) for path in paths}
+    return {
+        path: _sample(_start_of(path), max(MAX_BYTES // len(paths), MAX_BYTES // 64))
+        for path in paths
+    }
 
 
 def _start_of(path: Path) -> bytes:
-    """Returns more than `MAX_BYTES` of a log in UTF-8, or all of it. It may be larger than memory."""
+    """Returns more than `MAX_BYTES` of a log in UTF-8, or all of it.
+
+    It may be larger than memory.
+    """
     with open_binary(path) as stream:
         return as_utf8(read_block(stream, 2 * MAX_BYTES + 8, path))
 
@@ -222,7 +257,10 @@ def _sample(data: bytes, size: int) -> bytes:
     data = data[: data.find(b"\n", size, longest) + 1 or longest]
     if np.diff(offsets_of(b"\n", data), prepend=-1, append=len(data)).max() <= MAX_LINE:
         return data
-    return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in data.split(b"\n"))
+    return b"\n".join(
+        line if len(line) <= MAX_LINE or _json(line) is not None else b""
+        for line in data.split(b"\n")
+    )
 
 
 def _without(data: bytes, patterns: Sequence[str]) -> bytes:
@@ -234,7 +272,9 @@ def _without(data: bytes, patterns: Sequence[str]) -> bytes:
 
 
 def _without_damage(data: bytes) -> bytes:
-    """Removes the lines that would mislead a draft: damaged ones, and those that were shipped twice."""
+    """Removes the lines that would mislead a draft: damaged ones, and those that were shipped
+    twice.
+    """
     lines = data.split(b"\n")
     texts = pa.array(lines, pa.large_binary()).view(pa.large_string())
     dropped = are_damaged(texts).copy()
@@ -261,16 +301,29 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
     """Puts comments above the mapping that say how it reads the logs."""
     accounts = [account for trace in traces for account in trace.accounts]
     layout = _parse_draft(body).layout
-    understood = sum(account.used - (layout.kind == "csv" and not layout.columns) for account in accounts)
+    understood = sum(
+        account.used - (layout.kind == "csv" and not layout.columns) for account in accounts
+    )
     ignored = sum(trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
     total = understood + ignored + sum(account.not_understood for account in accounts)
-    missed = sorted((shape for account in accounts for shape in account.shapes), key=lambda shape: not shape.fields)
+    missed = sorted(
+        (shape for account in accounts for shape in account.shapes),
+        key=lambda shape: not shape.fields,
+    )
     names = listed([path.name for path in paths])
-    comments = [f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, such as:"]
-    events = [(trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))]
+    comments = [
+        (
+            f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
+            "such as:"
+        )
+    ]
+    events = [
+        (trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))
+    ]
     events.sort(key=lambda event: event[2] is None)
     comments += [
-        f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}" for trace, row, text in events[:SHOWN]
+        f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}"
+        for trace, row, text in events[:SHOWN]
     ]
     if missed:
         comments += [
@@ -282,22 +335,39 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
 
 
 def _event(trace: Trace, row: int) -> str | None:
-    """Describes an event in words, or else by its fields. Returns None for an internal event that has neither."""
+    """Describes an event in words, or else by its fields.
+
+    Returns None for an internal event that has neither.
+    """
     fields = trace.fields(row)
     text = summarize(fields, Kind(trace.kind[row]).label)
-    return text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
+    return (
+        text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
+    )
 
 
 def _draft_tables(
-    files: Sequence[Path], logs: Sequence[bytes], about: Collection[str] = (), echoes: Sequence[str] = ()
+    files: Sequence[Path],
+    logs: Sequence[bytes],
+    about: Collection[str] = (),
+    echoes: Sequence[str] = (),
 ) -> Tables:
-    """Returns the mapping's tables for the first layout that a check can use, or else for the first layout."""
+    """Returns the mapping's tables for the first layout that a check can use, or else for the first
+    layout.
+    """
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
-    some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
+    some = [
+        line
+        for lines in beginnings
+        for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]
+    ]
     lines = [line for line in some if line.strip()]
     if not lines or is_binary(logs[0]):
         raise _no_draft(files[0], first_line(logs[0]))
-    drafts = (_with_layout(files, logs, written, paths, about) for written, paths in _layouts(files[0], lines))
+    drafts = (
+        _with_layout(files, logs, written, paths, about)
+        for written, paths in _layouts(files[0], lines)
+    )
     best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
     if not best:
         raise _no_draft(files[0], shorten(lines[0]))
@@ -305,7 +375,11 @@ def _draft_tables(
 
 
 def _with_layout(
-    files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str], about: Collection[str]
+    files: Sequence[Path],
+    logs: Sequence[bytes],
+    written: list[str],
+    paths: list[str],
+    about: Collection[str],
 ) -> Writer | None:
     """Finds the main subject, assuming that the logs have this layout."""
     layout = _parse_layout(written)
@@ -319,7 +393,9 @@ def _with_layout(
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
     of = np.searchsorted(begins, table.lines - 1, side="right") - 1
     file = FILE if len(set(map(stem, files))) == len(files) else PATH
-    table.columns[file] = Values.of(of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files])
+    table.columns[file] = Values.of(
+        of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
+    )
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     log = LogColumns(table, columns, of, file, data[: 1 << 20].decode("utf-8", "replace"))
@@ -327,10 +403,16 @@ def _with_layout(
 
 
 def _unmatched(data: bytes, table: Table, layout: Layout) -> list[str]:
-    """Returns the lines that are not rows, unless they may be parts of a table or of a JSON document."""
+    """Returns the lines that are not rows, unless they may be parts of a table or of a JSON
+    document.
+    """
     lines = data.decode("utf-8", "replace").split("\n")
     if layout.kind == "text" and not layout.filters:
-        return [lines[number] for number in difference(np.arange(len(lines)), table.lines - 1) if lines[number]]
+        return [
+            lines[number]
+            for number in difference(np.arange(len(lines)), table.lines - 1)
+            if lines[number]
+        ]
     return [line for line in lines if re.match(r"\w", line)] if layout.kind == "jsonl" else []
 
 
@@ -343,20 +425,30 @@ def _deduplicate(values: Values) -> Values:
 
 
 def _remove_absent(table: Table) -> list[str]:
-    """Removes the strings that mean "no value" from an untyped table, and returns the line that declares them."""
+    """Removes the strings that mean "no value" from an untyped table, and returns the line that
+    declares them.
+    """
     if table.typed:
         return []
     markers = [
-        text for text in word_list("@no_value") if any(text in table.column(name).labels for name in table.names())
+        text
+        for text in word_list("@no_value")
+        if any(text in table.column(name).labels for name in table.names())
     ]
-    table.columns = {path: values.only(~values.among(markers)) for path, values in table.columns.items()}
+    table.columns = {
+        path: values.only(~values.among(markers)) for path, values in table.columns.items()
+    }
     return [f"absent = {orjson.dumps(markers).decode()}"] if markers else []
 
 
 def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """Returns the log's possible layouts, each as TOML with the paths of its columns if they may be nested."""
+    """Returns the log's possible layouts, each as TOML with the paths of its columns if they may be
+    nested.
+    """
     some = lines[:SAMPLE]
-    if lines[0].lstrip()[:1] in ("[", "{") or sum(line.lstrip()[:1] == "{" for line in some) * 2 > len(some):
+    if lines[0].lstrip()[:1] in ("[", "{") or sum(
+        line.lstrip()[:1] == "{" for line in some
+    ) * 2 > len(some):
         texts = (
             read_table("\n".join(lines).encode(), Layout("jsonl"), path, Needs(), Rejects(""))
             .texts[:SAMPLE]
@@ -364,19 +456,27 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
         )
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
-            return [([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])]
+            return [
+                ([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])
+            ]
     if max(map(len, lines)) > MAX_LINE:
         raise _no_draft(path, shorten(lines[0]))
     cells = [line for line in some if not re.search(RULED, line)]
     for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
         if names := _header(cells[title:]):
-            ruled = [f"ignore = '{RULED}'    # the table's borders and footer", ""] * (len(cells) < len(some))
+            ruled = [f"ignore = '{RULED}'    # the table's borders and footer", ""] * (
+                len(cells) < len(some)
+            )
             return [([*ruled, "[csv]", ""], names)]
     layouts = _aligned_layout(cells) + _without_header(cells)
     for pattern in patterns_of(lines):
         quotes = "'''" if "'" in pattern else "'"
         groups = re.findall(r"\(\?<(\w+)>", pattern)
-        paths = [name for name in dict.fromkeys([*groups, *keys_of(some)]) if name != PAIRS] if PAIRS in groups else []
+        paths = (
+            [name for name in dict.fromkeys([*groups, *keys_of(some)]) if name != PAIRS]
+            if PAIRS in groups
+            else []
+        )
         if pattern.endswith(JSON):
             inner = (path for line in some for path in _paths({"json": line[line.find("{") :]}))
             paths = [path for path in dict.fromkeys([*groups, *inner]) if path != "json"][:PATHS]
@@ -385,14 +485,31 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
 
 
 def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """Returns the layout of a table with a header and spaces between its cells, if the lines are one."""
+    """Returns the layout of a table with a header and spaces between its cells, if the lines are
+    one.
+    """
     names = lines[0].removeprefix("#").split() if lines else []
-    named = len(set(names)) == len(names) > 2 and all(re.fullmatch(r"[A-Za-z_]+", name) for name in names)
-    if not named or not all(len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]):
+    named = len(set(names)) == len(names) > 2 and all(
+        re.fullmatch(r"[A-Za-z_]+", name) for name in names
+    )
+    if not named or not all(
+        len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]
+    ):
         return []
     header = r"\s+".join(names)
     cells = r"\s+".join(rf"(?<{name}>\S+)" for name in names)
-    return [([f"ignore = '{header}|{RULED}'    # the header", "", "[text]", rf"pattern = '^\s*{cells}'", ""], names)]
+    return [
+        (
+            [
+                f"ignore = '{header}|{RULED}'    # the header",
+                "",
+                "[text]",
+                rf"pattern = '^\s*{cells}'",
+                "",
+            ],
+            names,
+        )
+    ]
 
 
 def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
@@ -402,7 +519,12 @@ def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
         alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
         if alike and not any(re.search(" .* |=|: ", cell) for row in rows for cell in row):
             names = columns_of(rows)
-            return [(["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""], names)]
+            return [
+                (
+                    ["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""],
+                    names,
+                )
+            ]
     return []
 
 
@@ -412,16 +534,24 @@ def _parse_layout(written: Sequence[str]) -> Layout:
 
 
 def _header(lines: Sequence[str]) -> list[str]:
-    """Returns the column names if the first line has some and most other lines have as many cells."""
+    """Returns the column names if the first line has some and most other lines have as many
+    cells.
+    """
     if re.search(r"\d\d", lines[0]):
         return []
-    rows = list(csv.reader(lines, delimiter=max(DELIMITERS, key=lines[0].count), skipinitialspace=True))
+    rows = list(
+        csv.reader(lines, delimiter=max(DELIMITERS, key=lines[0].count), skipinitialspace=True)
+    )
     names = [name.strip() for name in rows[0] if name.strip()]
-    named = len(set(names)) == len(names) > 1 and all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names)
+    named = len(set(names)) == len(names) > 1 and all(
+        re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names
+    )
     sentences = {re.sub(r"\d", "0", name) for name in names if " " in name}
     below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != rows[0] for cell in row}
     named = named and sentences.isdisjoint(below)  # or the first line is a row like the others
-    return names if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows) else []
+    return (
+        names if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows) else []
+    )
 
 
 def _json(text: str | bytes) -> Any:
@@ -432,10 +562,17 @@ def _json(text: str | bytes) -> Any:
 
 
 def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:
-    """Yields an object's columns, even inside strings. Numbers keyed by process or account form one column."""
+    """Yields an object's columns, even inside strings.
+
+    Numbers keyed by process or account form one column.
+    """
     for name, written in row.items():
         value = _json(written) if isinstance(written, str) and written.startswith('{"') else written
-        numbers = isinstance(value, dict) and value and all(type(number) is int for number in value.values())
+        numbers = (
+            isinstance(value, dict)
+            and value
+            and all(type(number) is int for number in value.values())
+        )
         named = is_named(name, "vclock") or has_word(name, "@accounts")
         whole = numbers and (named or all(re.search(r"\d|^.$", key) for key in value))
         whole = whole or (isinstance(value, dict) and has_word(name, "@channel"))

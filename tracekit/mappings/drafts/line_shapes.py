@@ -1,6 +1,7 @@
 """Groups the lines of any log into shapes, and writes each shape as a template for ``--line``.
 
-Nothing here depends on what a word means. A value is recognized by its digits, or by how it varies between lines.
+Nothing here depends on what a word means. A value is recognized by its digits, or by how it varies
+between lines.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ _ZEROS = str.maketrans("123456789", "0" * 9)
 Tokens = tuple[str, ...]
 """The parts of a template. Each begins with a space if there is one before it."""
 Context = tuple[Tokens, Tokens]
-"""The tokens before and after one position. The first part ends with the space before that position, or with ""."""
+"""The tokens before and after one position. The first part ends with the space before that
+position, or with ""."""
 
 
 @dataclass
@@ -52,7 +54,8 @@ class LineShape:
     Attributes
     ----------
     lines: their positions among all lines.
-    words: the values without digits that a placeholder stands for. They may have meanings of their own.
+    words: the values without digits that a placeholder stands for. They may have meanings of their
+        own.
     """
 
     tokens: Tokens
@@ -66,7 +69,10 @@ class LineShape:
 
 
 def find_shapes(lines: Iterable[str]) -> list[LineShape]:
-    """Returns the shapes of the lines that have a word or a value, commonest first. O(characters)."""
+    """Returns the shapes of the lines that have a word or a value, commonest first.
+
+    O(characters).
+    """
     shapes: dict[Tokens, LineShape] = {}
     known: dict[str, Tokens] = {}
     for position, line in enumerate(lines):
@@ -98,7 +104,9 @@ def _rank(shapes: Iterable[LineShape]) -> list[LineShape]:
 
 
 def _message_of(line: str) -> str:
-    """Removes the time and the level from the start of a line, and cuts a long line between two words."""
+    """Removes the time and the level from the start of a line, and cuts a long line between two
+    words.
+    """
     line = line.rstrip().lstrip(" \t")
     if len(line) > MAX_LINE:
         last_gap = max(line.rfind(mark, 0, MAX_LINE) for mark in ' ,;"')
@@ -140,7 +148,10 @@ def _touches_skipped_text(token: re.Match[str]) -> bool:
 
 
 def _as_template(tokens: Tokens) -> str:
-    """Joins the tokens. A template matches anywhere in a line, so it needs no ``...`` at its ends."""
+    """Joins the tokens.
+
+    A template matches anywhere in a line, so it needs no ``...`` at its ends.
+    """
     placeholders = [position for position, token in enumerate(tokens) if "{" in token]
     if len(placeholders) > MAX_PLACEHOLDERS:
         tokens = tokens[: placeholders[MAX_PLACEHOLDERS]]
@@ -151,16 +162,20 @@ def _as_template(tokens: Tokens) -> str:
 def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
     """Merges the shapes that differ in one name.
 
-    Each round takes only the likeliest set of names. In "ann locks" and "bob unlocks" both positions vary, but once
-    the names are merged, nothing suggests that the verbs are names too.
+    Each round takes only the likeliest set of names. In "ann locks" and "bob unlocks" both
+    positions vary, but once the names are merged, nothing suggests that the verbs are names too.
     """
     for _ in range(MAX_ROUNDS):
         fillers: dict[Context, dict[str, LineShape]] = defaultdict(dict)
         for shape in shapes:
             for context, word in _contexts(shape.tokens):
                 fillers[context][word] = shape
-        varying = {context: frozenset(words) for context, words in fillers.items() if len(words) > 1}
-        chosen = [context for context in varying if _are_values(fillers[context])] or _recurring_names(varying)
+        varying = {
+            context: frozenset(words) for context, words in fillers.items() if len(words) > 1
+        }
+        chosen = [
+            context for context in varying if _are_values(fillers[context])
+        ] or _recurring_names(varying)
         if not chosen:
             break
         remaining = {shape.tokens: shape for shape in shapes}
@@ -171,7 +186,10 @@ def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
 
 
 def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
-    """Yields each word or value that may vary, with its context. A shape keeps its labels and its only word."""
+    """Yields each word or value that may vary, with its context.
+
+    A shape keeps its labels and its only word.
+    """
     words = [position for position, token in enumerate(tokens) if token[-1].isalpha()]
     for position, token in enumerate(tokens):
         after = tokens[position + 1 :]
@@ -182,7 +200,9 @@ def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
 
 
 def _are_values(members: dict[str, LineShape]) -> bool:
-    """Whether a position holds numbers in a good part of its lines, single letters, or many different words."""
+    """Whether a position holds numbers in a good part of its lines, single letters, or many
+    different words.
+    """
     if len(members) >= MANY_WORDS or all(len(word) == 1 for word in members):
         return True
     total = sum(len(shape.lines) for shape in members.values())
@@ -196,14 +216,18 @@ def _recurring_names(varying: dict[Context, frozenset[str]]) -> list[Context]:
     for (before, after), words in varying.items():
         frames[words].add((len(before), len(after)))
     # Two words are often opposites, such as "sent" and "received", so they need more evidence.
-    candidates = [words for words in uses if (len(words) > 2 and uses[words] > 1) or len(frames[words]) > 2]
+    candidates = [
+        words for words in uses if (len(words) > 2 and uses[words] > 1) or len(frames[words]) > 2
+    ]
     if not candidates:
         return []
     names = max(candidates, key=lambda words: (len(frames[words]), len(words)))
     return [context for context, words in varying.items() if len(words & names) > 1]
 
 
-def _merge(context: Context, members: dict[str, LineShape], shapes: dict[Tokens, LineShape]) -> None:
+def _merge(
+    context: Context, members: dict[str, LineShape], shapes: dict[Tokens, LineShape]
+) -> None:
     """Replaces some of the shapes by one, unless one of them has just been merged elsewhere."""
     if any(shapes.get(member.tokens) is not member for member in members.values()):
         return

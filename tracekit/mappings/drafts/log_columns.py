@@ -1,4 +1,6 @@
-"""A log's columns while a mapping is drafted: which role each may have, and how to write it in the mapping."""
+"""A log's columns while a mapping is drafted: which role each may have, and how to write it in the
+mapping.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +48,8 @@ RARE = 0.1
 FEW = 50
 """A column of words has at most this many distinct values."""
 SAMPLE = 5000
-"""How many rows of a log a draft is tried on. Messages and clocks are looked for in four times as many, in all."""
+"""How many rows of a log a draft is tried on. Messages and clocks are looked for in four times as
+many, in all."""
 ONLY_EVENTS = "one line per event"
 SHOWN = 3
 WIDTH = 20
@@ -86,7 +89,10 @@ class Doubt(NamedTuple):
 
 
 def best_of(candidates: Iterable[tuple[Tables, Other]]) -> tuple[Tables, Other] | None:
-    """Returns the first tables that a check can use, or else the first of all. Partial ones give way to their like."""
+    """Returns the first tables that a check can use, or else the first of all.
+
+    Partial ones give way to their like.
+    """
     best: tuple[Tables, Other] | None = None
     for candidate in candidates:
         new = candidate[0]
@@ -108,9 +114,11 @@ class LogColumns:
     paths: the columns that can be given a meaning.
     log: shape (n,): the file that each row comes from.
     file: the column that tells the files apart.
-    templates: those of the log's messages. They created the column `MEANING` and the columns of their slots.
+    templates: those of the log's messages. They created the column `MEANING` and the columns of
+        their slots.
     text: the first lines of the logs, including those that are not rows.
-    ignore: by column, the values that exclude rows. Rows that are not understood are not among them.
+    ignore: by column, the values that exclude rows. Rows that are not understood are not among
+        them.
     needed: the columns without which a row is not an event.
     one_recorder: whether line order is to count as event order.
     """
@@ -130,7 +138,9 @@ class LogColumns:
         """Returns some rows as a log of their own."""
         table = self.table.select(rows)
         paths = [path for path in self.paths if table.column(path).present.any()]
-        return LogColumns(table, paths, np.unique(self.log[rows], return_inverse=True)[1], self.file, self.text)
+        return LogColumns(
+            table, paths, np.unique(self.log[rows], return_inverse=True)[1], self.file, self.text
+        )
 
     def present(self, path: str | None) -> Bool:
         """Returns which rows have a value in a column."""
@@ -162,7 +172,10 @@ class LogColumns:
     @property
     def slots(self) -> set[str]:
         """The columns that the templates create."""
-        return {MEANING, *(name for template in self.templates for name in template.expression.groups)}
+        return {
+            MEANING,
+            *(name for template in self.templates for name in template.expression.groups),
+        }
 
     def meant(self, *meanings: str) -> Bool:
         """Returns which rows match a template with one of the meanings."""
@@ -173,7 +186,9 @@ class LogColumns:
         return set(self.table.column(path).only(rows).labels)
 
     def words(self, path: str) -> Counter[str]:
-        """Counts a column's values if it has only a few distinct ones, and returns nothing otherwise."""
+        """Counts a column's values if it has only a few distinct ones, and returns nothing
+        otherwise.
+        """
         values = self.table.column(path)
         return count_values(values) if len(values.distinct) <= FEW else Counter()
 
@@ -191,15 +206,23 @@ class LogColumns:
         return next((path for path in self.ranked(role) if of is None or path in of), None)
 
     def covering(self, rows: Bool, *roles: str, share: float = 1) -> str | None:
-        """Returns the most likely column for one of the roles that has a value in a share of the rows."""
+        """Returns the most likely column for one of the roles that has a value in a share of the
+        rows.
+        """
         paths = (path for role in roles for path in self.ranked(role))
-        return next((path for path in paths if rows.any() and self.present(path)[rows].mean() >= share), None)
+        return next(
+            (path for path in paths if rows.any() and self.present(path)[rows].mean() >= share),
+            None,
+        )
 
-    def of_words(self, table: Mapping[str, str], least: Collection[str], share: float = 0) -> str | None:
+    def of_words(
+        self, table: Mapping[str, str], least: Collection[str], share: float = 0
+    ) -> str | None:
         """Returns the column in which `table` knows the values of the most rows.
 
         least: one of these meanings must occur.
-        share: the share of the column's values that must be known. If it is 0, a fifth of all rows must be.
+        share: the share of the column's values that must be known. If it is 0, a fifth of all rows
+            must be.
         """
         best = None
         most = (0 if share else len(self.table) // 5, True)
@@ -207,7 +230,9 @@ class LogColumns:
             there = self.words(path)
             known = {word: number for word, number in there.items() if meaning(word, table)}
             number = sum(known.values())
-            fits = {meaning(word, table) for word in known} & set(least) and number >= share * there.total()
+            fits = {meaning(word, table) for word in known} & set(
+                least
+            ) and number >= share * there.total()
             # A logger named StoreClient is on every line too, but never changes.
             if fits and (number, len(there) > 1) > most:
                 best = path
@@ -228,8 +253,11 @@ class LogColumns:
         clock = next((units[p] for p in units if is_named(p, "time", "start")), "ns")
         for path in (path for path, unit in units.items() if unit in UNIT_WORDS):
             if is_named(path, "duration") and words(path)[-1] not in UNIT_WORDS and clock != "ns":
-                # The unit is not given, so choose the one in which a typical call has a plausible length.
-                numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in plain_numbers(texts[path]))
+                # The unit is not given, so choose the one in which a typical call has a plausible
+                # length.
+                numbers = (
+                    re.match(r"\d{1,19}(\.\d+)?", text) for text in plain_numbers(texts[path])
+                )
                 typical = np.median([float(number[0]) for number in numbers if number] or 1)
                 if 0 < typical < 1:
                     units[path] = "s"
@@ -240,14 +268,22 @@ class LogColumns:
         return units
 
     def has_guessed_unit(self, path: str) -> bool:
-        """Whether a column has plain numbers, and neither its name nor their size shows the unit."""
+        """Whether a column has plain numbers, and neither its name nor their size shows the
+        unit.
+        """
         texts = plain_numbers(self.examples(path))
-        is_plain = all(re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts)
+        is_plain = all(
+            re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts
+        )
         return path in self.units and is_plain and not UNIT_WORDS.keys() & words(path)[-1:]
 
     def time_column(self, role: str, rows: Bool) -> str | None:
         """Returns the column that has the start, end, duration or time of the given rows."""
-        common = [path for path in self.free() if path in self.units and self.present(path)[rows].mean() > 0.6]
+        common = [
+            path
+            for path in self.free()
+            if path in self.units and self.present(path)[rows].mean() > 0.6
+        ]
         dates = [path for path in common if role == "time" and self.units[path] not in UNIT_WORDS]
         if role == "duration":
             common = [path for path in common if self.units[path] in UNIT_WORDS]
@@ -257,23 +293,46 @@ class LogColumns:
         """Writes the line for a time or a duration."""
         if not path:
             return []
-        note = [f"# The log does not give the unit of `{clean(path)}`, so {self.units[path]} is a guess."]
-        return (note if self.has_guessed_unit(path) else []) + self.line(target, path, unit=self.units[path])
+        note = [
+            (
+                f"# The log does not give the unit of `{clean(path)}`, so {self.units[path]} is a "
+                "guess."
+            )
+        ]
+        return (note if self.has_guessed_unit(path) else []) + self.line(
+            target, path, unit=self.units[path]
+        )
 
     def actors(self, rows: Bool, *roles: str) -> list[str]:
-        """Returns the columns that may say who acts in the given rows, judged by name and then by their values."""
-        common = [path for path in self.free() if self.present(path)[rows].mean() > (0.99 if self.templates else 0.5)]
+        """Returns the columns that may say who acts in the given rows, judged by name and then by
+        their values.
+        """
+        common = [
+            path
+            for path in self.free()
+            if self.present(path)[rows].mean() > (0.99 if self.templates else 0.5)
+        ]
         candidates = [path for role in roles for path in self.ranked(role) if path in common]
         ends = [path for path in (self.named("to"), self.named("from")) if path]
         peers = {name for path in ends for name in self.words(path)}
-        others = [p for p in common if not is_named(p, "to", "key", "argument", "answer") and p not in (*ends, "code")]
+        others = [
+            p
+            for p in common
+            if not is_named(p, "to", "key", "argument", "answer") and p not in (*ends, "code")
+        ]
         candidates += [
             p for p in others if len(peers & {*self.words(p)}) * 2 > len(self.words(p))
         ]  # they appear as peers
         candidates += [
-            p for p in others if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)
+            p
+            for p in others
+            if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)
         ]
-        candidates += [p for p in others if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1]
+        candidates += [
+            p
+            for p in others
+            if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1
+        ]
         if not candidates:  # try a number before each message, or the address that a monitor polled
             candidates = [p for p in common if has_word("".join(words(p)[-1:]), "number @address")]
             candidates = [p for p in candidates if 1 < len(self.words(p)) <= len(self.table) // 3]
@@ -283,10 +342,16 @@ class LogColumns:
         """Writes the line that says who acts."""
         parts = [self.take(path) for path in self.actor(rows, *roles, threads=threads)]
         self.needed.update(parts)
-        return self.line("process", parts[0]) if len(parts) == 1 else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
+        return (
+            self.line("process", parts[0])
+            if len(parts) == 1
+            else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
+        )
 
     def actor(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
-        """Returns the one or two columns that say who acts. A name in several logs is that of a thread in each.
+        """Returns the one or two columns that say who acts.
+
+        A name in several logs is that of a thread in each.
 
         threads: whether threads act independently, as clients do and a server's threads do not.
         """
@@ -294,8 +359,13 @@ class LogColumns:
         logs = len(np.unique(self.log))
 
         def apart(path: str) -> bool:
-            pairs = np.unique(np.stack([self.table.column(path).codes, self.log])[:, rows & self.present(path)], axis=1)
-            return len(pairs.T) == len(set(pairs[0])) and (threads or logs == 1 or len(pairs.T) <= logs)
+            pairs = np.unique(
+                np.stack([self.table.column(path).codes, self.log])[:, rows & self.present(path)],
+                axis=1,
+            )
+            return len(pairs.T) == len(set(pairs[0])) and (
+                threads or logs == 1 or len(pairs.T) <= logs
+            )
 
         def telling(path: str) -> bool:
             """A constant such as `component=election` would be the same in other nodes' logs."""
@@ -306,12 +376,23 @@ class LogColumns:
             """Several servers write to each log, which is then a run of its own."""
             labels = self.labels(path, rows)
             is_server = has_word(path, "@server") and not any(map(CLIENT.search, labels))
-            return not threads and is_server and len(labels) > 1 and bool(self.present(path).mean() > 0.9)
+            return (
+                not threads
+                and is_server
+                and len(labels) > 1
+                and bool(self.present(path).mean() > 0.9)
+            )
 
-        own = next(filter(telling, filter(apart, actors)), None) or next(filter(names_servers, actors), None)
+        own = next(filter(telling, filter(apart, actors)), None) or next(
+            filter(names_servers, actors), None
+        )
         parts = [own or self.file]
         if threads and not own:
-            parts += [path for path in actors[:1] if len(self.labels(path, rows)) > 1 and not path.startswith("logger")]
+            parts += [
+                path
+                for path in actors[:1]
+                if len(self.labels(path, rows)) > 1 and not path.startswith("logger")
+            ]
         elif threads and (thread := self.covering(rows, "thread")):
             hosts = [p for p in actors if is_named(p, "process") and not is_named(p, "thread")]
             several = all(len(self.labels(path, rows)) > 1 for path in (*hosts[:1], thread))
@@ -319,16 +400,22 @@ class LogColumns:
         return parts
 
     def shared_object(self, first: Bool, second: Bool) -> str | None:
-        """Finds the column of the object that processes share, such as a lock or a transaction, whatever its name.
+        """Finds the column of the object that processes share, such as a lock or a transaction,
+        whatever its name.
 
-        Most of its values occur at several processes and in both sets of rows. Neither is true of a request id.
+        Most of its values occur at several processes and in both sets of rows. Neither is true of a
+        request id.
         """
         rows = first | second
         actors = self.actors(rows, "client", "process")
         who = self.log if self.log.any() or not actors else self.table.column(actors[0]).codes
         for path in self.free():
             known = is_named(path, "client", "process", "time", "duration", "outcome")
-            if known or path.startswith(("level", "logger", "bracket", "code")) or not self.present(path)[rows].all():
+            if (
+                known
+                or path.startswith(("level", "logger", "bracket", "code"))
+                or not self.present(path)[rows].all()
+            ):
                 continue
             if not self.table.column(path).is_text and "id" not in words(path):
                 continue  # it is a count
@@ -342,13 +429,25 @@ class LogColumns:
     def scoped(self, target: str, path: str | None, **options: Any) -> list[str]:
         """Writes the line for a name, prefixed with the table or tenant in which it is unique."""
         rows = self.present(path)
-        scopes = [p for p in self.ranked("scope") if self.present(p)[rows].all() and len(self.labels(p, rows)) > 1]
-        scopes = [self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"]
-        return assignment(target, [{"join": [*scopes, path]}]) if scopes else self.line(target, path, **options)
+        scopes = [
+            p
+            for p in self.ranked("scope")
+            if self.present(p)[rows].all() and len(self.labels(p, rows)) > 1
+        ]
+        scopes = [
+            self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"
+        ]
+        return (
+            assignment(target, [{"join": [*scopes, path]}])
+            if scopes
+            else self.line(target, path, **options)
+        )
 
     def lengths(self, path: str) -> set[int]:
         """Returns the lengths of a column's lists, with 0 for other values."""
-        return {len(item) if isinstance(item, list) else 0 for item in self.table.column(path).items}
+        return {
+            len(item) if isinstance(item, list) else 0 for item in self.table.column(path).items
+        }
 
     def is_pair(self, path: str) -> bool:
         """Whether most values of a column appear in exactly two rows."""
@@ -358,7 +457,9 @@ class LogColumns:
     def translation(self, target: str, path: str | None, table: Mapping[str, str]) -> list[str]:
         """Writes the line for a column of words, translating those that differ from tracekit's."""
         there = self.words(path) if path else Counter[str]()
-        known = {word: meant for word in there if (meant := meaning(word, table)) not in (None, word)}
+        known = {
+            word: meant for word in there if (meant := meaning(word, table)) not in (None, word)
+        }
         if set(there) <= set(table.values()):
             known = {}
         kept = {"keep": True} if known and len(known) < len(there) else {}
@@ -384,12 +485,18 @@ class LogColumns:
         lines = assignment(target, sources)
         path = sources[0].get("column") if len(sources) == 1 else None
         seen = [] if path in (None, self.file, MEANING) else self.examples(str(path), SHOWN)
-        return [f"{lines[0]}    # {clean(', '.join(shorten(text, WIDTH) for text in seen))}"] if seen else lines
+        return (
+            [f"{lines[0]}    # {clean(', '.join(shorten(text, WIDTH) for text in seen))}"]
+            if seen
+            else lines
+        )
 
 
 def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
     """Writes the lines that give a column of the trace its sources."""
-    written = [inline(source["column"] if source.keys() == {"column"} else source) for source in sources]
+    written = [
+        inline(source["column"] if source.keys() == {"column"} else source) for source in sources
+    ]
     if len(written) < 2:
         return [f"{as_key(target)} = {text}" for text in written]
     return [f"{as_key(target)} = [", *(f"    {text}," for text in written), "]"]
@@ -398,7 +505,11 @@ def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
 def inline(value: Any) -> str:
     """Formats a value as TOML on one line."""
     if isinstance(value, dict):
-        return "{ " + ", ".join(f"{as_key(key)} = {inline(item)}" for key, item in value.items()) + " }"
+        return (
+            "{ "
+            + ", ".join(f"{as_key(key)} = {inline(item)}" for key, item in value.items())
+            + " }"
+        )
     if isinstance(value, list):
         return f"[{', '.join(map(inline, value))}]"
     return json.dumps(value, ensure_ascii=False)

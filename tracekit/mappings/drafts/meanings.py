@@ -16,7 +16,15 @@ from tracekit.mappings.drafts import calls, message_readers, readers
 from tracekit.mappings.drafts import protocol_columns as protocols
 from tracekit.mappings.drafts.exchange import Exchange
 from tracekit.mappings.drafts.guesses import CLOCK, RAFT_EVENTS, has_word, is_named, words
-from tracekit.mappings.drafts.log_columns import ONLY_EVENTS, LogColumns, Tables, as_key, assignment, best_of, inline
+from tracekit.mappings.drafts.log_columns import (
+    ONLY_EVENTS,
+    LogColumns,
+    Tables,
+    as_key,
+    assignment,
+    best_of,
+    inline,
+)
 from tracekit.mappings.drafts.protocol_columns import Fields
 from tracekit.mappings.drafts.sentences import Reader, Sentence, mine, sentences_of, unread
 from tracekit.mappings.drafts.snapshots import snapshots
@@ -29,7 +37,8 @@ UNREAD = 8
 CALLS = "reads and writes"
 MESSAGES = "messages and clocks"
 HISTORY = "consistency session calls"
-"""The families of a history's checks. ``calls`` and ``queue`` stand for the models of ``--model``."""
+"""The families of a history's checks. ``calls`` and ``queue`` stand for the models of
+``--model``."""
 
 
 @immutable_value
@@ -41,7 +50,8 @@ class Subject:
     topic: its name in messages. Subjects with the same topic are ways to read the same events.
     families: the checks that it brings.
     read, build: interpret its messages, and write its tables.
-    coexists: whether it is looked for in the lines that another subject leaves. Vague ones would be found in chatter.
+    coexists: whether it is looked for in the lines that another subject leaves. Vague ones would be
+        found in chatter.
     """
 
     topic: str
@@ -62,8 +72,15 @@ class Subject:
 
 
 def subjects_about(families: Collection[str]) -> list[Subject]:
-    """Returns the subjects that bring checks of some families, which may be globs. If there is none, returns all."""
-    about = [one for one in SUBJECTS if any(fnmatch.filter(one.families.split(), family) for family in families)]
+    """Returns the subjects that bring checks of some families, which may be globs.
+
+    If there is none, returns all.
+    """
+    about = [
+        one
+        for one in SUBJECTS
+        if any(fnmatch.filter(one.families.split(), family) for family in families)
+    ]
     return about or list(SUBJECTS)
 
 
@@ -78,9 +95,15 @@ class Subjects:
         self.log = replace(log, used={*log.used, *self.prose})
 
     def best(self, wanted: Sequence[Subject]) -> tuple[Subject, Tables, LogColumns]:
-        """Returns the first subject that the log is about, its tables, and the columns as those tables read them."""
+        """Returns the first subject that the log is about, its tables, and the columns as those
+        tables read them.
+        """
         in_turn = [*wanted, *(subject for subject in SUBJECTS if subject not in wanted)]
-        best = best_of((tables, (subject, view)) for subject in in_turn for tables, view in self.readings(subject))
+        best = best_of(
+            (tables, (subject, view))
+            for subject in in_turn
+            for tables, view in self.readings(subject)
+        )
         assert best, "the last subject fits any log"
         tables, (subject, view) = best
         return subject, tables, view
@@ -107,9 +130,22 @@ def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[
 def _is_prose(log: LogColumns, path: str) -> bool:
     """Whether a column holds sentences. ``HTTP GET`` and ``Thread Group 1-2`` do not count."""
     texts = [re.sub(CLOCK, "0", text) for text in log.examples(path, 2000)]
-    if is_named(path, "client", "process", "error", "outcome", "argument", "answer", "key", "contents", "vclock"):
+    if is_named(
+        path,
+        "client",
+        "process",
+        "error",
+        "outcome",
+        "argument",
+        "answer",
+        "key",
+        "contents",
+        "vclock",
+    ):
         return False
-    long = sum(text.count(" ") > 1 or (" " in text and bool(re.search(r"[\d/]", text))) for text in texts)
+    long = sum(
+        text.count(" ") > 1 or (" " in text and bool(re.search(r"[\d/]", text))) for text in texts
+    )
     return (path == "text" and not log.table.typed) or (
         path not in log.units and not path.startswith("bracket") and long * 3 > len(texts)
     )
@@ -117,7 +153,11 @@ def _is_prose(log: LogColumns, path: str) -> bool:
 
 def _is_message(log: LogColumns, path: str) -> bool:
     """Whether a column may say what happened, in sentences or in a few words."""
-    if not log.table.column(path).is_text or path in log.units or path.startswith(("logger", "bracket", "topic")):
+    if (
+        not log.table.column(path).is_text
+        or path in log.units
+        or path.startswith(("logger", "bracket", "topic"))
+    ):
         return False
     if is_named(path, "commit.vote", "client", "error", "contents"):
         return False
@@ -127,17 +167,27 @@ def _is_message(log: LogColumns, path: str) -> bool:
 def _views(
     log: LogColumns, messages: dict[str, list[Sentence]], read: Reader | None
 ) -> Iterator[tuple[str, LogColumns]]:
-    """Yields the log with the templates of each column that a reader understands, richest first, then without any."""
+    """Yields the log with the templates of each column that a reader understands, richest first,
+    then without any.
+    """
     views = []
     for column, sentences in messages.items():
         if templates := mine(sentences, read) if read else []:
             table = log.table.take(np.arange(len(log.table)))
-            slots = [name for name in add_templates(table, column, templates) if table.column(name).present.any()]
+            slots = [
+                name
+                for name in add_templates(table, column, templates)
+                if table.column(name).present.any()
+            ]
             used = log.used | {MEANING} | (set() if is_named(column, "raft.role") else {column})
             paths = list(dict.fromkeys([*log.paths, *slots]))
             if MEANING in slots:
-                views.append((column, LogColumns(table, paths, log.log, log.file, log.text, templates, used)))
-    yield from sorted(views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum()))
+                views.append(
+                    (column, LogColumns(table, paths, log.log, log.file, log.text, templates, used))
+                )
+    yield from sorted(
+        views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum())
+    )
     yield "", replace(log, used=set(log.used), ignore={}, needed=set())
 
 
@@ -152,7 +202,10 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     run = []
     claims = [*fields.claims]
     if fields.clients:
-        mapped = [*log.process(fields.rows, "client", "process", threads=True), 'kind = { constant = "internal" }']
+        mapped = [
+            *log.process(fields.rows, "client", "process", threads=True),
+            'kind = { constant = "internal" }',
+        ]
     else:
         exchange = Exchange(log, fields.rows)
         kind = exchange.kind
@@ -168,10 +221,15 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     if not any(line.startswith("name =") for line in fields.lines):
         mapped += _name(log, kind, raft="raft.term-monotonic" in claims) or idle
     if claims:
-        run.append(f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, and whatever else they show")
+        run.append(
+            f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, "
+            "and whatever else they show"
+        )
     lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
     what = "one line per message or other event" if kind else ONLY_EVENTS
-    return Tables(what, lines, bool(fields.lines or kind or clocks), partial=not (fields.lines or kind))
+    return Tables(
+        what, lines, bool(fields.lines or kind or clocks), partial=not (fields.lines or kind)
+    )
 
 
 def _intervals(log: LogColumns) -> Tables | None:
@@ -186,7 +244,11 @@ def _intervals(log: LogColumns) -> Tables | None:
     process = log.process(rows, "client", "process", threads=True)
     lines = []
     for event, time in (("lock.grant", start), ("lock.release", end)):
-        lines += ["[[event]]", *process, *assignment("kind", [{"constant": "internal", "when": {time: "*"}}])]
+        lines += [
+            "[[event]]",
+            *process,
+            *assignment("kind", [{"constant": "internal", "when": {time: "*"}}]),
+        ]
         lines += [f'name = {{ constant = "{event}" }}', *log.line("lock.name", name), *mode]
         lines += [*log.time("time_ns", time), ""]
     return Tables("one line per lock, from grant to release", lines[:-1])
@@ -198,7 +260,10 @@ def _plain(log: LogColumns) -> Fields:
 
 
 def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
-    """Writes the line for an event's name. Raft's names are translated to those that its checks know."""
+    """Writes the line for an event's name.
+
+    Raft's names are translated to those that its checks know.
+    """
     columns = [path for path in (log.take(log.named("name")), kind) if path and path != MEANING]
     known = {
         word: event
@@ -217,17 +282,34 @@ SUBJECTS = (
     Subject(CALLS, "isolation", readers.statement, calls.statements),
     Subject(CALLS, HISTORY, None, calls.calls, coexists=True),
     Subject("replicas", "consistency", None, partial(_events, protocols.replicas)),
-    Subject("leaders", "raft smr timing clock channel", readers.raft, partial(_events, protocols.raft), coexists=True),
     Subject(
-        "commits", "atomic-commit clock channel", readers.commit, partial(_events, protocols.commit), coexists=True
+        "leaders",
+        "raft smr timing clock channel",
+        readers.raft,
+        partial(_events, protocols.raft),
+        coexists=True,
+    ),
+    Subject(
+        "commits",
+        "atomic-commit clock channel",
+        readers.commit,
+        partial(_events, protocols.commit),
+        coexists=True,
     ),
     Subject("locks", "lock", readers.lock, partial(_events, protocols.lock), coexists=True),
     Subject("leaders", "lock timing", readers.leadership, partial(_events, protocols.leadership)),
     Subject("locks", "lock", None, _intervals),
-    Subject("broadcasts", "broadcast clock channel", readers.broadcast, partial(_events, protocols.broadcasts)),
+    Subject(
+        "broadcasts",
+        "broadcast clock channel",
+        readers.broadcast,
+        partial(_events, protocols.broadcasts),
+    ),
     Subject("queues", "consistency queue", readers.queue, calls.queue),
     Subject("queues", "lock", readers.job, partial(_events, protocols.jobs)),
     Subject(CALLS, HISTORY, readers.call, calls.calls, coexists=True),
-    Subject(MESSAGES, "clock channel", message_readers.message, partial(_events, _plain), coexists=True),
+    Subject(
+        MESSAGES, "clock channel", message_readers.message, partial(_events, _plain), coexists=True
+    ),
 )
 """The subjects of logs, most specific first."""

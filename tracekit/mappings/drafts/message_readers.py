@@ -1,4 +1,6 @@
-"""Interprets log messages about sends, receives, clocks and snapshots, as `readers` does for other subjects."""
+"""Interprets log messages about sends, receives, clocks and snapshots, as `readers` does for other
+subjects.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,9 @@ ARROWS = f"{ARROW}|<-+|←"
 
 
 def _transmission(s: Sentence) -> tuple[str, int] | None:
-    """Finds the first verb of sending or receiving, or else an arrow at the start: ``-> P2``, ``P2 <- P1``."""
+    """Finds the first verb of sending or receiving, or else an arrow at the start: ``-> P2``,
+    ``P2 <- P1``.
+    """
     pays = s.stated_verb("@pays") if s.positions("to") else None
     verbs = {
         "send": first(s.stated_verb("@verbs.message.send"), pays),
@@ -22,13 +26,20 @@ def _transmission(s: Sentence) -> tuple[str, int] | None:
     if stated := [(act, verb) for act, verb in verbs.items() if verb is not None]:
         return min(stated, key=lambda action: action[1])
     arrow = s.like(ARROWS)
-    if arrow is None or arrow > 2 or s.positions("@channel") or not s.is_process(s.name_after(arrow)):
+    if (
+        arrow is None
+        or arrow > 2
+        or s.positions("@channel")
+        or not s.is_process(s.name_after(arrow))
+    ):
         return None
     return "send" if re.fullmatch(ARROW, s.at(arrow).text) else "receive", arrow
 
 
 def _ends(s: Sentence, act: str) -> dict[str, int | None]:
-    """Finds the peer, and who acts: ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1``, ``received by P2``."""
+    """Finds the peer, and who acts: ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1``,
+    ``received by P2``.
+    """
     to, origin = (first(*map(s.name_after, s.positions(word))) for word in ("to", "from"))
     arrow = s.like(ARROWS)
     if arrow is not None and s.is_process(after := s.name_after(arrow), numbers=True):
@@ -39,13 +50,20 @@ def _ends(s: Sentence, act: str) -> dict[str, int | None]:
             to = first(to, after)
             origin = first(origin, after)
     own, peer = (origin, to) if act == "send" else (to, origin)
-    is_own = act and own not in (None, peer) and (s.is_process(own) or s.at(own or 0).words)  # not "updated to 5"
-    subject = first(*filter(s.is_process, map(s.name_after, s.positions("at by in on"))), own if is_own else None)
+    # not "updated to 5"
+    is_own = act and own not in (None, peer) and (s.is_process(own) or s.at(own or 0).words)
+    subject = first(
+        *filter(s.is_process, map(s.name_after, s.positions("at by in on"))),
+        own if is_own else None,
+    )
     return {"subject": subject} | ({"to" if act == "send" else "from": peer} if act else {})
 
 
 def _with_other_values(s: Sentence, reading: Reading) -> Reading:
-    """Gives every other value a slot, named after its label or its form. `Exchange` finds out what each is."""
+    """Gives every other value a slot, named after its label or its form.
+
+    `Exchange` finds out what each is.
+    """
     slots: dict[str, int | None] = {}
     counts = Counter[str]()
     label = ""
@@ -53,7 +71,11 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     for k, token in enumerate(s.tokens):
         if not token.variable:
             if token.says("@lamport @vclock @time"):
-                label = "lamport" if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport") else "time"
+                label = (
+                    "lamport"
+                    if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport")
+                    else "time"
+                )
             elif token.words and not token.says(r"@fillers @speaker value \w"):
                 label = ""
         elif k not in taken:
@@ -69,11 +91,20 @@ def message(s: Sentence) -> Reading | None:
     act, verb = _transmission(s) or ("", len(s.tokens) - 1)
     slots = _ends(s, act)
     named = first(s.labelled("@message_label"), s.value_after(verb))
-    if act and named is not None and named not in slots.values() and not re.fullmatch(CLOCK, s.at(named).text):
+    if (
+        act
+        and named is not None
+        and named not in slots.values()
+        and not re.fullmatch(CLOCK, s.at(named).text)
+    ):
         slots["message_id"] = named
-    reading = _with_other_values(s, Reading(act or ("report" if s.stated("@reports") else "internal"), verb, slots))
+    reading = _with_other_values(
+        s, Reading(act or ("report" if s.stated("@reports") else "internal"), verb, slots)
+    )
     has_clock = any(not name.startswith(("word", "subject")) for name in reading.slots)
-    return reading if act or has_clock or (reading.meaning == "report" and len(s.tokens) < 3) else None
+    return (
+        reading if act or has_clock or (reading.meaning == "report" and len(s.tokens) < 3) else None
+    )
 
 
 def snapshot(s: Sentence) -> Reading | None:
@@ -91,18 +122,30 @@ def snapshot(s: Sentence) -> Reading | None:
     slots = _ends(s, act or ("receive" if "channel" in steps else ""))
     slots["message_id"] = first(s.labelled("@message_label"), s.like(r"(?i)m(?:sg)?[-_]?\d+"))
     if "channel" in steps or "done" in steps:
-        slots |= {"contents": contents, "from": first(slots.get("from"), *map(s.name_after, s.positions("@channel")))}
+        slots |= {
+            "contents": contents,
+            "from": first(slots.get("from"), *map(s.name_after, s.positions("@channel"))),
+        }
     balance = None if steps[:1] == ["channel"] else s.labelled("@balance")
-    numbers = [k for k, token in enumerate(s.tokens) if re.fullmatch(r"\$?-?\d+(?:\.\d+)?\$?", token.text)]
+    numbers = [
+        k for k, token in enumerate(s.tokens) if re.fullmatch(r"\$?-?\d+(?:\.\d+)?\$?", token.text)
+    ]
     named = s.labelled("@snapshot.id")
     is_value = "record" in steps and balance is None and named in numbers[-1:]  # "snapshot: 100"
     slots |= {"balance": balance, "snapshot": None if is_value else named}
     reading = _with_other_values(s, Reading(" ".join(filter(None, words)) or "note", verb, slots))
     if reading.meaning == "note" and not {"lamport1", "list1"} & {*reading.slots}:
         return None
-    free = [k for name, k in reading.slots.items() if k in numbers and name.startswith(("number", "word"))]
+    free = [
+        k
+        for name, k in reading.slots.items()
+        if k in numbers and name.startswith(("number", "word"))
+    ]
     amount = first(s.labelled("@amount"), *free) if steps or not marker else None
-    return replace(reading, slots={name: k for name, k in reading.slots.items() if k != amount} | {"amount": amount})
+    return replace(
+        reading,
+        slots={name: k for name, k in reading.slots.items() if k != amount} | {"amount": amount},
+    )
 
 
 def _begins_contents(s: Sentence, position: int) -> bool:
@@ -129,7 +172,11 @@ def _steps(s: Sentence, contents: int | None, *, is_message: bool) -> list[str]:
         is_state = len(s.tokens) == 1 or s.in_clause(records, "@snapshot @balance")
     steps = ["record"] if is_state and (not channel or s.stated("@own_state")) else []
     if channel and (not steps or contents is not None):
-        return [*steps, "channel", "list" if contents is not None else "start" if starts else "end" if closes else ""]
+        return [
+            *steps,
+            "channel",
+            "list" if contents is not None else "start" if starts else "end" if closes else "",
+        ]
     if steps or is_message:
         return steps
     if starts and s.stated("@snapshot"):

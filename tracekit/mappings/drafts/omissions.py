@@ -1,7 +1,8 @@
 """Finds what a draft leaves out although the log shows it. Such a line or field prevents a pass.
 
-It is a call, an applied entry, a vote or a clock value, or it names a transaction, index, key or request that the
-understood lines name too. Servers' lines that only repeat a client's call or its replication are exempt.
+It is a call, an applied entry, a vote or a clock value, or it names a transaction, index, key or
+request that the understood lines name too. Servers' lines that only repeat a client's call or its
+replication are exempt.
 """
 
 from __future__ import annotations
@@ -41,13 +42,18 @@ def _any_word(spec: str) -> str:
 
 
 def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
-    """Returns the rows' texts. A table has its labels in the header, so those of its unused columns are appended."""
+    """Returns the rows' texts.
+
+    A table has its labels in the header, so those of its unused columns are appended.
+    """
     texts = log.table.texts.cast(pa.string())
     if parts[0].mapping is None or parts[0].mapping.layout.kind != "csv":
         return texts
     used = {path for part in parts for path in part.paths()}
     for path in (path for path in log.paths if path not in used):
-        cells = pc.binary_join_element_wise(f" {' '.join(words(path))}=", log.table.column(path).texts(), "")
+        cells = pc.binary_join_element_wise(
+            f" {' '.join(words(path))}=", log.table.column(path).texts(), ""
+        )
         texts = pc.binary_join_element_wise(texts, cells.fill_null(""), "")
     return texts
 
@@ -79,7 +85,8 @@ class Omissions:
         """Yields a field that may be missing, the lines that may have it, and what those are."""
         without_clock = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
         for field, expression in CLOCKS.items():
-            # If the draft maps this clock, an understood line without it shows another's, such as a message's.
+            # If the draft maps this clock, an understood line without it shows another's, such as a
+            # message's.
             rows = without_clock & self.left_out if field in self._targets() else without_clock
             yield field, self._matching(rows, expression), "a clock value"
         for field in self._targets() & CLOCKS.keys():
@@ -92,9 +99,17 @@ class Omissions:
         # A line that was understood as a role or a term may go on to say more.
         of_servers = self._has("raft.term", "raft.role") & ~self._has("smr.command") & ~repeats
         for field, rows in self._signs(suspects | of_servers):
-            yield field, rows if field == "raft.vote" else rows & suspects, f"what looks like {SIGNS[field]}"
+            yield (
+                field,
+                rows if field == "raft.vote" else rows & suspects,
+                f"what looks like {SIGNS[field]}",
+            )
         entries = self._matching(self._matching(suspects | of_servers, _INDEX), _COMMAND)
-        yield "smr.command", entries & ~self._matching(entries, _any_word("@talk")), "a command with its index"
+        yield (
+            "smr.command",
+            entries & ~self._matching(entries, _any_word("@talk")),
+            "a command with its index",
+        )
         yield "commit.decision", self._failed_steps(), "a line that names a transaction of the run"
         for target, (what, field) in NAMES.items():
             rows = self._naming(suspects, self._labels(target), target)
@@ -107,7 +122,11 @@ class Omissions:
         signs = [signs_in(shape) for shape in shapes.labels[:MAX_SHAPES]]
         for field in SIGNS:
             with_sign = shapes.among(
-                [shape for shape, fields in zip(shapes.labels, signs, strict=False) if field in fields]
+                [
+                    shape
+                    for shape, fields in zip(shapes.labels, signs, strict=False)
+                    if field in fields
+                ]
             )
             with_sign &= ~self._has(field)
             if field == "raft.vote":  # A candidate's role shows its own vote.
@@ -119,23 +138,36 @@ class Omissions:
         by_server = (self.left_out | self._has("raft.term", "raft.role")) & ~self._by_client()
         if "f" not in self._targets():
             is_replicated_log = not self._targets().isdisjoint(("raft.term", "smr.index"))
-            return self._matching(by_server & is_replicated_log, _any_word("@talk @stages.received"))
+            return self._matching(
+                by_server & is_replicated_log, _any_word("@talk @stages.received")
+            )
         has_known_id = self._naming(by_server, requests, "op")
         has_other_id = self._matching(by_server & ~has_known_id & bool(requests), REQUEST_ID)
         has_served = by_server & self._writers().among(self._labels("replica.server"))
-        return has_known_id | ((self._matching(by_server, REPLICATION) | has_served) & ~has_other_id)
+        return has_known_id | (
+            (self._matching(by_server, REPLICATION) | has_served) & ~has_other_id
+        )
 
     def _failed_steps(self) -> Bool:
-        """Returns the rows of a table of which only the transaction is understood, unless it is just under way."""
+        """Returns the rows of a table of which only the transaction is understood, unless it is
+        just under way.
+        """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
-        is_under_way = self._matching(rows, _any_word("@undecided")) & ~self._matching(rows, _any_word("@hedges"))
+        is_under_way = self._matching(rows, _any_word("@undecided")) & ~self._matching(
+            rows, _any_word("@hedges")
+        )
         return rows & ~is_under_way
 
     def _unread_receipts(self) -> Bool:
-        """Returns the lines that name a message without being its send or its receive, if it has no receive."""
+        """Returns the lines that name a message without being its send or its receive, if it has no
+        receive.
+        """
         unreceived = set[str]()
         for columns in (part.columns for part in self.parts if "message" in part.columns):
-            sent, received = (columns["message"].only(columns["kind"].among([kind])) for kind in ("send", "receive"))
+            sent, received = (
+                columns["message"].only(columns["kind"].among([kind]))
+                for kind in ("send", "receive")
+            )
             unreceived |= set(sent.labels) - set(received.labels)
         return self._naming(~self._has("message"), unreceived, "message")
 
@@ -143,7 +175,11 @@ class Omissions:
         """Returns the lines of processes that make calls, or are named like clients."""
         writers = self._writers()
         callers = set(writers.only(self._has("f")).labels) | set(filter(is_client, writers.labels))
-        return writers.among(callers) if len(writers.labels) > 1 else np.zeros(len(self.texts), np.bool_)
+        return (
+            writers.among(callers)
+            if len(writers.labels) > 1
+            else np.zeros(len(self.texts), np.bool_)
+        )
 
     def _writers(self) -> Values:
         """Returns the process of each line, or else its file."""
@@ -156,24 +192,43 @@ class Omissions:
     def _spare_names(self, part: Part) -> Iterator[tuple[str, Bool, str]]:
         """Finds unused columns in which an understood line names another key or transaction."""
         used = {path.partition("[")[0] for path in part.paths()}
-        spare = [path for path in part.log.paths if path not in used and not is_named(path, "client", "process")]
+        spare = [
+            path
+            for path in part.log.paths
+            if path not in used and not is_named(path, "client", "process")
+        ]
         for target, (what, field) in NAMES.items():
-            names = {name for name in self._labels(target) if not name.isdecimal()} - self._labels("process")
+            names = {name for name in self._labels(target) if not name.isdecimal()} - self._labels(
+                "process"
+            )
             for path in spare if target in part.columns and len(names) > 1 else ():
                 values = part.log.table.column(path).spread(part.drafted)
                 if len(values.distinct) <= len(names) and names.issuperset(values.labels):
-                    differs = pc.not_equal(values.texts(), part.columns[target].texts()).fill_null(False)
-                    yield field, self._padded(numbers_of(differs)), f"`{path}`, which names {what} of the run"
+                    differs = pc.not_equal(values.texts(), part.columns[target].texts()).fill_null(
+                        False
+                    )
+                    yield (
+                        field,
+                        self._padded(numbers_of(differs)),
+                        f"`{path}`, which names {what} of the run",
+                    )
 
     def _targets(self) -> set[str]:
         return {target for part in self.parts for target in part.columns}
 
     def _labels(self, target: str) -> set[str]:
-        columns = ((part.columns[target], part.understood) for part in self.parts if target in part.columns)
+        columns = (
+            (part.columns[target], part.understood) for part in self.parts if target in part.columns
+        )
         return {label for values, rows in columns for label in values.only(rows).labels}
 
     def _has(self, *targets: str) -> Bool:
-        present = [part.columns[name].present for part in self.parts for name in targets if name in part.columns]
+        present = [
+            part.columns[name].present
+            for part in self.parts
+            for name in targets
+            if name in part.columns
+        ]
         return self._padded(np.any([self.log.present(None), *present], axis=0))
 
     def _meant(self, *meanings: str) -> Bool:

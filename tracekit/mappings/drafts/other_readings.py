@@ -1,4 +1,6 @@
-"""Tests a draft against itself: would another column or label, chosen as plausibly, give another verdict?"""
+"""Tests a draft against itself: would another column or label, chosen as plausibly, give another
+verdict?
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,16 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool
 from tracekit.base.words import clean
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CALLS, KINDS, OUTCOMES, ROLES, has_word, is_named, listed, meaning
+from tracekit.mappings.drafts.guesses import (
+    CALLS,
+    KINDS,
+    OUTCOMES,
+    ROLES,
+    has_word,
+    is_named,
+    listed,
+    meaning,
+)
 from tracekit.mappings.drafts.log_columns import Doubt, LogColumns, Source
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import MappingFile
@@ -40,13 +51,19 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[Doubt]:
 
 
 def _reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
-    return {"if": clean(reading), "because": clean(evidence), "then": source, "only_violations": True}
+    return {
+        "if": clean(reading),
+        "because": clean(evidence),
+        "then": source,
+        "only_violations": True,
+    }
 
 
 def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[Doubt]:
     """A candidate or a peer that is one word in every line, and no process, tells nothing apart.
 
-    It may name a process without a log, if it looks like the other names and the lines name nobody else.
+    It may name a process without a log, if it looks like the other names and the lines name nobody
+    else.
     """
     writers = columns["process"]
     for target in ("raft.vote", "peer"):
@@ -57,7 +74,9 @@ def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[Doubt]:
         rows = columns[target].among(strangers)
         is_unlike = all(re.search(r"\d", name) for name in writers.labels) and len(names) == 1
         if (is_unlike and target == "raft.vote") or _name_another(writers, rows, log):
-            evidence = clean(f"`{strangers[0]}` is the same in every line, and is not the name of a process")
+            evidence = clean(
+                f"`{strangers[0]}` is the same in every line, and is not the name of a process"
+            )
             reading = [{"if": f"another word gives {target}", "because": evidence}]
             yield Doubt("unread", target, reading)
 
@@ -71,9 +90,13 @@ def _name_another(writers: Values, rows: Bool, log: LogColumns) -> bool:
     return all(names.intersection(re.findall(r"[\w-]+", text)) - {writer} for text, writer in lines)
 
 
-def _split_processes(mapping: MappingFile, columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
+def _split_processes(
+    mapping: MappingFile, columns: Columns, log: LogColumns
+) -> Iterator[dict[str, Any]]:
     """A number may name one process of each sort, and a name one on each host."""
-    paths = [path for source in mapping.sources if source.target == "process" for path in source.paths]
+    paths = [
+        path for source in mapping.sources if source.target == "process" for path in source.paths
+    ]
     writers = columns["process"]
     if len(paths) != 1:
         return
@@ -83,12 +106,18 @@ def _split_processes(mapping: MappingFile, columns: Columns, log: LogColumns) ->
         sorts = log.words(path)
         if path in {*used, *mapping.layout.templates, MEANING} or not 1 < len(sorts) <= MAX_SORTS:
             continue
-        says_what = any(meaning(word, table) for word in sorts for table in (KINDS, CALLS, ROLES, OUTCOMES))
-        is_sort = is_number and all(map(str.isalpha, sorts)) and not is_named(path, "level", "argument")
+        says_what = any(
+            meaning(word, table) for word in sorts for table in (KINDS, CALLS, ROLES, OUTCOMES)
+        )
+        is_sort = (
+            is_number and all(map(str.isalpha, sorts)) and not is_named(path, "level", "argument")
+        )
         is_place = is_named(path, "scope") or has_word(path, "@server @component")
         if says_what or not (is_sort or is_place) or not log.present(path)[writers.present].all():
             continue
-        pairs = np.unique(np.stack([writers.codes, log.table.column(path).codes])[:, writers.present], axis=1)
+        pairs = np.unique(
+            np.stack([writers.codes, log.table.column(path).codes])[:, writers.present], axis=1
+        )
         if len(pairs.T) > len(writers.labels) and set(sorts).isdisjoint(writers.labels):
             reading = f"`{path}` is part of a process's name"
             evidence = f"one `{paths[0]}` has several values of `{path}`"
@@ -115,22 +144,39 @@ def _numbers(rows: Bool, log: LogColumns) -> Iterator[tuple[str, Source, Values]
 
 
 def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
-    """One label of terms, such as ``t``, may stand for something else in a log that also has another."""
+    """One label of terms, such as ``t``, may stand for something else in a log that also has
+    another.
+    """
     nothing = Values.absent(len(log.table))
-    rows = columns.get("raft.role", nothing).among(["leader"]) | columns.get("raft.vote", nothing).present
+    rows = (
+        columns.get("raft.role", nothing).among(["leader"])
+        | columns.get("raft.vote", nothing).present
+    )
     chosen = columns["raft.term"].texts()
     for label, source, values in _numbers(rows, log):
         is_same = values.texts().equals(chosen)
-        if label.lower().replace("_", "") in listed("@term @raft.term") and label != "t" and not is_same:
-            yield _reading(f"only `{label}` gives the term", "the log has several labels for a term", source)
+        if (
+            label.lower().replace("_", "") in listed("@term @raft.term")
+            and label != "t"
+            and not is_same
+        ):
+            yield _reading(
+                f"only `{label}` gives the term", "the log has several labels for a term", source
+            )
 
 
 def _unseen_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
-    """Two processes may lead at once under different numbers, if followers log these too, as they do ballots."""
+    """Two processes may lead at once under different numbers, if followers log these too, as they
+    do ballots.
+    """
     leads = columns["name"].among(["lock.grant", "lock.keep"])
     follows = columns["name"].among(["lock.expire"])
     for label, source, values in _numbers(leads, log):
         of_leaders, of_followers = (set(values.only(rows).labels) for rows in (leads, follows))
         is_process = is_named(label, "process", "time") or label in log.used
         if len(of_leaders) > 1 and of_leaders & of_followers and not is_process:
-            yield _reading(f"each `{label}` has its own leader", f"leaders and followers log a `{label}`", source)
+            yield _reading(
+                f"each `{label}` has its own leader",
+                f"leaders and followers log a `{label}`",
+                source,
+            )

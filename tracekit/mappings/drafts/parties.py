@@ -17,9 +17,11 @@ from tracekit.mappings.templates import MEANING
 
 SEND, RECEIVE, INTERNAL = ACTS = ("send", "receive", "internal")
 MOST = 0.9
-"""The share of rows that must bear out a guess that no name supports. A bug may spoil the others."""
+"""The share of rows that must bear out a guess that no name supports. A bug may spoil the
+others."""
 SOME = 0.2
-"""The share that must bear out a name. The other rows may concern processes whose logs are missing."""
+"""The share that must bear out a name. The other rows may concern processes whose logs are
+missing."""
 
 
 class Parties:
@@ -40,14 +42,24 @@ class Parties:
         letters = {word.lower() for word in log.words(kind or "") if _kind(word)}
         kind = None if letters in ({"s"}, {"r"}) else kind
         self.kind = log.take(MEANING if RECEIVE in map(_kind, log.words(MEANING)) else kind)
-        self.kinds = {word: known for word in log.words(self.kind or MEANING) if (known := _kind(word))}
+        self.kinds = {
+            word: known for word in log.words(self.kind or MEANING) if (known := _kind(word))
+        }
         self.actor = self._find_actor(rows)
         self.seq = self._restore_order()
-        self.acts = [act if (act := self.kinds.get(word or "")) in ACTS else INTERNAL for word in log.cells(self.kind)]
+        self.acts = [
+            act if (act := self.kinds.get(word or "")) in ACTS else INTERNAL
+            for word in log.cells(self.kind)
+        ]
         self.rows = {act: [k for k, did in enumerate(self.acts) if did == act] for act in ACTS}
         self.who = self.by_act({act: log.cells(path) for act, path in self.actor.items()})
-        self.names = sorted({*filter(None, self.who)}, key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(9), name))
-        self.peers = {act: path for act in (SEND, RECEIVE) if (path := self.find_process(self.rows[act], act))}
+        self.names = sorted(
+            {*filter(None, self.who)},
+            key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(9), name),
+        )
+        self.peers = {
+            act: path for act in (SEND, RECEIVE) if (path := self.find_process(self.rows[act], act))
+        }
         self.peer = self.by_act({act: self.resolved(path, act) for act, path in self.peers.items()})
         log.used.update(self.peers.values())
 
@@ -65,14 +77,19 @@ class Parties:
         for path in dict.fromkeys(by_act.values()):
             acts = [act for act in by_act if by_act[act] == path]
             cells = self.log.cells(path)
-            others = [act for act in ACTS if act not in acts and any(cells[k] for k in self.rows[act])]
+            others = [
+                act for act in ACTS if act not in acts and any(cells[k] for k in self.rows[act])
+            ]
             key, some = ("unless", others) if INTERNAL in acts else ("when", acts)
             condition = {key: {self.kind: self.words(*some)}} if others else {}
             sources.append(self.log.source(path, **options | condition))
         return sources
 
     def _find_actor(self, rows: Bool) -> dict[str, str]:
-        """Returns the column of the process by act. A log that names only senders and receivers has two."""
+        """Returns the column of the process by act.
+
+        A log that names only senders and receivers has two.
+        """
         log = self.log
         to = log.named("to")
         origin = log.named("from")
@@ -81,26 +98,36 @@ class Parties:
         if to and origin and receives.any() and log.present(to)[receives].all():
             ends = {_core(name) for path in (to, origin) for name in log.table.column(path).labels}
             named = actor != log.file and is_named(actor, "process")
-            if not named and not (log.log.any() and ends & set(map(_core, log.table.column(actor).labels))):
+            if not named and not (
+                log.log.any() and ends & set(map(_core, log.table.column(actor).labels))
+            ):
                 return {SEND: origin, RECEIVE: to, INTERNAL: origin}
         log.needed.add(log.take(actor))
         return dict.fromkeys(ACTS, actor)
 
     def _restore_order(self) -> str | None:
-        """Sorts the sample by a column that numbers each process's events, if a query has shuffled the rows."""
+        """Sorts the sample by a column that numbers each process's events, if a query has shuffled
+        the rows.
+        """
         log = self.log
         who = self.log.cells(self.actor[INTERNAL])
         for path in log.ranked("seq") if self.actor[SEND] == self.actor[RECEIVE] else ():
             if all(re.fullmatch(r"[0-9]{1,9}", cell or "") for cell in log.cells(path)):
-                places = [(name or "", int(cell or 0)) for name, cell in zip(who, log.cells(path), strict=True)]
-                if len({*places}) == len(places) and sorted(places) != sorted(places, key=itemgetter(0)):
+                places = [
+                    (name or "", int(cell or 0))
+                    for name, cell in zip(who, log.cells(path), strict=True)
+                ]
+                if len({*places}) == len(places) and sorted(places) != sorted(
+                    places, key=itemgetter(0)
+                ):
                     log.sample = log.sample[sorted(range(len(places)), key=places.__getitem__)]
                     log.strings.clear()
                     return log.take(path)
         return None
 
     def translation(self, names: Collection[str], act: str = RECEIVE) -> dict[str, str]:
-        """Maps names to processes if they are spelled differently throughout, like ``2`` and ``Process 2``.
+        """Maps names to processes if they are spelled differently throughout, like ``2`` and
+        ``Process 2``.
 
         Of a channel such as ``P0->P1``, a send means the second end and a receive the first.
         """
@@ -115,8 +142,13 @@ class Parties:
         known = self.translation(self.log.table.column(path).labels, act)
         return [known.get(name or "", name) for name in self.log.cells(path)]
 
-    def find_process(self, rows: Sequence[int], act: str, known: Collection[str] = ()) -> str | None:
-        """Finds the column in which these rows name another process. It may be one of the `known` ones."""
+    def find_process(
+        self, rows: Sequence[int], act: str, known: Collection[str] = ()
+    ) -> str | None:
+        """Finds the column in which these rows name another process.
+
+        It may be one of the `known` ones.
+        """
         log = self.log
         names = set(self.names)
         named = [*log.ranked("to" if act == SEND else "from"), *log.ranked("peer")]
@@ -124,10 +156,16 @@ class Parties:
         for path in dict.fromkeys([*named, *log.free()]) if rows else ():
             cells = self.resolved(path, act) if path in named else log.cells(path)
             given = [k for k in rows if cells[k] is not None]
-            share = sum(cells[k] != self.who[k] and (cells[k] in names or len(names) == 1) for k in given)
+            share = sum(
+                cells[k] != self.who[k] and (cells[k] in names or len(names) == 1) for k in given
+            )
             if path in named and share > SOME * len(given) and len(given) * 4 > len(rows):
                 return path
-            if len(names) > 1 and share >= MOST * len(rows) and (len(rows) > 5 or not self.names[0].isdecimal()):
+            if (
+                len(names) > 1
+                and share >= MOST * len(rows)
+                and (len(rows) > 5 or not self.names[0].isdecimal())
+            ):
                 return path
         return None
 

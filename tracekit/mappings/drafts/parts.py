@@ -1,4 +1,6 @@
-"""Finds all that a log is about: its main subject, the subjects of its other lines, and rivals for the same lines."""
+"""Finds all that a log is about: its main subject, the subjects of its other lines, and rivals for
+the same lines.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +50,10 @@ class Part:
 
     @cached_property
     def mapping(self) -> MappingFile | None:
-        """The tables, parsed. If they are invalid, reading the log with the draft will report it."""
+        """The tables, parsed.
+
+        If they are invalid, reading the log with the draft will report it.
+        """
         try:
             return parse_mapping("\n".join([*self.layout, *self.tables.lines]), UNSAVED)
         except TracekitError:
@@ -66,11 +71,18 @@ class Part:
 
     @cached_property
     def understood(self) -> Bool:
-        """Which rows of the whole log have a meaning. A term or a time in a message without one is not enough."""
+        """Which rows of the whole log have a meaning.
+
+        A term or a time in a message without one is not enough.
+        """
         if "f" in self.columns:
             has_content = self.columns["f"].present
         else:
-            has_content = with_content(self.columns) if "kind" in self.columns else np.zeros_like(self.drafted)
+            has_content = (
+                with_content(self.columns)
+                if "kind" in self.columns
+                else np.zeros_like(self.drafted)
+            )
         is_vague = np.zeros_like(self.drafted)
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
         for path, texts in self.log.ignore.items():
@@ -80,7 +92,10 @@ class Part:
 
     @property
     def can_decide(self) -> bool:
-        """Whether the part has something to compare. Bare messages, or writes without reads, have not."""
+        """Whether the part has something to compare.
+
+        Bare messages, or writes without reads, have not.
+        """
         if not self.tables.checkable or not self.understood.any():
             return False
         if self.subject.is_messages:
@@ -92,15 +107,27 @@ class Part:
     def paths(self, target: str | None = None) -> list[str]:
         """Returns the columns of the log that a target comes from, or that any does."""
         sources = self.mapping.sources if self.mapping else ()
-        return [path for source in sources if target in (None, source.target) for path in source.paths]
+        return [
+            path for source in sources if target in (None, source.target) for path in source.paths
+        ]
 
     def lines(self, *, is_asked: bool) -> list[str]:
-        """Returns the tables with their questions. is_asked: whether the user has said what the log is about."""
+        """Returns the tables with their questions.
+
+        is_asked: whether the user has said what the log is about.
+        """
         if self.mapping is None:
             return self.tables.lines
         lines = with_doubts(self.tables.lines, self.mapping, self.log, is_asked=is_asked)
-        if self.subject.topic == "locks" and "lock.name" not in self.columns and not self.drafted.all():
-            reading = {"if": "each process has its own lock", "because": "the lines do not name the lock"}
+        if (
+            self.subject.topic == "locks"
+            and "lock.name" not in self.columns
+            and not self.drafted.all()
+        ):
+            reading = {
+                "if": "each process has its own lock",
+                "because": "the lines do not name the lock",
+            }
             return with_questions(lines, [Doubt("unsure", "lock.name", [reading])])
         return lines
 
@@ -108,7 +135,8 @@ class Part:
 class Parts:
     """The subjects of one log.
 
-    about: the families of checks that the user has asked for. Their subjects are tried first, and exclude others.
+    about: the families of checks that the user has asked for. Their subjects are tried first, and
+        exclude others.
     """
 
     def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
@@ -121,7 +149,9 @@ class Parts:
         self.is_asked = bool(about) and subject in self.wanted
 
     def coexisting(self) -> list[Part]:
-        """Drafts the rows that the main subject leaves, for each subject that may share a log with it."""
+        """Drafts the rows that the main subject leaves, for each subject that may share a log with
+        it.
+        """
         parts = [self.main]
         left = ~self.main.understood
         drafter = None
@@ -148,12 +178,19 @@ class Parts:
         drafter = Subjects(self.log.select(rows))
         for subject in self.wanted[self.wanted.index(self.main.subject) :]:
             part = None if subject.topic in topics else self._draft(subject, drafter, rows)
-            if part is not None and not _repeats(part, self.main) and part.understood.sum() * 2 > rows.sum():
+            if (
+                part is not None
+                and not _repeats(part, self.main)
+                and part.understood.sum() * 2 > rows.sum()
+            ):
                 topics.add(subject.topic)
                 yield part
 
     def _draft(self, subject: Subject, drafter: Subjects, rows: Bool) -> Part | None:
-        parts = (Part(subject, tables, self.layout, view, rows) for tables, view in drafter.readings(subject))
+        parts = (
+            Part(subject, tables, self.layout, view, rows)
+            for tables, view in drafter.readings(subject)
+        )
         return next((part for part in parts if part.can_decide), None)
 
     def rival_lines(self, rival: Part) -> list[str]:
@@ -161,17 +198,27 @@ class Parts:
         shared = count(int((rival.understood & self.main.understood).sum()), "line")
         reading = f"the log is about {rival.subject.topic}"
         evidence = f"{shared} can also be read in another way"
-        lines = ["", "# If these tables give another verdict, the result is UNKNOWN. Delete them if they are wrong."]
+        lines = [
+            "",
+            (
+                "# If these tables give another verdict, the result is UNKNOWN. "
+                "Delete them if they are wrong."
+            ),
+        ]
         lines += ["[[otherwise]]", f"if = {inline(reading)}", f"because = {inline(evidence)}", ""]
         for line in rival.lines(is_asked=True):
             header = HEADER.fullmatch(line)
-            lines.append(line.replace(header["name"], f"otherwise.{header['name']}", 1) if header else line)
+            lines.append(
+                line.replace(header["name"], f"otherwise.{header['name']}", 1) if header else line
+            )
         return lines
 
     def conditions(self, parts: Sequence[Part]) -> list[Condition] | None:
         """Finds for each part a condition that selects its rows, and none of the others'."""
         table = self.log.table.take(np.arange(len(self.log.table)))
-        for column, templates in parse_mapping(_joint_templates(parts, self.layout), UNSAVED).layout.templates.items():
+        for column, templates in parse_mapping(
+            _joint_templates(parts, self.layout), UNSAVED
+        ).layout.templates.items():
             add_templates(table, column, templates)
         log = replace(self.log, table=table)
         conditions = []
@@ -186,12 +233,16 @@ class Parts:
     def joint_lines(self, parts: Sequence[Part], conditions: Sequence[Condition]) -> list[str]:
         """Writes the tables of several subjects, each for its own rows."""
         sections = [list(_sections(part.lines(is_asked=True))) for part in parts]
-        lines = _merge([section for own in sections for section in own if section[0].startswith("templates")])
+        lines = _merge(
+            [section for own in sections for section in own if section[0].startswith("templates")]
+        )
         for own, condition in zip(sections, conditions, strict=True):
             for name, body in own:
                 header = {"event": "[[event]]", "operation": "[operation]"}.get(name)
                 lines += [header, f"only = {inline(condition)}", *body, ""] if header else []
-        claims = [claim for part in parts if part.mapping for claim in part.mapping.run.claims or ()]
+        claims = [
+            claim for part in parts if part.mapping for claim in part.mapping.run.claims or ()
+        ]
         facts = [line for own in sections for name, body in own if name == "run" for line in body]
         facts = [line for line in facts if not line.startswith("claims")]
         facts += [f"claims = {inline(list(dict.fromkeys([*claims, DEFAULTS])))}"]
@@ -223,7 +274,10 @@ def _sections(lines: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
 
 
 def _merge(sections: Sequence[tuple[str, list[str]]]) -> list[str]:
-    """Writes each table once. Of several lines with the same key, the first stays. Comments are dropped."""
+    """Writes each table once.
+
+    Of several lines with the same key, the first stays. Comments are dropped.
+    """
     tables: dict[str, dict[str, str]] = {}
     for name, body in sections:
         for line in body:

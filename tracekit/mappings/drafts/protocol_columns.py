@@ -32,7 +32,8 @@ from tracekit.mappings.templates import MEANING, UNFITTED
 
 ROLES_IN_SENTENCES = ("leader", "follower", "candidate")
 LEADERS = {"leader": "lock.keep", "follower": "lock.expire"}
-"""Leadership as a lock: a leader holds it, and a follower has lost it without taking it from anyone."""
+"""Leadership as a lock: a leader holds it, and a follower has lost it without taking it from
+anyone."""
 
 
 @immutable_value
@@ -54,14 +55,22 @@ class Fields:
 
 def _meanings(log: LogColumns, *wanted: str) -> list[Source]:
     """Returns a source for the given meanings of templates, if any of them occurs."""
-    return [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}] if log.meant(*wanted).any() else []
+    return (
+        [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}]
+        if log.meant(*wanted).any()
+        else []
+    )
 
 
 def _refusals(log: LogColumns, rows: Bool) -> dict[str, list[str]] | None:
     """Finds the values in other columns that say that a row's event did not happen."""
     paths = [path for path in log.free() if is_named(path, "outcome") or has_word(path, "@granted")]
     by_column = {
-        path: sorted(t for t in log.labels(path, rows) if outcome_of(t) in ("fail", "info") or t.lower() == "no")
+        path: sorted(
+            t
+            for t in log.labels(path, rows)
+            if outcome_of(t) in ("fail", "info") or t.lower() == "no"
+        )
         for path in paths
     }
     return {path: texts for path, texts in by_column.items() if texts} or None
@@ -76,12 +85,21 @@ def partitions(log: LogColumns) -> Fields | None:
     if not offset or not parts:
         return None
     names = [{"column": parts[-1], "each": True}]
-    if len(parts) > 1 and len(log.labels(parts[0], rows)) + any("-" in text for text in log.words(parts[1])) > 1:
+    if (
+        len(parts) > 1
+        and len(log.labels(parts[0], rows)) + any("-" in text for text in log.words(parts[1])) > 1
+    ):
         names.insert(0, {"column": f"{{{parts[0]}}}-{{{parts[1]}}}", "optional": True})
-    lines = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment("partition.name", names)
+    lines = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment(
+        "partition.name", names
+    )
     lines += log.line("partition.offset", offset)
-    lines += log.line("partition.record", record := log.take(log.covering(delivered, "member", "value")))
-    lines += log.line("partition.group", log.take(log.covering(rows & ~log.meant("partition.append"), "group")))
+    lines += log.line(
+        "partition.record", record := log.take(log.covering(delivered, "member", "value"))
+    )
+    lines += log.line(
+        "partition.group", log.take(log.covering(rows & ~log.meant("partition.append"), "group"))
+    )
     claims = {
         "partition.order": True,
         "partition.one-record": record,
@@ -92,26 +110,45 @@ def partitions(log: LogColumns) -> Fields | None:
 
 
 def _roles(log: LogColumns, path: str | None) -> Mapping[str, str]:
-    """Returns the table that translates a column to roles. A column like ``is_leader`` has true and false."""
-    if not path or not re.fullmatch(rf"(\w*is)?({any_of('@leads').pattern})", name := "".join(words(path))):
+    """Returns the table that translates a column to roles.
+
+    A column like ``is_leader`` has true and false.
+    """
+    if not path or not re.fullmatch(
+        rf"(\w*is)?({any_of('@leads').pattern})", name := "".join(words(path))
+    ):
         return ROLES
     texts = {word.lower() for word in log.words(path)}
-    return FLAGS if texts and texts <= FLAGS.keys() and ("is" in name or not texts & {"0", "1"}) else ROLES
+    return (
+        FLAGS
+        if texts and texts <= FLAGS.keys() and ("is" in name or not texts & {"0", "1"})
+        else ROLES
+    )
 
 
 def _role(log: LogColumns) -> str | None:
-    """Finds the column of roles. A single word or letter could be anything, unless the column's name supports it."""
+    """Finds the column of roles.
+
+    A single word or letter could be anything, unless the column's name supports it.
+    """
     if flag := next((path for path in log.free() if _roles(log, path) is FLAGS), None):
         return flag
     named = [path for path in log.ranked("raft.role") if path != "to" or "from" in log.paths]
     role = log.of_words(ROLES, ("leader", "candidate"), 0.95)
     if role:
-        role = next((p for p in named if log.words(p) and all(meaning(w, ROLES) for w in log.words(p))), role)
+        role = next(
+            (p for p in named if log.words(p) and all(meaning(w, ROLES) for w in log.words(p))),
+            role,
+        )
     if role and any(len(words(word)) > 1 for word in log.words(role)) and role not in named:
         return None  # event names such as leader_elected are read as sentences
     if role and not is_named(role, "raft.role", "name", "f"):
         few = len({meaning(word, ROLES) for word in log.words(role)}) == 1
-        return None if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic")) else role
+        return (
+            None
+            if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic"))
+            else role
+        )
     return role
 
 
@@ -119,7 +156,9 @@ def raft(log: LogColumns) -> Fields | None:
     """Maps roles, terms, votes and applied commands."""
     role = log.take(_role(log))
     voting = log.meant("vote")
-    group = log.take(next((path for path in log.ranked("raft.group") if len(log.examples(path)) > 1), None))
+    group = log.take(
+        next((path for path in log.ranked("raft.group") if len(log.examples(path)) > 1), None)
+    )
     applied = _applied_commands(log, group)
     term = log.take(log.named("raft.term") or (number(log) if role else None))
     vote = log.take(log.named("raft.vote"))
@@ -128,14 +167,20 @@ def raft(log: LogColumns) -> Fields | None:
     rows |= (log.meant("follows") & log.present(term)) | (voting & log.present(candidate))
     if not term or not (rows.any() or log.named("raft.commit")):
         return Fields(applied, log.meant("apply"), ("smr.slot-agreement",)) if applied else None
-    roles = [source | _without_hearsay(log) for source in ([] if role else _meanings(log, *ROLES_IN_SENTENCES))]
+    roles = [
+        source | _without_hearsay(log)
+        for source in ([] if role else _meanings(log, *ROLES_IN_SENTENCES))
+    ]
     lines = log.translation("raft.role", role, _roles(log, role)) + assignment("raft.role", roles)
     lines += _term_line(log, term, rows, is_state=bool(role or vote))
     lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote)) if vote else []
-    lines += log.line("raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting))
+    lines += log.line(
+        "raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting)
+    )
     indexes = {
         target: log.take(
-            log.covering(log.present(term), target, share=0.5) or log.covering(log.meant("commit"), target)
+            log.covering(log.present(term), target, share=0.5)
+            or log.covering(log.meant("commit"), target)
         )
         for target in ("raft.commit", "raft.last_index", "raft.last_term")
     }
@@ -150,26 +195,44 @@ def raft(log: LogColumns) -> Fields | None:
     }
     lines += question + log.line("raft.group", group) + applied
     return Fields(
-        lines, rows | log.meant("apply") if rows.any() else log.present(term), tuple(filter(claims.get, claims))
+        lines,
+        rows | log.meant("apply") if rows.any() else log.present(term),
+        tuple(filter(claims.get, claims)),
     )
 
 
 def _term_line(log: LogColumns, term: str, rows: Bool, *, is_state: bool) -> list[str]:
-    """Maps the term. Unless lines give a process's whole state, those without a meaning may have a message's term."""
+    """Maps the term.
+
+    Unless lines give a process's whole state, those without a meaning may have a message's term.
+    """
     is_mixed = not is_state and rows.any() and (log.present(term) & ~rows).any()
     when = {MEANING: [word for word in log.words(MEANING) if word != "apply"]} if is_mixed else None
-    is_bare = bool((rows & ~log.present(term)).any())  # a victory belongs to the term in an earlier line
-    return log.line("raft.term", term, **spelling_options(log, "raft.term", term), when=when, carry=is_bare or None)
+    # a victory belongs to the term in an earlier line
+    is_bare = bool((rows & ~log.present(term)).any())
+    return log.line(
+        "raft.term",
+        term,
+        **spelling_options(log, "raft.term", term),
+        when=when,
+        carry=is_bare or None,
+    )
 
 
 def _ask_for_victory(log: LogColumns) -> list[str]:
-    """If a log speaks of roles but no message was understood as a victory, other rules must not make the run hold."""
+    """If a log speaks of roles but no message was understood as a victory, other rules must not
+    make the run hold.
+    """
     if not log.templates or log.meant("leader", "follows").any():
         return []
     unread = log.examples(UNFITTED, SAMPLE)
-    if not log.meant(*ROLES_IN_SENTENCES).any() and not any(has_word(text, "leader") for text in unread):
+    if not log.meant(*ROLES_IN_SENTENCES).any() and not any(
+        has_word(text, "leader") for text in unread
+    ):
         return []
-    question = 'No message says that a process became leader. If one does, give it the meaning "leader".'
+    question = (
+        'No message says that a process became leader. If one does, give it the meaning "leader".'
+    )
     if unread:
         return [f'unread."raft.role" = {inline(question)}']
     return [] if log.meant("term", "restart").any() else [f"# {question}"]
@@ -177,14 +240,20 @@ def _ask_for_victory(log: LogColumns) -> list[str]:
 
 def known_leader(log: LogColumns, exchange: Exchange) -> list[str]:
     """Maps whom a line names as the leader of its term, if that is always one of the processes."""
-    term = next((path for path in log.paths if path in log.used and is_named(path, "raft.term")), None)
+    term = next(
+        (path for path in log.paths if path in log.used and is_named(path, "raft.term")), None
+    )
     told = (
-        {"subject": {MEANING: ["leader"]}} if "subject" in log.free() and exchange.actor[INTERNAL] != "subject" else {}
+        {"subject": {MEANING: ["leader"]}}
+        if "subject" in log.free() and exchange.actor[INTERNAL] != "subject"
+        else {}
     )
     sources = [
         exchange.name_source(log.source(log.take(path), when={term: "*"} | when))
         for path, when in ({"leader": {MEANING: ["follows", "follower"]}} | told).items()
-        if term and path in log.slots and {*filter(None, exchange.resolved(path))} <= {*exchange.names}
+        if term
+        and path in log.slots
+        and {*filter(None, exchange.resolved(path))} <= {*exchange.names}
     ]
     return log.lines("raft.leader", sources)
 
@@ -196,7 +265,10 @@ def _without_hearsay(log: LogColumns) -> Source:
         return {}
     who = next(iter(log.actors(rows, "process")), log.file) if not log.log.any() else log.file
     subjects = log.table.column("subject")
-    if all(len(log.labels(who, rows & subjects.among([name]))) == 1 for name in log.labels("subject", rows)):
+    if all(
+        len(log.labels(who, rows & subjects.among([name]))) == 1
+        for name in log.labels("subject", rows)
+    ):
         return {}
     if log.log.any() or not subjects.present[log.present(MEANING)].all():
         return {"unless": {"subject": "*"}}
@@ -211,20 +283,32 @@ def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
     if not index or not command:
         return []
-    lines = log.line("smr.index", log.take(index), when=when) + log.line("smr.command", log.take(command), when=when)
+    lines = log.line("smr.index", log.take(index), when=when) + log.line(
+        "smr.command", log.take(command), when=when
+    )
     return lines + log.line("smr.machine", group)
 
 
 def leadership(log: LogColumns) -> Fields | None:
-    """Maps leadership without terms to a lock. That works only if processes also log when they step down."""
+    """Maps leadership without terms to a lock.
+
+    That works only if processes also log when they step down.
+    """
     role = log.take(_role(log)) or MEANING
-    names = {word: LEADERS[known] for word in log.words(role) if (known := meaning(word, _roles(log, role))) in LEADERS}
+    names = {
+        word: LEADERS[known]
+        for word in log.words(role)
+        if (known := meaning(word, _roles(log, role))) in LEADERS
+    }
     if len(set(names.values())) < 2:
         return None
     rows = log.table.column(role).among(names)
     if role == MEANING and _alternate(log, rows):  # each message is a change, not a status report
         names["leader"] = "lock.grant"
-    one = '"lock.name" = { constant = "leadership" }    # the log has no terms, so only one process may lead at a time'
+    one = (
+        '"lock.name" = { constant = "leadership" }    # the log has no terms, '
+        "so only one process may lead at a time"
+    )
     name = log.line("lock.name", log.take(log.covering(rows, "raft.group"))) or [one]
     return Fields(
         log.line("name", role, values=names, default="", absent="", **_without_hearsay(log)) + name,
@@ -235,7 +319,11 @@ def leadership(log: LogColumns) -> Fields | None:
 
 def _alternate(log: LogColumns, rows: Bool) -> bool:
     """Whether no process says twice in succession that it leads."""
-    who = log.log if log.log.any() else log.table.column(next(iter(log.actors(rows, "process")), log.file)).codes
+    who = (
+        log.log
+        if log.log.any()
+        else log.table.column(next(iter(log.actors(rows, "process")), log.file)).codes
+    )
     order = np.flatnonzero(rows)[order_by(who[rows])]
     leads = log.meant("leader")[order]
     return not (leads[1:] & leads[:-1] & (np.diff(who[order]) == 0)).any()
@@ -260,11 +348,19 @@ def commit(log: LogColumns) -> Fields | None:
     txn = txn or (log.take(log.shared_object(rows, rows)) if rows.any() else None)
     if not decided and not (voted and txn):
         return None
-    lines = assignment("commit.decision", decided) + assignment("commit.vote", voted) + log.line("commit.txn", txn)
+    lines = (
+        assignment("commit.decision", decided)
+        + assignment("commit.vote", voted)
+        + log.line("commit.txn", txn)
+    )
     rules = ["agreement", "irrevocable"] * bool(decided) + ["one-vote"] * bool(voted)
     commits = log.meant("commit") | _rows_meaning(log, decision, DECISIONS, "commit")
     refusals = log.meant("no") | _rows_meaning(log, vote, VOTES, "no")
-    voters = _voters(log, txn, log.meant("yes", "no") | log.present(vote), commits) if txn and voted else []
+    voters = (
+        _voters(log, txn, log.meant("yes", "no") | log.present(vote), commits)
+        if txn and voted
+        else []
+    )
     if txn and voters:
         log.one_recorder = True
         lines += assignment("commit.participants", [{"constant": voters, "when": {txn: "*"}}])
@@ -276,7 +372,9 @@ def _rows_meaning(log: LogColumns, path: str | None, table: Mapping[str, str], w
     """Returns the rows in which a column's value has the wanted meaning."""
     if not path:
         return log.present(None)
-    return log.table.column(path).among([word for word in log.words(path) if meaning(word, table) == wanted])
+    return log.table.column(path).among(
+        [word for word in log.words(path) if meaning(word, table) == wanted]
+    )
 
 
 def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
@@ -288,14 +386,20 @@ def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
     early = votes & (np.arange(len(of)) < first[of])
     voters = sorted(log.labels(who, votes))
     committed = log.labels(txn, commits)
-    missed = (committed - log.labels(txn, early & log.table.column(who).among([voter])) for voter in voters)
+    missed = (
+        committed - log.labels(txn, early & log.table.column(who).among([voter]))
+        for voter in voters
+    )
     return [] if log.log.any() or len(voters) > FEW or any(missed) else voters
 
 
 def lock_mode(log: LogColumns, grants: Bool) -> list[str]:
     """Maps the modes of a read-write lock, if some column identifies readers."""
     for path in log.paths:
-        in_name = (re.match(rf"(?i)(?:{any_of('@shared').pattern})[_-]?lock[_-]?[a-z]+ed$", w) for w in log.words(path))
+        in_name = (
+            re.match(rf"(?i)(?:{any_of('@shared').pattern})[_-]?lock[_-]?[a-z]+ed$", w)
+            for w in log.words(path)
+        )
         if not is_named(path, "lock.mode") and not any(in_name):
             continue
         known = {word: mode for word in log.words(path) if (mode := meaning(word, LOCK_MODES))}
@@ -322,11 +426,14 @@ def lock(log: LogColumns) -> Fields | None:
     lines = log.line("name", MEANING, unless=refusals)
     lines += log.scoped("lock.name", name, carry=bool((rows & ~log.present(name)).any()) or None)
     holder = log.covering(grants, "lock.holder")
-    if holder and (not log.present(holder)[rows].all() or (holder == "holder" and not log.log.any())):
+    if holder and (
+        not log.present(holder)[rows].all() or (holder == "holder" and not log.log.any())
+    ):
         lines += log.line("lock.holder", log.take(holder))
     elif holder and holder != log.actors(rows, "client", "process")[0]:
         lines += log.line("lock.holder", holder)
-    # A holder that outlives its lease is the bug to find, so leases count only if some locks are never released.
+    # A holder that outlives its lease is the bug to find, so leases count only if some locks are
+    # never released.
     if lease in log.units and grants.sum() > log.meant("lock.release", "lock.expire").sum():
         if log.has_guessed_unit(lease):  # a lease lasts between a few seconds and a few minutes
             digits = max(len(text.partition(".")[0]) for text in log.labels(lease, grants))
@@ -354,10 +461,14 @@ def jobs(log: LogColumns) -> Fields | None:
     column = log.table.column(job)
     workers = [log.table.column(path).codes for path in log.actors(rows, "client", "process")]
     pairs = np.unique(np.stack([column.codes, log.log, *workers[:1]])[:, rows], axis=1)
-    if len(pairs.T) >= 2 * len(column.labels) and all(text.isdecimal() and len(text) < 3 for text in column.labels):
+    if len(pairs.T) >= 2 * len(column.labels) and all(
+        text.isdecimal() and len(text) < 3 for text in column.labels
+    ):
         return None  # small numbers that several workers share may be each worker's own counter
     names = log.line("name", MEANING, when=None if log.present(job).all() else {job: "*"})
-    return Fields(names + log.line("lock.name", job), rows, ("lock.mutual-exclusion",), clients=True)
+    return Fields(
+        names + log.line("lock.name", job), rows, ("lock.mutual-exclusion",), clients=True
+    )
 
 
 def replicas(log: LogColumns) -> Fields | None:
@@ -366,27 +477,43 @@ def replicas(log: LogColumns) -> Fields | None:
     update = log.named("replica.update")
     if not event or not update:
         return None
-    shows = log.table.column(event).among([w for w in log.words(event) if meaning(w, REPLICAS) == "replica.state"])
-    state = next((p for p in log.free() if p != event and (log.table.column(p).present == shows).all()), None)
+    shows = log.table.column(event).among(
+        [w for w in log.words(event) if meaning(w, REPLICAS) == "replica.state"]
+    )
+    state = next(
+        (p for p in log.free() if p != event and (log.table.column(p).present == shows).all()), None
+    )
     if not state or (log.table.column(update).present & shows).any():
         return None
-    lines = log.translation("name", log.take(event), REPLICAS) + log.line("replica.update", log.take(update))
-    return Fields([*lines, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'], log.present(event))
+    lines = log.translation("name", log.take(event), REPLICAS) + log.line(
+        "replica.update", log.take(update)
+    )
+    return Fields(
+        [*lines, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'],
+        log.present(event),
+    )
 
 
 def spelling_options(log: LogColumns, target: str, path: str) -> Source:
-    """Returns options for reading a term such as T3, or a vote for nobody if no process has that name."""
+    """Returns options for reading a term such as T3, or a vote for nobody if no process has that
+    name.
+    """
     labels = log.table.column(path).labels
     if target == "raft.term" and any(text.startswith(("T", "t")) for text in labels):
         return {"pattern": r"\d+"}
     processes = log.named("process")
     others = set(log.table.column(processes).labels) if processes else set()
-    nobody = {word: "" for word in labels if target == "raft.vote" and word in listed("@nobody") and word not in others}
+    nobody = {
+        word: ""
+        for word in labels
+        if target == "raft.vote" and word in listed("@nobody") and word not in others
+    }
     return {"values": nobody, "keep": True} if nobody else {}
 
 
 def number(log: LogColumns) -> str | None:
     """Returns the only column of unnamed numbers. Next to a role, it is the term."""
-    counts = (p for p in log.free() if re.fullmatch(r"word\d+|in|t|n", p))  # any other name says what it counts
+    # any other name says what it counts
+    counts = (p for p in log.free() if re.fullmatch(r"word\d+|in|t|n", p))
     numeric = [p for p in counts if all(re.fullmatch(r"T?\d+", t) for t in log.examples(p))]
     return numeric[0] if len(numeric) == 1 else None

@@ -1,6 +1,9 @@
-"""Interprets a log message about one subject, such as Raft or locks. A reader returns None for other messages.
+"""Interprets a log message about one subject, such as Raft or locks.
 
-``@name`` stands for a list of ``words.toml``. Only prepositions and punctuation are spelled out here.
+A reader returns None for other messages.
+
+``@name`` stands for a list of ``words.toml``. Only prepositions and punctuation are spelled out
+here.
 """
 
 from __future__ import annotations
@@ -9,7 +12,15 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
-from tracekit.mappings.drafts.guesses import CALLS, LOCK_MODES, OUTCOMES, REPLY, ROLES, any_of, outcome_of
+from tracekit.mappings.drafts.guesses import (
+    CALLS,
+    LOCK_MODES,
+    OUTCOMES,
+    REPLY,
+    ROLES,
+    any_of,
+    outcome_of,
+)
 from tracekit.mappings.drafts.sentences import ARROW, LABELS, Reading, Sentence, first, tokenize
 from tracekit.mappings.templates import DURATION
 
@@ -17,24 +28,43 @@ NAME = r"[\"'].*|\S*\d\S*"
 NUMBER = r"\d{1,18}"
 _ROW = r"where \w+ = (?P<key>\?)"
 SQL = {
-    rf"select (?P<field>\w+) from (?P<table>\S+) {_ROW}(?: for \w+)?(?: ;)?(?: (?:{ARROW}) (?P<value>\S+))?": "read",
+    rf"select (?P<field>\w+) from (?P<table>\S+) {_ROW}(?: for \w+)?(?: ;)?(?: (?:{ARROW}) (?P<value>\S+))?": (
+        "read"
+    ),
     rf"update (?P<table>\S+) set (?P<field>\w+) = (?P<value>\?) {_ROW}(?: ;)?": "write",
-    r"insert into (?P<table>\S+)(?: \(.*\))? values \( (?P<key>\?) , (?P<value>\?) \)(?: ;)?": "write",
+    r"insert into (?P<table>\S+)(?: \(.*\))? values \( (?P<key>\?) , (?P<value>\?) \)(?: ;)?": (
+        "write"
+    ),
 }
 """Patterns over tokens joined by spaces. A question mark stands for a literal."""
 
 
 def _takes(s: Sentence, position: int) -> bool:
-    """Whether the speaker takes the role at a position, as opposed to mentioning another process or the past."""
+    """Whether the speaker takes the role at a position, as opposed to mentioning another process or
+    the past.
+    """
     token = s.at(position)
     following = position + 1 + (s.at(position + 1).text == ":")
-    if s.in_clause(position, "@hedges @verbs.message.send @mentions_role") or s.at(position - 1).text == "from":
+    if (
+        s.in_clause(position, "@hedges @verbs.message.send @mentions_role")
+        or s.at(position - 1).text == "from"
+    ):
         return False
-    if token.says("@vague_role") and (not s.in_clause(position, "@turns") or s.in_clause(position, "@connection")):
+    if token.says("@vague_role") and (
+        not s.in_clause(position, "@turns") or s.in_clause(position, "@connection")
+    ):
         return False
-    if token.says("@identity") or s.at(position + 1).text in ("=", "->") or s.at(position + 1).says("@after_other"):
+    if (
+        token.says("@identity")
+        or s.at(position + 1).text in ("=", "->")
+        or s.at(position + 1).says("@after_other")
+    ):
         return False
-    earlier = [t for t in s.tokens[:position] if (t.words and not t.says("@articles")) or re.fullmatch(ARROW, t.text)]
+    earlier = [
+        t
+        for t in s.tokens[:position]
+        if (t.words and not t.says("@articles")) or re.fullmatch(ARROW, t.text)
+    ]
     if len(token.words) > 2:
         before = token
     elif earlier:
@@ -43,26 +73,43 @@ def _takes(s: Sentence, position: int) -> bool:
         before = None
     named = s.value_after(position, loose=True) == following and not s.at(following).says("@state")
     if before is None:  # "leader in term 3"
-        return not (named or s.positions("@news") or s.at(position + 1).says(r"\w{5,}")) and 1 < len(s.tokens) < 7
+        return (
+            not (named or s.positions("@news") or s.at(position + 1).says(r"\w{5,}"))
+            and 1 < len(s.tokens) < 7
+        )
     if before.says("to as"):
-        return not named and (bool(s.stated("@moves @state @announces from")) or len(s.stated("@role")) > 1)
-    return (before.says("@becomes @state @announces") or not before.words) and not (named and before.says("@announces"))
+        return not named and (
+            bool(s.stated("@moves @state @announces from")) or len(s.stated("@role")) > 1
+        )
+    return (before.says("@becomes @state @announces") or not before.words) and not (
+        named and before.says("@announces")
+    )
 
 
 def _role(s: Sentence) -> tuple[str, int] | None:
     """Returns the role that the speaker takes. In ``candidate -> leader``, that is the last one."""
-    down = first(s.stated_verb("@resigns"), s.stated_verb("@steps") if s.positions("down") else None)
+    down = first(
+        s.stated_verb("@resigns"), s.stated_verb("@steps") if s.positions("down") else None
+    )
     if down is not None:
         return "follower", down
     for position in reversed(s.stated("@role")):
         if _takes(s, position):
-            return next(ROLES[word] for word in s.at(position).words if any_of("@role").fullmatch(word)), position
+            return next(
+                ROLES[word] for word in s.at(position).words if any_of("@role").fullmatch(word)
+            ), position
     action = s.action("election")
-    return action if action and s.in_clause(action[1], "@election") and not s.positions("@trial @timer") else None
+    return (
+        action
+        if action and s.in_clause(action[1], "@election") and not s.positions("@trial @timer")
+        else None
+    )
 
 
 def leadership(s: Sentence) -> Reading | None:
-    """Reads changes of role, and the instance if a service has several: ``(VI_1) Entering MASTER STATE``."""
+    """Reads changes of role, and the instance if a service has several:
+    ``(VI_1) Entering MASTER STATE``.
+    """
     held = lock(s) if s.stated("@leadership") else None
     if held and held.meaning != "lock.extend":
         return Reading("leader" if held.meaning == "lock.grant" else "follower", held.verb)
@@ -70,16 +117,26 @@ def leadership(s: Sentence) -> Reading | None:
     if not change:
         return None
     opening = first(*(k for k in range(change[1]) if s.at(k).text == "(" and not s.at(k - 1).words))
-    return Reading(*change, {"group": None if opening is None or s.at(opening - 1).variable else opening + 1})
+    return Reading(
+        *change, {"group": None if opening is None or s.at(opening - 1).variable else opening + 1}
+    )
 
 
 def _term(s: Sentence) -> int | None:
-    """Finds the highest term in a sentence, since a process adopts any higher term that it hears of."""
-    labels = [k for k in s.positions("@term") if not (s.at(k).says("@of_entry") or s.at(k - 1).says("@of_entry"))]
+    """Finds the highest term in a sentence, since a process adopts any higher term that it hears
+    of.
+    """
+    labels = [
+        k
+        for k in s.positions("@term")
+        if not (s.at(k).says("@of_entry") or s.at(k - 1).says("@of_entry"))
+    ]
     places = [k + 2 if s.at(k + 1).text in ("to", "from") else s.value_after(k) for k in labels]
     if not s.positions("@vote"):
         places += [k + 2 for k in places if k and re.fullmatch(f"{ARROW}|to", s.at(k + 1).text)]
-    places += [k + 2 for k in s.positions("@role") if s.at(k + 1).text == "in" and k + 3 == len(s.tokens)]
+    places += [
+        k + 2 for k in s.positions("@role") if s.at(k + 1).text == "in" and k + 3 == len(s.tokens)
+    ]
     numbers = [k for k in places if k is not None and re.fullmatch(NUMBER, s.at(k).text)]
     return max(numbers, key=lambda k: int(s.at(k).text), default=s.like(r"(?i)t(?:erm)?\d+"))
 
@@ -88,19 +145,33 @@ def _vote(s: Sentence) -> Reading | None:
     """Reads a vote that the speaker grants, as opposed to one that it requests or receives."""
     verb = s.stated_verb("@grants")
     noun = s.stated_verb("@vote")
-    if verb is None and noun is not None and s.at(noun + 1).text == "for" and not s.positions("@asks"):
+    if (
+        verb is None
+        and noun is not None
+        and s.at(noun + 1).text == "for"
+        and not s.positions("@asks")
+    ):
         verb = noun
     if verb is None or not s.stated("@vote") or s.positions("@trial @not_for_others"):
         return None
-    if s.in_clause(verb, "@verbs.message.receive by") or (s.in_clause(verb, "from") and not s.positions("@asks")):
+    if s.in_clause(verb, "@verbs.message.receive by") or (
+        s.in_clause(verb, "from") and not s.positions("@asks")
+    ):
         return None
-    named = [s.value_after(k, loose=True) for word in ("candidate", "to", "for", "from") for k in s.positions(word)]
+    named = [
+        s.value_after(k, loose=True)
+        for word in ("candidate", "to", "for", "from")
+        for k in s.positions(word)
+    ]
     return Reading("vote", verb, {"candidate": first(*(k for k in named if k != _term(s)))})
 
 
 def _known_leader(s: Sentence) -> Reading | None:
     """Reads whom the speaker takes for the leader: ``following n2``, ``the new leader is n2``."""
-    verb = first(s.stated_verb("@follows"), *(k for k in s.stated("leader") if s.at(k - 1).says("@news @announces")))
+    verb = first(
+        s.stated_verb("@follows"),
+        *(k for k in s.stated("leader") if s.at(k - 1).says("@news @announces")),
+    )
     if verb is None or s.in_clause(verb, "@hedges @resigns @past @steps"):
         return None
     named = first(s.value_after(verb, loose=True), s.labelled("leader", loose=True))
@@ -118,23 +189,35 @@ def _apply(s: Sentence) -> Reading | None:
     command = s.labelled("@smr.command", loose=True)
     if index is not None and command in (None, index):
         colon = s.like("[:=]", max(index, verb, _term(s) or 0) + 1)
-        command = colon + 1 if colon and s.at(colon + 1).text and not s.at(colon - 1).words else s.value_after(verb)
+        command = (
+            colon + 1
+            if colon and s.at(colon + 1).text and not s.at(colon - 1).words
+            else s.value_after(verb)
+        )
     if index is None or command is None or command == index:
         moved = re.search(r"(?i)commit.?index", s.text) and s.labelled("to")
         return Reading("commit", verb, {"commit": moved}) if moved else None
-    rest = command > index and not any(t.says("@term @took at in on from by") for t in s.tokens[command:])
+    rest = command > index and not any(
+        t.says("@term @took at in on from by") for t in s.tokens[command:]
+    )
     rest = rest and not s.at(command).variable and s.like(r"[,(]", command) is None
     return Reading("apply", verb, {"index": index, "command..." if rest else "command": command})
 
 
 def _tags(s: Sentence) -> Reading | None:
-    """Reads the state with which a process begins each line: ``[term 3] [LEADER]``, ``[n1 term=3 leader]``."""
+    """Reads the state with which a process begins each line: ``[term 3] [LEADER]``,
+    ``[n1 term=3 leader]``.
+    """
     tags = re.match(r"(?:[^\[\]]*\]|\[[^\]]*\]|\([^)]*\))(?: ?(?:\[[^\]]*\]|\([^)]*\)))*", s.text)
     if not tags:
         return None
     head = replace(s, tokens=tuple(tokenize(tags[0])))
     role = first(*head.positions("@role")) if not s.positions("@news @higher") else None
-    meaning = "term" if role is None else next(ROLES[word] for word in head.at(role).words if word in ROLES)
+    meaning = (
+        "term"
+        if role is None
+        else next(ROLES[word] for word in head.at(role).words if word in ROLES)
+    )
     term = _term(head)
     return Reading(meaning, role or term, {"term": term}) if term else None
 
@@ -169,14 +252,17 @@ def commit(s: Sentence) -> Reading | None:
         positive = s.at(position).says("@commits yes")
         if s.in_clause(position, "@vote") and not s.at(position + 1).says("@vote"):
             return Reading("yes" if positive else "no", position, {"txn": txn})
-        if not s.at(position).says("yes no") and not (positive and s.in_clause(position, "@hedges")):
+        if not s.at(position).says("yes no") and not (
+            positive and s.in_clause(position, "@hedges")
+        ):
             return Reading("commit" if positive else "abort", position, {"txn": txn})
     return None
 
 
 def _lock_action(s: Sentence) -> tuple[str, int] | None:
     brief = sum(bool(token.words) for token in s.tokens) <= 2 and s.positions("@brief_lock")
-    if re.search(r"(?i)(?:\bis|'s) locked", s.text) or s.positions("@not_a_lock"):  # someone else holds it
+    # someone else holds it
+    if re.search(r"(?i)(?:\bis|'s) locked", s.text) or s.positions("@not_a_lock"):
         return None
     if not (brief or s.like(r"\S*\blocks?/\S+") or s.about("@lock @locked")):
         return None
@@ -185,7 +271,11 @@ def _lock_action(s: Sentence) -> tuple[str, int] | None:
         action = "grant", verb
     if not action and s.positions("failed") and (renew := s.positions("@verbs.lock.extend")):
         return "expire", renew[0]
-    return None if action and action[0] == "grant" and s.in_clause(action[1], "@asks @not_granted") else action
+    return (
+        None
+        if action and action[0] == "grant" and s.in_clause(action[1], "@asks @not_granted")
+        else action
+    )
 
 
 def _lock_name(s: Sentence, verb: int, token: int | None, mode: int | None) -> int | None:
@@ -195,12 +285,19 @@ def _lock_name(s: Sentence, verb: int, token: int | None, mode: int | None) -> i
     if s.at(verb).says("@locked") and s.at(verb + 1).variable:
         name = verb + 1
     noun = first(*(k for k in s.positions("@lock") if s.at(k).clause == s.at(verb).clause))
-    if noun and (name is None or verb < name < noun) and noun - 1 > verb:  # "gave up the payroll lock"
+    # "gave up the payroll lock"
+    if noun and (name is None or verb < name < noun) and noun - 1 > verb:
         name = s.value_after(noun - 2, loose=True)
     if mode is not None and name == mode:
         name = s.value_after(noun or mode, loose=True)
     text = "" if name is None else s.at(name).text.lower()
-    return None if name == mode or any_of("@lock @not_a_name").fullmatch(text) or re.fullmatch(DURATION, text) else name
+    return (
+        None
+        if name == mode
+        or any_of("@lock @not_a_name").fullmatch(text)
+        or re.fullmatch(DURATION, text)
+        else name
+    )
 
 
 def _lock_mode(s: Sentence) -> int | None:
@@ -209,7 +306,9 @@ def _lock_mode(s: Sentence) -> int | None:
         before = s.at(k - 1)
         word = s.at(k)
         after = s.at(k + 1)
-        if word.words[-1] not in LOCK_MODES or (word.says("@lock") and (word.variable or before.says("@lock on for"))):
+        if word.words[-1] not in LOCK_MODES or (
+            word.says("@lock") and (word.variable or before.says("@lock on for"))
+        ):
             continue  # it is the name of a lock
         announced = len(word.text) > 1 and before.text in ("for", "as", "(")
         announced |= after.says("@lock @lock.mode") and (len(word.text) > 1 or word.text in "SX")
@@ -226,18 +325,33 @@ def lock(s: Sentence) -> Reading | None:
     meaning, verb = action
     token = s.labelled("@lock.token")
     mode = _lock_mode(s)
-    if mode is None and len(s.tokens) > 1 and s.positions("@shared"):  # a single word serves as the mode itself
+    # a single word serves as the mode itself
+    if mode is None and len(s.tokens) > 1 and s.positions("@shared"):
         return None
-    leases = (s.like(DURATION, k) for k in reversed(s.positions("@lock.lease_ns for")) if meaning != "release")
-    slots = {"token": token, "lock": _lock_name(s, verb, token, mode), "ttl": next(leases, None), "mode": mode}
-    return Reading(f"lock.{meaning}", verb, slots | {"holder": s.labelled("@holder to by from client", loose=True)})
+    leases = (
+        s.like(DURATION, k)
+        for k in reversed(s.positions("@lock.lease_ns for"))
+        if meaning != "release"
+    )
+    slots = {
+        "token": token,
+        "lock": _lock_name(s, verb, token, mode),
+        "ttl": next(leases, None),
+        "mode": mode,
+    }
+    return Reading(
+        f"lock.{meaning}",
+        verb,
+        slots | {"holder": s.labelled("@holder to by from client", loose=True)},
+    )
 
 
 def job(s: Sentence) -> Reading | None:
     """Reads the start or end of a job, as a lock that its worker holds."""
     ends = s.stated("@job_ends")
     begins = s.stated_verb("@job_begins")
-    if begins is None and s.at(0).says("@job") and s.tokens[-1].says("@vague_role"):  # "job active", not "active job"
+    # "job active", not "active job"
+    if begins is None and s.at(0).says("@job") and s.tokens[-1].says("@vague_role"):
         begins = s.stated_verb("@vague_role")
     verb = first(*ends, begins)
     if verb is None or not s.about("@job"):
@@ -245,7 +359,9 @@ def job(s: Sentence) -> Reading | None:
     named = first(s.labelled("@job"), *(s.value_after(k, loose=True) for k in s.positions("@job")))
     if named is not None and s.at(named + 1).text == "[":  # the job's class is followed by its id
         named += 2
-    return Reading("lock.release" if ends else "lock.grant", verb, {"job": None if named == verb else named})
+    return Reading(
+        "lock.release" if ends else "lock.grant", verb, {"job": None if named == verb else named}
+    )
 
 
 def partition(s: Sentence) -> Reading | None:
@@ -283,10 +399,13 @@ def queue(s: Sentence) -> Reading | None:
 
 
 def call(s: Sentence) -> Reading | None:
-    """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``, ``start read key=x``."""
+    """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``,
+    ``start read key=x``.
+    """
     verbs = [k for k in s.stated("@calls") if len(s.at(k).text) > 1 or s.at(k + 1).text == "("]
     labelled = [k for k in verbs if s.at(k - 1).text in ("=", ":") and s.at(k - 2).says("@f")]
-    verb = first(*labelled, *verbs)  # ``op=get`` says more than a word of prose, which may be a logger's name
+    # ``op=get`` says more than a word of prose, which may be a logger's name
+    verb = first(*labelled, *verbs)
     if verb is None:
         return _reply(s)
     f = next(CALLS[word] for word in reversed(s.at(verb).words) if word in CALLS)
@@ -299,23 +418,42 @@ def call(s: Sentence) -> Reading | None:
     dots = s.like(r"\.")
     if dots and s.at(dots + 1).text == "." and s.at(dots + 2).text.isdecimal():  # 4..7
         slots |= {"start": dots - 1, "end": dots + 2}
-    says = [k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="]
+    says = [
+        k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="
+    ]
     says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
-    begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]  # not the label in request_id=7
+    # not the label in request_id=7
+    begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]
     starts = begins + [0] * bool(re.match(r"[-=]*>|→", s.text))
     _fill_operands(s, verb, f, slots, [*says, *starts])
-    if f == "read" and any_of("@not_found").search("_".join(token.words[-1] for token in s.tokens if token.words)):
+    if f == "read" and any_of("@not_found").search(
+        "_".join(token.words[-1] for token in s.tokens if token.words)
+    ):
         return Reading("read ok", verb, slots | {"value": None})
     outcomes = {OUTCOMES[word] for k in says for word in s.at(k).words if word in OUTCOMES}
     phase = "invoke" if starts and not s.positions("@returns") else "ok"
-    return Reading(f"{f} {next((word for word in ('info', 'fail', 'ok') if word in outcomes), phase)}", verb, slots)
+    return Reading(
+        f"{f} {next((word for word in ('info', 'fail', 'ok') if word in outcomes), phase)}",
+        verb,
+        slots,
+    )
 
 
-def _fill_operands(s: Sentence, verb: int, f: str, slots: dict[str, int | None], taken: list[int]) -> None:
+def _fill_operands(
+    s: Sentence, verb: int, f: str, slots: dict[str, int | None], taken: list[int]
+) -> None:
     """Takes the words after the verb for the key and the values that have no label."""
     taken += filter(None, slots.values())
-    free = [k for k in range(verb + 1, len(s.tokens)) if k not in taken and _is_operand(s, k, verb, slots)]
-    if len(free) > 1 and s.at(free[0] + 1).text in ("to", "from") and s.at(verb).says("@value_first"):
+    free = [
+        k
+        for k in range(verb + 1, len(s.tokens))
+        if k not in taken and _is_operand(s, k, verb, slots)
+    ]
+    if (
+        len(free) > 1
+        and s.at(free[0] + 1).text in ("to", "from")
+        and s.at(verb).says("@value_first")
+    ):
         free[:2] = free[1::-1]
     answer = first(s.like(ARROW, verb + 1), *(k for k in s.positions("@returns got") if k > verb))
     late = [k for k in free if answer is not None and k > answer and f != "cas"]
@@ -328,9 +466,13 @@ def _fill_operands(s: Sentence, verb: int, f: str, slots: dict[str, int | None],
 
 
 def _is_operand(s: Sentence, position: int, verb: int, slots: Mapping[str, int | None]) -> bool:
-    """Whether a token may be the key or value of a call: it is not a filler or a label, and has no label."""
+    """Whether a token may be the key or value of a call: it is not a filler or a label, and has no
+    label.
+    """
     token = s.at(position)
-    labels = [s.at(k).text for k in (position, position - 2) if k > verb + 1 and s.at(k + 1).text == "="]
+    labels = [
+        s.at(k).text for k in (position, position - 2) if k > verb + 1 and s.at(k + 1).text == "="
+    ]
     is_filler = any_of(r"\W+ @no_operand @returns").fullmatch(token.text.lower())
     if is_filler or any(len(label) > 1 and label in LABELS for label in labels):
         return False
@@ -343,7 +485,9 @@ def statement(s: Sentence) -> Reading | None:
     if s.positions("@sql_clause") and (sql := s.positions("@sql")):
         return _sql(s, sql[0])
     slots = {"txn": first(s.labelled("@commit.txn"), s.like(r"T\d+"))}
-    partly = s.positions("savepoint") or [k for k in s.positions("rollback") if s.at(k + 1).says("to")]
+    partly = s.positions("savepoint") or [
+        k for k in s.positions("rollback") if s.at(k + 1).says("to")
+    ]
     if partly:
         return Reading("savepoint ok", partly[0], slots)
     if bound := s.action("transaction"):
@@ -355,12 +499,19 @@ def statement(s: Sentence) -> Reading | None:
 
 
 def _sql(s: Sentence, verb: int) -> Reading:
-    """Reads SQL. An unknown statement stays in its transaction, so that no isolation level holds by ignoring it."""
+    """Reads SQL.
+
+    An unknown statement stays in its transaction, so that no isolation level holds by ignoring it.
+    """
     text = " ".join("?" if t.variable else t.text.lower() for t in s.tokens[verb:])
     for pattern, f in SQL.items():
         if match := re.fullmatch(pattern, text):
             names = [name for name, captured in match.groupdict().items() if captured]
-            return Reading(f"{f} ok", verb, {name: verb + text.count(" ", 0, match.start(name)) for name in names})
+            return Reading(
+                f"{f} ok",
+                verb,
+                {name: verb + text.count(" ", 0, match.start(name)) for name in names},
+            )
     return Reading("sql ok", len(s.tokens) - 1)
 
 
@@ -372,7 +523,11 @@ def _reply(s: Sentence) -> Reading | None:
     rest = s.text[mark.end() :]
     if not rest.isdecimal() and (outcome := outcome_of(rest)):
         return Reading(f"{REPLY} {outcome}", len(s.tokens) - 1)
-    return Reading(f"{REPLY} ok", 0, {"value": len(s.tokens) - 1}) if rest == s.tokens[-1].text else None
+    return (
+        Reading(f"{REPLY} ok", 0, {"value": len(s.tokens) - 1})
+        if rest == s.tokens[-1].text
+        else None
+    )
 
 
 def broadcast(s: Sentence) -> Reading | None:

@@ -1,7 +1,8 @@
 """Splits log messages into words and values, and mines the templates that cover them.
 
-Messages that differ only in their values share a template, as in Drain (He et al., ICWS 2017). A template's meaning
-follows from its words in any order, so one rule covers ``lock acquired``, ``Acquired the lock`` and ``LockAcquired``.
+Messages that differ only in their values share a template, as in Drain (He et al., ICWS 2017). A
+template's meaning follows from its words in any order, so one rule covers ``lock acquired``,
+``Acquired the lock`` and ``LockAcquired``.
 """
 
 from __future__ import annotations
@@ -53,7 +54,8 @@ class Token:
     words: its parts and then the whole, in lower case. ``votedFor`` has voted, for and votedfor.
     variable: whether it is a value, which may differ between messages of this shape.
     clause: the number of commas and similar separators before it.
-    printed: whether it is inside a printed structure. Such a word may label a value, but never says what happened.
+    printed: whether it is inside a printed structure. Such a word may label a value, but never says
+        what happened.
     """
 
     text: str
@@ -70,7 +72,9 @@ class Token:
 
 @immutable_value
 class Reading:
-    """What a sentence means, the position of the word that says so, and the positions of its values by column."""
+    """What a sentence means, the position of the word that says so, and the positions of its values
+    by column.
+    """
 
     meaning: str
     verb: int
@@ -78,9 +82,13 @@ class Reading:
 
     def with_slots(self, slots: Mapping[str, int | None]) -> Reading:
         """Adds the slots that were found, unless the reading has its own of the same name."""
-        found = {name: k for some in (slots, self.slots) for name, k in some.items() if k is not None}
+        found = {
+            name: k for some in (slots, self.slots) for name, k in some.items() if k is not None
+        }
         return Reading(
-            self.meaning, self.verb, {name: found[name] for name in {**self.slots, **slots} if name in found}
+            self.meaning,
+            self.verb,
+            {name: found[name] for name in {**self.slots, **slots} if name in found},
         )
 
 
@@ -106,26 +114,43 @@ class Sentence:
 
     def in_clause(self, position: int, spec: str) -> bool:
         """Whether the clause of a token has one of some words."""
-        return any(token.says(spec) for token in self.tokens if token.clause == self.at(position).clause)
+        return any(
+            token.says(spec) for token in self.tokens if token.clause == self.at(position).clause
+        )
 
     def about(self, spec: str) -> bool:
-        """Whether one of some words is in the sentence, begins a value (``job-17``) or is in the name of a column."""
+        """Whether one of some words is in the sentence, begins a value (``job-17``) or is in the
+        name of a column.
+        """
         begins = re.search(rf"(?i)(?<![\w.])(?:{any_of(spec).pattern})[-_:/]?\d", self.text)
         return bool(begins or self.stated(spec)) or any(map(any_of(spec).fullmatch, self.context))
 
     def stated_verb(self, spec: str) -> int | None:
-        """Finds the first of some verbs that is stated as a fact, as opposed to denied or intended."""
-        facts = (k for k in self.stated(spec) if not self.in_clause(k, "@hedges") and self.at(k - 1).text != "to")
+        """Finds the first of some verbs that is stated as a fact, as opposed to denied or
+        intended.
+        """
+        facts = (
+            k
+            for k in self.stated(spec)
+            if not self.in_clause(k, "@hedges") and self.at(k - 1).text != "to"
+        )
         verb = next(facts, None)
         return None if verb is None or self.positions("false") else verb
 
     def action(self, subject: str) -> tuple[str, int] | None:
-        """Returns the first meaning in a table of verbs that is stated as a fact, and the position of its verb."""
-        verbs = ((meaning, self.stated_verb(spec)) for meaning, spec in WORDS["verbs"][subject].items())
+        """Returns the first meaning in a table of verbs that is stated as a fact, and the position
+        of its verb.
+        """
+        verbs = (
+            (meaning, self.stated_verb(spec)) for meaning, spec in WORDS["verbs"][subject].items()
+        )
         return next(((meaning, verb) for meaning, verb in verbs if verb is not None), None)
 
     def value_after(self, position: int, *, loose: bool = False) -> int | None:
-        """Finds the value that a word introduces. With `loose`, it may be a plain word, as in ``lock orders``."""
+        """Finds the value that a word introduces.
+
+        With `loose`, it may be a plain word, as in ``lock orders``.
+        """
         position += 1
         while self.at(position).text.lower() in LINKS:
             position += 1
@@ -137,15 +162,24 @@ class Sentence:
         is_label = token.words[-1] in LABELS and len(token.text) > 1
         if is_label and (further := self.value_after(position, loose=loose)) is not None:
             return further if loose else None  # "for node 2"
-        plain = len(token.text) == 1 or not (any_of("@fillers").fullmatch(token.text.lower()) or token.says("@hedges"))
-        plain |= token.says(r"\w+ing") and not (token.says("@hedges") or self.at(position + 1).words)  # "lock billing"
+        plain = len(token.text) == 1 or not (
+            any_of("@fillers").fullmatch(token.text.lower()) or token.says("@hedges")
+        )
+        # "lock billing"
+        plain |= token.says(r"\w+ing") and not (
+            token.says("@hedges") or self.at(position + 1).words
+        )
         return position if loose and plain else None
 
     def labelled(self, spec: str, *, loose: bool = False) -> int | None:
-        """Finds the value after the first label that has one, or else a value that starts with a label: ``job-17``."""
+        """Finds the value after the first label that has one, or else a value that starts with a
+        label: ``job-17``.
+        """
         for label in listed(spec):
             for position, token in enumerate(self.tokens):
-                value = self.value_after(position, loose=loose) if label in token.words[-1:] else None
+                value = (
+                    self.value_after(position, loose=loose) if label in token.words[-1:] else None
+                )
                 if value is not None and not re.fullmatch(DURATION, self.at(value).text):
                     return value
         return self.like(rf"(?i)(?:{any_of(spec).pattern})[-_]?\d[\w-]*")
@@ -153,20 +187,37 @@ class Sentence:
     def name_after(self, position: int) -> int | None:
         """Finds the name that a word introduces. In ``to Bank 2``, that is the number."""
         name = self.value_after(position, loose=True)
-        is_title = name is not None and self.at(name).text.istitle() and self.at(name).text[1:].isalpha()
-        return name + 1 if name is not None and is_title and self.at(name + 1).text.isdecimal() else name
+        is_title = (
+            name is not None and self.at(name).text.istitle() and self.at(name).text[1:].isalpha()
+        )
+        return (
+            name + 1
+            if name is not None and is_title and self.at(name + 1).text.isdecimal()
+            else name
+        )
 
     def is_process(self, position: int | None, *, numbers: bool = False) -> bool:
         """Whether a token looks like the name of a process, or follows a word such as ``node``."""
         if position is None:
             return False
-        is_number = numbers and self.at(position).text.isdecimal() and not self.in_clause(position, "@lamport @time")
+        is_number = (
+            numbers
+            and self.at(position).text.isdecimal()
+            and not self.in_clause(position, "@lamport @time")
+        )
         is_name = re.fullmatch(f"{PROCESS}|[A-Z]", self.at(position).text)
         return bool(is_name or is_number or self.at(position - 1).says("@speaker"))
 
     def like(self, pattern: str, start: int = 0) -> int | None:
         """Finds the first token from `start` on that matches as a whole."""
-        return next((k for k in range(start, len(self.tokens)) if re.fullmatch(pattern, self.tokens[k].text)), None)
+        return next(
+            (
+                k
+                for k in range(start, len(self.tokens))
+                if re.fullmatch(pattern, self.tokens[k].text)
+            ),
+            None,
+        )
 
     def is_placeholder(self, position: int) -> bool:
         """Whether a token is the name of a column, in braces."""
@@ -177,18 +228,43 @@ class Sentence:
         """Finds who acts: the first name before the verb that has no other role in the sentence."""
         taken = {k for name, k in reading.slots.items() if name != "subject"}
         free = [k for k in range(reading.verb) if k not in taken]
-        labelled = replace(self, tokens=self.tokens[: reading.verb]).labelled("@speaker", loose=True)
-        names = [k for k in free if self.at(k).variable and re.fullmatch(r"[\w.:@-]*\d[\w.-]*", self.at(k).text)]
-        names = [k for k in names if k < 3 or not (self.at(k - 1).words or self.at(k - 1).text in ("=", ":", "("))]
-        names = [k for k in names if self.at(k - 1).text != "=" and not self.at(k - 1).says("@term")]
+        labelled = replace(self, tokens=self.tokens[: reading.verb]).labelled(
+            "@speaker", loose=True
+        )
+        names = [
+            k
+            for k in free
+            if self.at(k).variable and re.fullmatch(r"[\w.:@-]*\d[\w.-]*", self.at(k).text)
+        ]
+        names = [
+            k
+            for k in names
+            if k < 3 or not (self.at(k - 1).words or self.at(k - 1).text in ("=", ":", "("))
+        ]
+        names = [
+            k for k in names if self.at(k - 1).text != "=" and not self.at(k - 1).says("@term")
+        ]
         # "got 2 votes"
-        names = [k for k in names if not (self.at(k).text.isdecimal() and self.at(k - 1).says("@fillers"))]
+        names = [
+            k
+            for k in names
+            if not (self.at(k).text.isdecimal() and self.at(k - 1).says("@fillers"))
+        ]
         return labelled if labelled in free else next(iter(names), None)
 
     def template(self, reading: Reading | None, *, whole: bool) -> str:
-        """Returns the text with slots for its values. Unless `whole`, it ends after the last clause that matters."""
-        slots = {} if reading is None else {k: name for name, k in reversed([*reading.slots.items()]) if k is not None}
-        last = MAX_TOKENS if whole or reading is None else self.at(max([reading.verb, *slots])).clause
+        """Returns the text with slots for its values.
+
+        Unless `whole`, it ends after the last clause that matters.
+        """
+        slots = (
+            {}
+            if reading is None
+            else {k: name for name, k in reversed([*reading.slots.items()]) if k is not None}
+        )
+        last = (
+            MAX_TOKENS if whole or reading is None else self.at(max([reading.verb, *slots])).clause
+        )
         parts: list[str] = []
         skip = 0
         for position, token in enumerate(self.tokens):
@@ -200,13 +276,22 @@ class Sentence:
             before = self.at(position - 1).text
             skip = position + 1
             skip = MAX_TOKENS if re.fullmatch(r"\w+\.\.\.", name) else skip
-            while name.endswith(",...") and self.at(skip).text == "," and self.at(skip + 1).variable:
+            while (
+                name.endswith(",...") and self.at(skip).text == "," and self.at(skip + 1).variable
+            ):
                 skip += 2
             if name and token.text in ("[", "{"):  # the slot takes all that the brackets enclose
-                skip = (self.like(r"\]" if token.text == "[" else r"\}", position) or MAX_TOKENS) + 1
+                skip = (
+                    self.like(r"\]" if token.text == "[" else r"\}", position) or MAX_TOKENS
+                ) + 1
             free = token.words and not whole and reading and position != reading.verb
             free = free and (before == "=" or token.variable) and not token.says("@telling")
-            masked = name or free or (token.variable and not token.words) or before + self.at(position + 1).text == "{}"
+            masked = (
+                name
+                or free
+                or (token.variable and not token.words)
+                or before + self.at(position + 1).text == "{}"
+            )
             parts.append(token.gap + (f"{{{name}}}" if masked else token.text))
         return "".join(parts)
 
@@ -227,56 +312,88 @@ def tokenize(text: str) -> Iterator[Token]:
         label = match[0].partition(":")[0]
         gap = " " if 0 < end < match.start() else ""
         row = text[:end].lower().endswith("values")  # a row in SQL, not a vector clock
-        if kind == "value" and piece[0] in "{[(<" and (row or any_of("@field").search(piece.lower())):
+        if (
+            kind == "value"
+            and piece[0] in "{[(<"
+            and (row or any_of("@field").search(piece.lower()))
+        ):
             piece = piece[0]
             kind = None
-        elif kind == "quoted" and " " in piece and re.search(r"(?:^\[?|\] \[?|msg=|message=)$", text[: match.start()]):
+        elif (
+            kind == "quoted"
+            and " " in piece
+            and re.search(r"(?:^\[?|\] \[?|msg=|message=)$", text[: match.start()])
+        ):
             # the whole message is quoted
             piece = piece[0]
             kind = None
-        elif kind == "word" and label.lower() in LABELS and label.lower() not in listed("@key_prefix"):
+        elif (
+            kind == "word"
+            and label.lower() in LABELS
+            and label.lower() not in listed("@key_prefix")
+        ):
             piece = label  # term:3
-        plain = kind and re.fullmatch(r"[\"']?[A-Za-z_-]+[\"']?" if " " in text else r"[A-Za-z_.-]+", piece)
+        plain = kind and re.fullmatch(
+            r"[\"']?[A-Za-z_-]+[\"']?" if " " in text else r"[A-Za-z_.-]+", piece
+        )
         parts = split_words(piece) if plain else []
         clause += piece in (",", ";", ".", "!", *listed("@conjunctions"))
         variable = kind == "quoted" or bool(kind and not plain and re.search(r"\w|\[", piece))
         printed = any(match.start() in structure for structure in structures)
-        yield Token(piece, gap, (*parts, "".join(parts)) if parts else (), variable, clause, printed)
+        yield Token(
+            piece, gap, (*parts, "".join(parts)) if parts else (), variable, clause, printed
+        )
         end = match.start() + len(piece)
 
 
 def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
     """Returns one message of each shape, in log order."""
-    shapes = Values.of_texts(pc.replace_substring_regex(messages.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0"))
+    shapes = Values.of_texts(
+        pc.replace_substring_regex(messages.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0")
+    )
     first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_SHAPES]
-    texts = [text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()]
+    texts = [
+        text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()
+    ]
     return [Sentence(text, tuple(tokenize(text)), context) for text in texts]
 
 
 def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
     """Returns templates that give each sentence the meaning that a reader finds in it.
 
-    Templates are kept general, so that they match other logs of the same system. If one would also match a sentence
-    with another meaning or more values, that sentence gets an exact template ahead of it.
+    Templates are kept general, so that they match other logs of the same system. If one would also
+    match a sentence with another meaning or more values, that sentence gets an exact template ahead
+    of it.
     """
     readings = [_with_subject(sentence, read(sentence)) for sentence in sentences]
     texts = pa.array([sentence.text for sentence in sentences], pa.string())
     templates: list[Template] = []
     fitted: dict[int, Template] = {}
-    for position in [*range(len(sentences))] * 2:  # a later template may capture an earlier sentence
+    # a later template may capture an earlier sentence
+    for position in [*range(len(sentences))] * 2:
         reading = readings[position]
         fit = fitted.get(position)
-        meaning, slots = (reading.meaning, {*reading.slots.values()} - {None}) if reading else ("", set())
-        right = fit.meaning == meaning and len(fit.expression.groups) >= len(slots) if fit else not meaning
+        meaning, slots = (
+            (reading.meaning, {*reading.slots.values()} - {None}) if reading else ("", set())
+        )
+        right = (
+            fit.meaning == meaning and len(fit.expression.groups) >= len(slots)
+            if fit
+            else not meaning
+        )
         if right or len(templates) == MAX_TEMPLATES:
             continue
-        text = sentences[position].template(reading, whole=fit is not None and fit.meaning != meaning)
+        text = sentences[position].template(
+            reading, whole=fit is not None and fit.meaning != meaning
+        )
         if not re.search(r"}{(?!list)", text) and all(
             text != other.text for other in templates
         ):  # values that touch are garbled
             with suppress(TracekitError):  # too long for a regular expression
                 template = compile_template(text, meaning)
-                taken = dict.fromkeys(np.flatnonzero(template.expression.found_in(texts)).tolist(), template)
+                taken = dict.fromkeys(
+                    np.flatnonzero(template.expression.found_in(texts)).tolist(), template
+                )
                 templates.insert(0 if fit else len(templates), template)
                 fitted = fitted | taken if fit else taken | fitted
     return templates
@@ -285,20 +402,32 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
 def unread(sentences: Sequence[Sentence], templates: Sequence[Template]) -> list[str]:
     """Returns templates for the sentences that none of the given ones matches."""
     texts = pa.array([sentence.text for sentence in sentences], pa.string())
-    fits = np.any([np.zeros(len(texts)), *(template.expression.found_in(texts) for template in templates)], axis=0)
-    return list(dict.fromkeys(sentence.template(None, whole=True) for sentence in compress(sentences, ~fits)))
+    fits = np.any(
+        [np.zeros(len(texts)), *(template.expression.found_in(texts) for template in templates)],
+        axis=0,
+    )
+    return list(
+        dict.fromkeys(
+            sentence.template(None, whole=True) for sentence in compress(sentences, ~fits)
+        )
+    )
 
 
 def _with_subject(sentence: Sentence, reading: Reading | None) -> Reading | None:
     """Adds the slots that say who acts, which any sentence may have."""
     if reading is None:
         return None
-    slots = {**reading.slots, "subject": first(sentence.subject(reading), reading.slots.get("subject"))}
+    slots = {
+        **reading.slots,
+        "subject": first(sentence.subject(reading), reading.slots.get("subject")),
+    }
     for position, token in enumerate(sentence.tokens):
         if sentence.at(position + 1).text in ("=", ":") and any(
             map(any_of("@client @process").fullmatch, token.words[-1:])
         ):
             slots.setdefault(token.words[-1], sentence.value_after(position))
     # In "Lock {Name} acquired", as Serilog writes it, the value is in another column.
-    slots = {name: k for name, k in slots.items() if k is not None and not sentence.is_placeholder(k)}
+    slots = {
+        name: k for name, k in slots.items() if k is not None and not sentence.is_placeholder(k)
+    }
     return Reading(reading.meaning, reading.verb, slots)

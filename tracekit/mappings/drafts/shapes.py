@@ -15,7 +15,8 @@ PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
 
 MIN_SHARE = 0.7
 """The share of lines that must have a part."""
-# The limits on lines examined, on characters per line, and on characters in which the next part must end.
+# The limits on lines examined, on characters per line, and on characters in which the next part
+# must end.
 SAMPLE = 2000
 MAX_LINE = 1000
 MAX_PART = 200
@@ -50,7 +51,8 @@ PARTS = (
     (r"[A-Z][A-Z\d]{3}(?= (?:S\d|\d{10}))", "topic", r"(?<>\w+)"),
     (r"\S+(?= \[?\d\S*(?: \w+ \d+)?[ T]\d\d:\d\d:)", "logger", r"(?<>\S+)"),
 )
-"""The parts that may precede the message, most certain first: a pattern, a name, and a short pattern for the draft."""
+"""The parts that may precede the message, most certain first: a pattern, a name, and a short
+pattern for the draft."""
 GAPS = (" +-- : ", r" +(?:-+|[|:]) +", r"\s+", r"\s*")
 LOOKS = (
     *((expression, "time") for expression, _ in TIMES),
@@ -68,24 +70,35 @@ MAX_KEYS = 60
 SAYING = ("f", "name", "raft.role", "raft.vote", "commit.vote")
 """The roles of columns that say what happened."""
 TEXT = "(?<text>.*)"
-ACCESS = r'^(?<client>\S+) \S+ \S+ \[(?<time>[^\]]*)\] "(?<method>\w+) (?<path>\S+)[^"]*" (?<status>\d+)'
+ACCESS = (
+    r'^(?<client>\S+) \S+ \S+ \[(?<time>[^\]]*)\] "(?<method>\w+) (?<path>\S+)[^"]*" (?<status>\d+)'
+)
 """The Common Log Format of web servers."""
 JSON = r'(?<text>[^{]*)(?<json>\{".*\})?'
 
 
 def patterns_of(lines: Sequence[str]) -> list[str]:
-    """Returns patterns that match most lines, most likely first. Groups are named after the log's words if possible.
+    """Returns patterns that match most lines, most likely first.
 
-    A pattern matches the prefix (time, level, name) and then the message. The message is ``key=value`` pairs, one
-    string, or separate words if most messages have the same number of them.
+    Groups are named after the log's words if possible.
+
+    A pattern matches the prefix (time, level, name) and then the message. The message is
+    ``key=value`` pairs, one string, or separate words if most messages have the same number of
+    them.
     """
     rests = [line[:MAX_LINE] for line in lines[:SAMPLE] if line.strip()]
     if _share(re.sub(r"\?<\w+>", "", ACCESS), rests) >= MIN_SHARE:
         return [
-            ACCESS + (f"(?<{PAIRS}>.*)" if _share(r".* \w+=", rests) >= MIN_SHARE else r"(?:.* (?<took>\d+\.\d+))?")
+            ACCESS
+            + (
+                f"(?<{PAIRS}>.*)"
+                if _share(r".* \w+=", rests) >= MIN_SHARE
+                else r"(?:.* (?<took>\d+\.\d+))?"
+            )
         ]
     stamped = [line for line in rests if re.search(r"\d\d:\d\d:\d\d", line[:MAX_PART])]
-    rests = stamped if len(stamped) * 5 > len(rests) else rests  # the rest are banners and stack traces
+    # the rest are banners and stack traces
+    rests = stamped if len(stamped) * 5 > len(rests) else rests
     pattern = "^"
     names = Counter[str]()
     later = []
@@ -97,16 +110,23 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
         if prefix is None:
             break
         look, name, short = prefix
-        if name == "node" and _share(look, rests) < 1:  # the other lines may name their process further on
+        # the other lines may name their process further on
+        if name == "node" and _share(look, rests) < 1:
             later.append(pattern + TEXT)
         if name == "time":
-            spaces = max(len(match[0].split()) for line in rests if (match := re.match(look, line))) - 1
-            short = short.replace(r"\S+", r"\S+ +" * spaces + ("[AP]M" if "[AP]M" in look else r"\S*\d\S*"))
+            spaces = (
+                max(len(match[0].split()) for line in rests if (match := re.match(look, line))) - 1
+            )
+            short = short.replace(
+                r"\S+", r"\S+ +" * spaces + ("[AP]M" if "[AP]M" in look else r"\S*\d\S*")
+            )
         if name == "number" and not names["time"] and _grows(look, rests):
             name = "time"
         group = f"(?<{_name(name, names)}>"
         pattern += short.replace("(?<>", group) if "(?<>" in short else f"{group}{short})"
-        gap = next((gap for gap in GAPS if _share(f"{look}{gap}(?! )", rests) >= _share(look, rests)), "")
+        gap = next(
+            (gap for gap in GAPS if _share(f"{look}{gap}(?! )", rests) >= _share(look, rests)), ""
+        )
         pattern += gap
         expression = re.compile(look + gap)
         rests = [line[match.end() :] for line in rests if (match := expression.match(line))]
@@ -114,7 +134,9 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
     worded = _words_pattern(rests, names.copy())
     messages = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
     messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MIN_SHARE) + messages
-    return [pattern + message for message in messages if message and "(?<" in pattern + message] + later
+    return [
+        pattern + message for message in messages if message and "(?<" in pattern + message
+    ] + later
 
 
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
@@ -123,19 +145,32 @@ def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
     names = Counter[str]()
     looks = (*LOOKS, (rf"(?i)(?:[cptw]|{any_of('@caller').pattern})[-_]?\d+", "client"))
     guessed = [
-        next((name for look, name in looks if cells and all(re.fullmatch(look, cell) for cell in cells)), "column")
+        next(
+            (
+                name
+                for look, name in looks
+                if cells and all(re.fullmatch(look, cell) for cell in cells)
+            ),
+            "column",
+        )
         for cells in columns
     ]
     for position, cells in enumerate(columns):
         if guessed[position] in ("column", "status"):
-            guessed[position] = "status" if 0 < len(cells) < 6 and all(map(outcome_of, cells)) else "column"
+            guessed[position] = (
+                "status" if 0 < len(cells) < 6 and all(map(outcome_of, cells)) else "column"
+            )
     bounds = iter(["start", "end"] if guessed.count("time") == 2 else [])
     return [_name(next(bounds, name) if name == "time" else name, names) for name in guessed]
 
 
 def _grows(expression: str, lines: Sequence[str]) -> bool:
-    """Whether the numbers at the start of the lines never decrease, like a clock or a line counter."""
-    numbers = [float(match[0].strip("[]")) for line in lines if (match := re.match(expression, line))]
+    """Whether the numbers at the start of the lines never decrease, like a clock or a line
+    counter.
+    """
+    numbers = [
+        float(match[0].strip("[]")) for line in lines if (match := re.match(expression, line))
+    ]
     return numbers == sorted(numbers) and len(set(numbers)) > 1
 
 
@@ -157,7 +192,11 @@ def keys_of(lines: Sequence[str]) -> list[str]:
         structures = printed_structures(line[:MAX_LINE])
         counts.update(match[1] for match in pairs)
         first = {match[1]: match.start() for match in reversed(pairs)} if structures else {}
-        printed.update(key for key, start in first.items() if any(start in structure for structure in structures))
+        printed.update(
+            key
+            for key, start in first.items()
+            if any(start in structure for structure in structures)
+        )
     for key in printed:
         if is_named(key, *SAYING):
             del counts[key]
@@ -166,9 +205,14 @@ def keys_of(lines: Sequence[str]) -> list[str]:
 
 
 def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
-    """Returns a pattern for messages such as ``vote granted term=3 from=n2``: leading words, then the pairs."""
+    """Returns a pattern for messages such as ``vote granted term=3 from=n2``: leading words, then
+    the pairs.
+    """
     for sign in ("=", ":"):
-        starts = [[match.start() for match in KEYED.finditer(rest) if match[2][0] == sign] for rest in rests]
+        starts = [
+            [match.start() for match in KEYED.finditer(rest) if match[2][0] == sign]
+            for rest in rests
+        ]
         if rests and sum(len(positions) >= 2 for positions in starts) >= MIN_SHARE * len(rests):
             before = [
                 rest[: positions[0]].strip() if positions else rest
@@ -176,12 +220,16 @@ def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
             ]
             alike = len({len(WORD.findall(words)) for words in before}) == 1
             words = (_words_pattern(before, names) if alike else "") or r"(?<text>(?:[^\s=:]+ +)*)"
-            return (words if any(re.search(r"\w", text) for text in before) else "") + f"(?<{PAIRS}>.*)"
+            return (
+                words if any(re.search(r"\w", text) for text in before) else ""
+            ) + f"(?<{PAIRS}>.*)"
     return ""
 
 
 def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
-    """Returns a pattern for messages with the same number of words, with a group for each word that varies."""
+    """Returns a pattern for messages with the same number of words, with a group for each word that
+    varies.
+    """
     split = [WORD.findall(rest) for rest in rests]
     length, number = Counter(map(len, split)).most_common(1)[0] if split else (0, 0)
     if number < MIN_SHARE * len(rests) or not 0 < length <= 20:
@@ -208,21 +256,37 @@ def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
 def _is_regular(tokens: Sequence[str]) -> bool:
     """Whether the words at one position are data, or come from a small recurring set."""
     few = set(tokens)
-    return few != {"to", "from"} and (len(few) <= max(1, len(tokens) // 2) or all(re.search(r"\d", t) for t in few))
+    return few != {"to", "from"} and (
+        len(few) <= max(1, len(tokens) // 2) or all(re.search(r"\d", t) for t in few)
+    )
 
 
 def _slot(tokens: Sequence[str], before: str, position: int, names: Counter[str]) -> str:
-    """Returns a group for a varying word, without its surrounding punctuation. ``id=7`` is named id."""
+    """Returns a group for a varying word, without its surrounding punctuation.
+
+    ``id=7`` is named id.
+    """
     key = re.match(r"[A-Za-z][\w.-]*=", tokens[0])
     sign = key[0] if key and all(token.startswith(key[0]) for token in tokens) else ""
     inner = [token.removeprefix(sign).lstrip(OPENING).rstrip(CLOSING) for token in tokens]
-    look = next((name for expression, name in LOOKS if all(re.fullmatch(expression, word) for word in inner)), "")
+    look = next(
+        (
+            name
+            for expression, name in LOOKS
+            if all(re.fullmatch(expression, word) for word in inner)
+        ),
+        "",
+    )
     if not look and names["status"] and all(re.fullmatch(r"\d+\.\d+", word) for word in inner):
         look = "took"  # as in the logs of web servers
     name = _name(sign[:-1] or before or look or f"word{position + 1}", names)
     if any(" " in word for word in inner):
         return rf"{re.escape(sign)}\[(?<{name}>[^\]]*)\]"
-    parts = [token.removeprefix(sign).partition(core) for token, core in zip(tokens, inner, strict=True) if core]
+    parts = [
+        token.removeprefix(sign).partition(core)
+        for token, core in zip(tokens, inner, strict=True)
+        if core
+    ]
     around = ({mark for part in parts for mark in part[at]} for at in (0, 2))
     begin, end = (f"[{re.escape(''.join(sorted(marks)))}]*" if marks else "" for marks in around)
     return rf"{re.escape(sign)}{begin}(?<{name}>\S+{'?' * bool(end)}){end}"

@@ -1,4 +1,6 @@
-"""Drafts the mapping for a log of Chandy and Lamport's algorithm: markers, recorded states, channels and amounts."""
+"""Drafts the mapping for a log of Chandy and Lamport's algorithm: markers, recorded states,
+channels and amounts.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +14,14 @@ from typing import Any
 from tracekit.mappings.channels import EVERYONE, channel_contents
 from tracekit.mappings.drafts.exchange import Exchange
 from tracekit.mappings.drafts.guesses import any_of, has_word, is_named
-from tracekit.mappings.drafts.log_columns import SAMPLE, LogColumns, Source, Tables, assignment, inline
+from tracekit.mappings.drafts.log_columns import (
+    SAMPLE,
+    LogColumns,
+    Source,
+    Tables,
+    assignment,
+    inline,
+)
 from tracekit.mappings.drafts.parties import MOST, RECEIVE, SEND
 from tracekit.mappings.templates import MEANING
 from tracekit.trace.run import DEFAULTS
@@ -26,12 +35,18 @@ IDLE = ("record", "channel", "marker", "initiate", "init", "done", "summary", "n
 
 
 def snapshots(log: LogColumns) -> Tables | None:
-    """Drafts tables for a log in which processes receive markers. A sentence, a value or a flag may say so."""
+    """Drafts tables for a log in which processes receive markers.
+
+    A sentence, a value or a flag may say so.
+    """
     values = (
-        {path: [word for word in log.words(path) if has_word(word, "@marker")]} for path in (MEANING, *log.free())
+        {path: [word for word in log.words(path) if has_word(word, "@marker")]}
+        for path in (MEANING, *log.free())
     )
     flags = ({path: ["true", "True", "1"]} for path in log.free() if has_word(path, "@marker"))
-    if not log.templates or not (marker := next((c for c in (*values, *flags) if all(c.values())), None)):
+    if not log.templates or not (
+        marker := next((c for c in (*values, *flags) if all(c.values())), None)
+    ):
         return None
     drafter = _Snapshots(log, Exchange(log, log.present(MEANING) & ~log.meant("summary")), marker)
     return drafter.tables() if drafter.arrivals else None
@@ -43,11 +58,13 @@ class _Snapshots:
     Attributes
     ----------
     marker: selects the sends and receives of markers.
-    arrivals, transfers: the rows that receive a marker, and those that send or receive another message.
+    arrivals, transfers: the rows that receive a marker, and those that send or receive another
+        message.
     events: by the name of an event, the meanings of the lines that record it.
     listing, lists: the column that lists the messages in channels, and its contents by row.
     notes, noted: the rows that add one message to a channel's state, and the column that names it.
-    sender, amount: the columns for the other end of a recorded channel, and for what a message carries.
+    sender, amount: the columns for the other end of a recorded channel, and for what a message
+        carries.
     """
 
     def __init__(self, log: LogColumns, exchange: Exchange, marker: Condition) -> None:
@@ -57,18 +74,28 @@ class _Snapshots:
         self.kind = str(exchange.kind)
         self.markers = markers = {*self.where(marker)}
         self.arrivals = [k for k in exchange.rows[RECEIVE] if k in markers]
-        self.transfers = [k for act in (SEND, RECEIVE) for k in exchange.rows[act] if k not in markers]
-        self.broadcasts = [k for k in exchange.rows[SEND] if k in markers and exchange.peer[k] not in exchange.names]
+        self.transfers = [
+            k for act in (SEND, RECEIVE) for k in exchange.rows[act] if k not in markers
+        ]
+        self.broadcasts = [
+            k
+            for k in exchange.rows[SEND]
+            if k in markers and exchange.peer[k] not in exchange.names
+        ]
         self.events = {"record": self.meanings("record"), "channel_state": [], "in_channel": []}
-        if {exchange.who[k] for k in self.rows("initiate")} - {exchange.who[k] for k in self.rows("record")}:
-            self.events["record"] += self.meanings("initiate")  # initiators log nothing else when they record
+        if {exchange.who[k] for k in self.rows("initiate")} - {
+            exchange.who[k] for k in self.rows("record")
+        }:
+            # initiators log nothing else when they record
+            self.events["record"] += self.meanings("initiate")
         self.records = self.where({MEANING: self.events["record"]})
         self.listing, self.lists = self._find_lists()
         single = [k for k in self.rows("channel") if not isinstance(self.lists.get(k), dict)]
         self.sender = exchange.find_process(single, RECEIVE, [*exchange.peers.values()])
         senders = exchange.resolved(self.sender) if self.sender else exchange.peer
         self.channel = [
-            (who, sender or peer) for who, sender, peer in zip(exchange.who, senders, exchange.peer, strict=True)
+            (who, sender or peer)
+            for who, sender, peer in zip(exchange.who, senders, exchange.peer, strict=True)
         ]
         self.amount = self.number_in(self.transfers, "amount")
         self._sort_channel_lines()
@@ -88,7 +115,9 @@ class _Snapshots:
     def of_markers(self, *acts: str) -> Condition:
         """Selects the sends or receives of markers."""
         words = self.exchange.words(*acts)
-        return self.marker | {self.kind: [word for word in words if word in self.marker.get(self.kind, words)]}
+        return self.marker | {
+            self.kind: [word for word in words if word in self.marker.get(self.kind, words)]
+        }
 
     def number_in(self, rows: Sequence[int], *roles: str) -> str | None:
         """Finds a column with one of some roles in which most of these rows have a whole number."""
@@ -104,19 +133,40 @@ class _Snapshots:
 
     def number(self, path: str, **options: Any) -> Source:
         is_plain = all(text.lstrip("-").isdecimal() for text in self.log.table.column(path).labels)
-        return self.log.source(self.log.take(path), pattern=None if is_plain else r"-?\d+", **options)
+        return self.log.source(
+            self.log.take(path), pattern=None if is_plain else r"-?\d+", **options
+        )
 
     def id_in(self, rows: Sequence[int]) -> str | None:
         path = self.exchange.ids.get(RECEIVE)
-        return path if path == self.exchange.ids.get(SEND) and rows and all(self.plain(path, rows)) else None
+        return (
+            path
+            if path == self.exchange.ids.get(SEND) and rows and all(self.plain(path, rows))
+            else None
+        )
 
     def naming(self, rows: Sequence[int]) -> list[str]:
-        """Returns the columns that may name the message of each of these rows: by an id, or by its amount."""
-        paths = [path for role in ("message", "amount") for path in self.log.paths if is_named(path, role)]
-        return [path for path in (self.id_in(rows), *paths) if path and rows and all(self.plain(path, rows))]
+        """Returns the columns that may name the message of each of these rows: by an id, or by its
+        amount.
+        """
+        paths = [
+            path
+            for role in ("message", "amount")
+            for path in self.log.paths
+            if is_named(path, role)
+        ]
+        return [
+            path
+            for path in (self.id_in(rows), *paths)
+            if path and rows and all(self.plain(path, rows))
+        ]
 
     def name_source(self, path: str) -> Source:
-        return self.number(path) if self.number_in(self.transfers, "amount") == path else self.log.source(path)
+        return (
+            self.number(path)
+            if self.number_in(self.transfers, "amount") == path
+            else self.log.source(path)
+        )
 
     # Channel states
 
@@ -125,17 +175,32 @@ class _Snapshots:
         rows = self.rows("channel") + self.rows("done")
         for path in log.free():
             text = " ".join(log.cells(path)[k] or "" for k in rows)
-            if "[" in text or (is_named(path, "contents") and not all(map(AMOUNT.fullmatch, text.split()))):
+            if "[" in text or (
+                is_named(path, "contents") and not all(map(AMOUNT.fullmatch, text.split()))
+            ):
                 keys = re.findall(r'"(\w+)": ?[^\[{ ]', text)  # the messages are objects
-                inner = next((f"[].{k}" for role in ("amount", "message") for k in keys if is_named(k, role)), "")
+                inner = next(
+                    (
+                        f"[].{k}"
+                        for role in ("amount", "message")
+                        for k in keys
+                        if is_named(k, role)
+                    ),
+                    "",
+                )
                 cells = log.cells(log.take(path) + inner)
                 with suppress(ValueError):
                     return path + inner, {k: channel_contents(cells[k]) for k in rows if cells[k]}
         return None, {}
 
     def _sort_channel_lines(self) -> None:
-        """A line gives a channel's whole state if it has a list or follows the marker. Else it may note one message."""
-        arrived = {(self.exchange.who[k], self.exchange.peer[k]): k for k in reversed(self.arrivals)}
+        """A line gives a channel's whole state if it has a list or follows the marker.
+
+        Else it may note one message.
+        """
+        arrived = {
+            (self.exchange.who[k], self.exchange.peer[k]): k for k in reversed(self.arrivals)
+        }
         for word in self.meanings("channel") + self.meanings("done"):
             rows = self.where({MEANING: [word]})
             is_early = any(k < arrived.get(self.channel[k], 0) for k in rows)
@@ -146,7 +211,9 @@ class _Snapshots:
 
     @cached_property
     def in_flight(self) -> dict[int, list[int]]:
-        """For each row with a channel's state, the receives on that channel since its process last recorded."""
+        """For each row with a channel's state, the receives on that channel since its process last
+        recorded.
+        """
         who = self.exchange.who
         since = defaultdict[object, list[int]](list)
         found = {}
@@ -158,7 +225,9 @@ class _Snapshots:
             if k in records:
                 since[who[k]] = []
             if k in states:
-                found[k] = [r for r in since[who[k]] if self.channel[k][1] in (self.exchange.peer[r], None)]
+                found[k] = [
+                    r for r in since[who[k]] if self.channel[k][1] in (self.exchange.peer[r], None)
+                ]
         return found
 
     def listed(self, row: int) -> list[str]:
@@ -170,20 +239,30 @@ class _Snapshots:
         """The column by which channel states list messages: their ids, or their amounts."""
 
         def matches(path: str) -> int:
-            return sum(len({*self.listed(k)} & {*self.plain(path, rows)}) for k, rows in self.in_flight.items())
+            return sum(
+                len({*self.listed(k)} & {*self.plain(path, rows)})
+                for k, rows in self.in_flight.items()
+            )
 
         noted = {*self.plain(self.noted, self.notes)}
-        paths = [path for path in self.naming(self.transfers) if noted <= {*self.plain(path, self.transfers)}]
+        paths = [
+            path
+            for path in self.naming(self.transfers)
+            if noted <= {*self.plain(path, self.transfers)}
+        ]
         return max(paths, key=matches, default=None)
 
     @cached_property
     def summary(self) -> tuple[str | None, bool]:
-        """The column with a number for a channel without a list, and whether it counts messages instead of adding."""
+        """The column with a number for a channel without a list, and whether it counts messages
+        instead of adding.
+        """
         rows = [k for k in self.in_flight if k not in self.lists]
         path = self.number_in(rows, "amount", "balance", "contents")
         given = dict(zip(rows, self.plain(path, rows), strict=True))
         sums = sum(
-            given[k] == str(sum(map(int, filter(None, self.plain(self.amount, self.in_flight[k]))))) for k in rows
+            given[k] == str(sum(map(int, filter(None, self.plain(self.amount, self.in_flight[k])))))
+            for k in rows
         )
         return path, bool(path) and (
             not self.amount or sum(given[k] == str(len(self.in_flight[k])) for k in rows) > sums
@@ -192,16 +271,31 @@ class _Snapshots:
     # The lines of the mapping
 
     def tables(self) -> Tables:
-        """Writes a table for the first event of each line, and one for each event that a line may add to that."""
+        """Writes a table for the first event of each line, and one for each event that a line may
+        add to that.
+        """
         log = self.log
         exchange = self.exchange
-        later = {name: {MEANING: [w for w in some if w in exchange.kinds]} for name, some in self.events.items()}
-        first = {name: [word for word in some if word not in exchange.kinds] for name, some in self.events.items()}
+        later = {
+            name: {MEANING: [w for w in some if w in exchange.kinds]}
+            for name, some in self.events.items()
+        }
+        first = {
+            name: [word for word in some if word not in exchange.kinds]
+            for name, some in self.events.items()
+        }
         names = [{"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)}]
         for name, some in (first | {"init": self.meanings("init")}).items():
             names += [{"constant": f"snapshot.{name}", "when": {MEANING: some}}] if some else []
-        lines = ["[[event]]", *exchange.process_lines(), *exchange.kind_lines(), *assignment("name", names)]
-        lines += self._messages() + self._fields(first) + exchange.clock_lines(IDLE) + self._questions()
+        lines = [
+            "[[event]]",
+            *exchange.process_lines(),
+            *exchange.kind_lines(),
+            *assignment("name", names),
+        ]
+        lines += (
+            self._messages() + self._fields(first) + exchange.clock_lines(IDLE) + self._questions()
+        )
         lines += log.time("time_ns", log.take(log.time_column("time", log.present(MEANING))))
         if self._leaves_out_channels():
             later["channel_state"] = self.of_markers(RECEIVE)
@@ -210,43 +304,76 @@ class _Snapshots:
             if all(condition.values()):
                 kind = {"constant": SEND if name == "marker" else "internal", "when": condition}
                 lines += ["", "[[event]]", *exchange.process_lines(), *assignment("kind", [kind])]
-                lines += [f'name = {{ constant = "snapshot.{name}" }}', *self._fields({name: self.meanings(RECEIVE)})]
+                lines += [
+                    f'name = {{ constant = "snapshot.{name}" }}',
+                    *self._fields({name: self.meanings(RECEIVE)}),
+                ]
         run = exchange.run_lines(always=bool(self.broadcasts or self.meanings("broadcast")))
         run.append(f"claims = {inline(['snapshot.chandy-lamport', *exchange.claims, DEFAULTS])}")
         if log.meant("summary").any() and not exchange.claims:
             log.ignore[MEANING] = ["summary"]
-        lost = {*log.text.splitlines()} - {*log.table.texts.take(log.sample).to_pylist()} if "text" in log.paths else ()
-        is_partial = len(log.sample) < SAMPLE and any(has_word(line, "@snapshot @channel @total") for line in lost)
-        return Tables("one line per message or snapshot step", [*lines, "", "[run]", *run], partial=is_partial)
+        lost = (
+            {*log.text.splitlines()} - {*log.table.texts.take(log.sample).to_pylist()}
+            if "text" in log.paths
+            else ()
+        )
+        is_partial = len(log.sample) < SAMPLE and any(
+            has_word(line, "@snapshot @channel @total") for line in lost
+        )
+        return Tables(
+            "one line per message or snapshot step", [*lines, "", "[run]", *run], partial=is_partial
+        )
 
     def _leaves_out_channels(self) -> bool:
-        """Whether some channels have no line for their state, because they are empty or their messages are noted."""
+        """Whether some channels have no line for their state, because they are empty or their
+        messages are noted.
+        """
         stated = {self.channel[k] for k in self.in_flight}
         last = {self.exchange.who[k]: k for k in self.records}
         silent = {self.channel[k]: k for k in self.arrivals if self.channel[k] not in stated}
         received = (k for k in self.transfers if self.exchange.acts[k] == RECEIVE)
-        missed = any(last.get(self.exchange.who[k], k) < k < silent.get(self.channel[k], 0) for k in received)
+        missed = any(
+            last.get(self.exchange.who[k], k) < k < silent.get(self.channel[k], 0) for k in received
+        )
         return bool(silent and (self.notes or (stated and not missed)))
 
     def _messages(self) -> list[str]:
-        """Writes the peers and the ids. Without ids, equal messages on a channel are matched in order."""
+        """Writes the peers and the ids.
+
+        Without ids, equal messages on a channel are matched in order.
+        """
         log = self.log
         exchange = self.exchange
         peers = exchange.peer_sources()
         if self.broadcasts:
             path = exchange.peers.get(SEND, "")
-            named = {log.cells(path)[k] or "" for k in exchange.rows[SEND] if exchange.peer[k] in exchange.names}
+            named = {
+                log.cells(path)[k] or ""
+                for k in exchange.rows[SEND]
+                if exchange.peer[k] in exchange.names
+            }
             unless = {"unless": {path: sorted(named)}} if named else {}
             peers.insert(0, {"constant": EVERYONE, "when": self.of_markers(SEND), **unless})
         elif self.id_in(self.arrivals + self.transfers) and not self.meanings("broadcast"):
-            return log.lines("peer", peers) + log.lines("message", exchange.sources(exchange.ids, per=exchange.per))
+            return log.lines("peer", peers) + log.lines(
+                "message", exchange.sources(exchange.ids, per=exchange.per)
+            )
         ids = map(self.name_source, self.naming(self.transfers)[:1])
         sources = [{"constant": "marker", "when": self.marker}, *ids, {"constant": "message"}]
-        note = "# Identical messages on one channel are matched in the order in which they were sent."
-        return [*log.lines("peer", peers), note, *assignment("message", [s | {"per": "channel"} for s in sources])]
+        note = (
+            "# Identical messages on one channel are matched in the order in which they were sent."
+        )
+        return [
+            *log.lines("peer", peers),
+            note,
+            *assignment("message", [s | {"per": "channel"} for s in sources]),
+        ]
 
     def _fields(self, events: Condition) -> list[str]:
-        """Writes the fields of the given events, each with the meanings of its lines. Several make the first table."""
+        """Writes the fields of the given events, each with the meanings of its lines.
+
+        Several make the first table.
+        """
         log = self.log
         exchange = self.exchange
         is_first = len(events) > 1
@@ -261,20 +388,32 @@ class _Snapshots:
             if path and events[name]:
                 fields["snapshot.value"].append(self.number(path, when={MEANING: events[name]}))
         if channels := events.get("channel_state", []) + events.get("in_channel", []):
-            paths = dict.fromkeys(filter(None, [self.sender, None if is_first else exchange.peers.get(RECEIVE)]))
-            sources = [exchange.name_source(log.source(path, when={MEANING: channels})) for path in paths]
+            paths = dict.fromkeys(
+                filter(None, [self.sender, None if is_first else exchange.peers.get(RECEIVE)])
+            )
+            sources = [
+                exchange.name_source(log.source(path, when={MEANING: channels})) for path in paths
+            ]
             fields["snapshot.channel_from"] = sources
         if self.item and (self.listing or self.notes) and (is_first or "in_channel" in events):
             fields["snapshot.item"] = [
                 self.name_source(path) for path in dict.fromkeys([self.item, self.noted]) if path
             ]
         if self.listing and events.get("channel_state"):
-            is_empty = is_first and not (summed or self.notes or log.table.typed)  # an empty cell lists nothing
+            # an empty cell lists nothing
+            is_empty = is_first and not (summed or self.notes or log.table.typed)
             fields["snapshot.messages"] = [
-                log.source(self.listing, absent=[] if is_empty else None, when={MEANING: events["channel_state"]})
+                log.source(
+                    self.listing,
+                    absent=[] if is_empty else None,
+                    when={MEANING: events["channel_state"]},
+                )
             ]
         if "marker" in events:
-            fields |= {"peer": [{"constant": EVERYONE}], "message": [{"constant": "marker", "per": "channel"}]}
+            fields |= {
+                "peer": [{"constant": EVERYONE}],
+                "message": [{"constant": "marker", "per": "channel"}],
+            }
         messages = {"when": {self.kind: exchange.words(SEND, RECEIVE)}, "unless": self.marker}
         if is_first and (counts or self.amount):
             fields["snapshot.value"].append(
@@ -287,18 +426,31 @@ class _Snapshots:
         """Without an id, there is one snapshot, unless every channel has several markers."""
         log = self.log
         rows = [*self.arrivals, *self.records, *self.in_flight]
-        sorts = {path: {log.cells(path)[k] or "" for k in self.transfers} for path in (*self.marker, MEANING)}
-        unless = {
-            path: sorted(some) for path, some in sorts.items() if some.isdisjoint(log.cells(path)[k] for k in rows)
+        sorts = {
+            path: {log.cells(path)[k] or "" for k in self.transfers}
+            for path in (*self.marker, MEANING)
         }
-        path = next((p for p in log.paths if is_named(p, "snapshot.id") and all(self.plain(p, rows))), None)
+        unless = {
+            path: sorted(some)
+            for path, some in sorts.items()
+            if some.isdisjoint(log.cells(path)[k] for k in rows)
+        }
+        path = next(
+            (p for p in log.paths if is_named(p, "snapshot.id") and all(self.plain(p, rows))), None
+        )
         if path:
             return log.source(log.take(path), unless=unless or None)
         repeats = min(Counter(self.channel[k] for k in self.arrivals).values()) > 1
-        return {"constant": 1} | ({"unless": unless} if unless else {}) | ({"per": "channel"} if repeats else {})
+        return (
+            {"constant": 1}
+            | ({"unless": unless} if unless else {})
+            | ({"per": "channel"} if repeats else {})
+        )
 
     def _totals(self, state: str | None, messages: dict[str, Any]) -> dict[str, list[Source]]:
-        """Finds the balances of processes, or a stated total that is near the sum of the recorded states."""
+        """Finds the balances of processes, or a stated total that is near the sum of the recorded
+        states.
+        """
         log = self.log
         balances = []
         if initial := self.number_in(self.rows("init"), "balance", "amount"):
@@ -311,13 +463,25 @@ class _Snapshots:
             for k, text in zip(self.records, self.plain(state, self.records), strict=True)
         }
         for spec in ("@expected_total", "@total")[: 1 if balances else 2]:
-            stated = re.findall(rf"(?i)(?:{any_of(spec).pattern})[^\d\n]{{0,30}}(\d{{1,15}})", log.text)
+            stated = re.findall(
+                rf"(?i)(?:{any_of(spec).pattern})[^\d\n]{{0,30}}(\d{{1,15}})", log.text
+            )
             stated += [
-                text for path in log.paths if has_word(path, spec) for text in log.words(path) if text.isdecimal()
+                text
+                for path in log.paths
+                if has_word(path, spec)
+                for text in log.words(path)
+                if text.isdecimal()
             ]
-            totals = {total for total in map(int, stated) if 0.8 < total / (sum(held.values()) or -1) < 2}
+            totals = {
+                total for total in map(int, stated) if 0.8 < total / (sum(held.values()) or -1) < 2
+            }
             if len(totals) == 1:
-                return {"snapshot.total": [{"constant": totals.pop(), "when": {MEANING: self.events["record"]}}]}
+                return {
+                    "snapshot.total": [
+                        {"constant": totals.pop(), "when": {MEANING: self.events["record"]}}
+                    ]
+                }
         return {"snapshot.balance": balances}
 
     def _questions(self) -> list[str]:
@@ -326,22 +490,36 @@ class _Snapshots:
         peer = self.exchange.peer
         acts = self.exchange.acts
         questions = {}
-        counts = Counter[object](who[k] for k in self.records) + Counter(self.channel[k] for k in self.in_flight)
+        counts = Counter[object](who[k] for k in self.records) + Counter(
+            self.channel[k] for k in self.in_flight
+        )
         snapshots = max(Counter(self.channel[k] for k in self.arrivals).values())
         end = self.arrivals[-1]
-        last = [who[k] for k in self.records if k > end] + [self.channel[k] for k in self.in_flight if k > end]
+        last = [who[k] for k in self.records if k > end] + [
+            self.channel[k] for k in self.in_flight if k > end
+        ]
         first = {who[k]: k for k in sorted(self.markers, reverse=True) if acts[k] == SEND}
         late = {who[k]: k > first.get(who[k], k) for k in reversed(self.records)}
         if any(counts[what] > snapshots for what in last) or (late and all(late.values())):
-            questions["name"] = "Is each of these lines the moment at which a state is recorded, or a later report?"
+            questions["name"] = (
+                "Is each of these lines the moment at which a state is recorded, or a later report?"
+            )
         known = {*self.plain(self.item, self.transfers)}
         listed = [name for k in self.lists for name in self.listed(k)]
-        if sum(name in known for name in listed) < MOST * len(listed) - all(map(str.isdecimal, listed)):
+        if sum(name in known for name in listed) < MOST * len(listed) - all(
+            map(str.isdecimal, listed)
+        ):
             questions["snapshot.item"] = (
-                "The channel states use different names for messages. Which column holds those names?"
+                "The channel states use different names for messages. "
+                "Which column holds those names?"
             )
         flow = Counter((peer[k], who[k]) for k in self.transfers if acts[k] == RECEIVE)
         flow -= Counter((who[k], peer[k]) for k in self.transfers if acts[k] == SEND)
         if flow and len(self.log.sample) == len(self.log.table) and not self.id_in(self.transfers):
-            questions["message"] = "More messages arrive than were sent. Does the log cover the start of the run?"
-        return [f"unsure.{inline(target)} = {inline(question)}" for target, question in questions.items()]
+            questions["message"] = (
+                "More messages arrive than were sent. Does the log cover the start of the run?"
+            )
+        return [
+            f"unsure.{inline(target)} = {inline(question)}"
+            for target, question in questions.items()
+        ]

@@ -1,6 +1,7 @@
 """Translates a draft of prose into ``TEMPLATE => VERB`` lines.
 
-The result is only a proposal, since a draft can say more than lines can. `tracekit.inputs.guessed_lines` tests it.
+The result is only a proposal, since a draft can say more than lines can.
+`tracekit.inputs.guessed_lines` tests it.
 """
 
 from __future__ import annotations
@@ -51,7 +52,8 @@ class Origin(NamedTuple):
 def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str]:
     """Returns a line for each template of a draft that occurs in a log.
 
-    mark_time: give the time a placeholder even if it looks like a timestamp that is found without one.
+    mark_time: give the time a placeholder even if it looks like a timestamp that is found without
+        one.
     """
     layout = mapping.layout
     [(message, templates)] = layout.templates.items()
@@ -64,13 +66,19 @@ def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str
         fits = template.expression.found_in(table.column(message).texts())
         if fits.any():
             rows = table.take(fits.nonzero()[0][:SAMPLE])
-            lines.append(_LineWriter(template, rows, prefix, message).write(_origins(mapping, rows), mark_time))
+            lines.append(
+                _LineWriter(template, rows, prefix, message).write(
+                    _origins(mapping, rows), mark_time
+                )
+            )
             table = table.select(~fits)
     return list(dict.fromkeys(lines))
 
 
 def implied_names() -> set[str]:
-    """Returns the names of events that a verb gives and a draft leaves out, because their fields say the same."""
+    """Returns the names of events that a verb gives and a draft leaves out, because their fields
+    say the same.
+    """
     names = (verb.constants.get("name", "") for verb in short_verbs().values())
     return {name for name in names if name.startswith(("raft.", "smr."))}
 
@@ -80,7 +88,11 @@ def _origins(mapping: MappingFile, rows: Table) -> dict[str, Origin]:
     origins: dict[str, Origin] = {}
     for source in mapping.sources:
         target = AS_EVENT.get(source.target, source.target)
-        if target not in origins and rows.matching(source.only).all() and (origin := _origin(source, rows)):
+        if (
+            target not in origins
+            and rows.matching(source.only).all()
+            and (origin := _origin(source, rows))
+        ):
             origins[target] = origin
     return origins
 
@@ -88,7 +100,9 @@ def _origins(mapping: MappingFile, rows: Table) -> dict[str, Origin]:
 def _origin(source: Source, rows: Table) -> Origin | None:
     column = next((name for name in source.columns if rows.column(name).present.any()), "")
     if column in (FILE, PATH) or (source.per and not column):
-        return None  # Lines name the process after the file, and number a channel's messages, without being told.
+        # Lines name the process after the file, and number a channel's messages, without being
+        # told.
+        return None
     as_text = replace(source, target="name", unit="")
     read = ColumnReader(rows, Rejects("")).read(as_text).without_unused().labels
     if not any(read):
@@ -132,7 +146,9 @@ class _LineWriter:
     prefix: the columns that precede the `message` in each line.
     """
 
-    def __init__(self, template: Template, rows: Table, prefix: tuple[str, ...], message: str) -> None:
+    def __init__(
+        self, template: Template, rows: Table, prefix: tuple[str, ...], message: str
+    ) -> None:
         self.template = template
         self.rows = rows
         self.prefix = prefix
@@ -163,7 +179,8 @@ class _LineWriter:
                 self.settings[fields.get(target, target)] = origin.constant
         prefix = "".join(self._prefix())
         if "process" in self.settings and (bracketed := f"[{self.settings['process']}]") in prefix:
-            prefix = prefix.replace(bracketed, "{process}")  # One placeholder takes all of [Node 1].
+            # One placeholder takes all of [Node 1].
+            prefix = prefix.replace(bracketed, "{process}")
             del self.settings["process"]
         settings = [f"{field}={_quote(value)}" for field, value in self.settings.items()]
         return " ".join([prefix + self._message(), "=>", name, *settings])
@@ -178,14 +195,20 @@ class _LineWriter:
             self._mark(field, origin.column)
 
     def _add_column(self, field: str, target: str, origin: Origin) -> None:
-        """A placeholder is one word, so what all values have around that word becomes fixed text."""
+        """A placeholder is one word, so what all values have around that word becomes fixed
+        text.
+        """
         if target == "name":
             self.settings[field] = origin.read[0]
             return
         before = after = ""
         is_kept = set(origin.read) == set(origin.written)
         if not is_kept and target not in NAMES:  # The draft takes 3 from T3.
-            before = origin.written[0].partition(origin.read[0])[0] if origin.read[0] in origin.written[0] else ""
+            before = (
+                origin.written[0].partition(origin.read[0])[0]
+                if origin.read[0] in origin.written[0]
+                else ""
+            )
         elif origin.column in self.prefix:
             before = re.sub(r"\S*$", "", commonprefix(origin.written), count=1)  # noqa: RUF071
             after = ":" if origin.written[0].endswith(":") else ""
@@ -194,7 +217,10 @@ class _LineWriter:
             self.settings[field] = self.marks[origin.column]
 
     def _mark(self, field: str, column: str, before: str = "", after: str = "") -> None:
-        """Gives a column a placeholder. If it has one, or is not in the template, a setting refers to it."""
+        """Gives a column a placeholder.
+
+        If it has one, or is not in the template, a setting refers to it.
+        """
         if column in self.fields or column not in (*self.prefix, *self.template.expression.groups):
             self.settings[field] = f"{{{self.fields.get(column, column)}}}"
         else:

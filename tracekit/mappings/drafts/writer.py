@@ -1,4 +1,6 @@
-"""Writes a whole mapping for a log with a known layout: all its subjects, and the questions about them."""
+"""Writes a whole mapping for a log with a known layout: all its subjects, and the questions about
+them.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +16,22 @@ from tracekit.mappings.drafts.log_columns import SHOWN, Doubt, LogColumns, Table
 from tracekit.mappings.drafts.omissions import Omissions
 from tracekit.mappings.drafts.parts import Part, Parts
 
-FIELDS = ("f", "smr.command", "raft.role", "raft.vote", "commit.decision", "lock.name", "lamport", "vclock")
+FIELDS = (
+    "f",
+    "smr.command",
+    "raft.role",
+    "raft.vote",
+    "commit.decision",
+    "lock.name",
+    "lamport",
+    "vclock",
+)
 """One of these fields stands for a subject whose rows no condition can tell from the others."""
 
 
 class Writer:
-    """Drafts the main subject at once, so that layouts can be compared, and the rest when the mapping is written.
+    """Drafts the main subject at once, so that layouts can be compared, and the rest when the
+    mapping is written.
 
     Parameters
     ----------
@@ -51,7 +63,10 @@ class Writer:
         self.parts = Parts(log, layout, about)
 
     def write(self, ignored: Sequence[str]) -> Tables:
-        """Returns the mapping. ignored: patterns for lines that were removed from the log."""
+        """Returns the mapping.
+
+        ignored: patterns for lines that were removed from the log.
+        """
         main = self.parts.main
         lines = main.lines(is_asked=self.parts.is_asked)
         parts = [main]
@@ -62,7 +77,9 @@ class Writer:
             top.append("one_recorder = true    # the lines are in the order of their events")
         lines = [*top, "", *self.layout, *lines, *_list_unused(main.log, lines)]
         meant = np.bincount(self.files, main.understood).astype(int)
-        return replace(main.tables, lines=lines, topic=main.subject.topic, meant=tuple(meant.tolist()))
+        return replace(
+            main.tables, lines=lines, topic=main.subject.topic, meant=tuple(meant.tolist())
+        )
 
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
         """Adds the subjects of the other rows, what is still left out, and the rivals."""
@@ -82,7 +99,9 @@ class Writer:
         return lines + [line for rival in rivals for line in self.parts.rival_lines(rival)], parts
 
     def _ignore_line(self, parts: Sequence[Part], patterns: Sequence[str]) -> list[str]:
-        """Rows that one subject has no use for may be those of another, so they are ignored only if there is none."""
+        """Rows that one subject has no use for may be those of another, so they are ignored only if
+        there is none.
+        """
         idle = parts[0].log.ignore if len(parts) == 1 else {}
         repeats = [*patterns, *self.ignored]
         if any(line.startswith("ignore") for line in self.layout) or not (idle or repeats):
@@ -90,13 +109,28 @@ class Writer:
         if not repeats:
             return [f"ignore = {inline(idle)}    # these lines do not affect any check"]
         rules = [*repeats, idle] if idle else repeats
-        return [f"ignore = {inline(rules)}    # a server's line with a client's request id is not another call"]
+        return [
+            (
+                f"ignore = {inline(rules)}    # a server's line with a client's request id is not "
+                "another call"
+            )
+        ]
 
 
 def _list_unused(log: LogColumns, tables: Sequence[str]) -> list[str]:
-    """Lists the columns that vary but got no meaning. A key or a process among them would change the verdict."""
+    """Lists the columns that vary but got no meaning.
+
+    A key or a process among them would change the verdict.
+    """
     text = "\n".join(tables)
-    left = [path for path in log.free() if inline(path) not in text and len(log.table.column(path).distinct) > 1]
-    seen = {path: ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN)) for path in left[:8]}
+    left = [
+        path
+        for path in log.free()
+        if inline(path) not in text and len(log.table.column(path).distinct) > 1
+    ]
+    seen = {
+        path: ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN))
+        for path in left[:8]
+    }
     lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
     return ["", "# Columns that are not mapped:", *lines] if lines else []

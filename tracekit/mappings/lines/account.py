@@ -1,4 +1,6 @@
-"""Says what became of each line of a described log, so that a template that is wrong or too narrow shows."""
+"""Says what became of each line of a described log, so that a template that is wrong or too narrow
+shows.
+"""
 
 from __future__ import annotations
 
@@ -39,12 +41,15 @@ STEM = 4
 class Shapes:
     """Some rows of a log, grouped by what remains of them without their numbers.
 
-    Grouping is slow, so of many rows it takes only those that share a long word with one of the templates.
+    Grouping is slow, so of many rows it takes only those that share a long word with one of the
+    templates.
     """
 
     def __init__(self, log: Log, rows: Int64, lines: Sequence[Line]) -> None:
         self.log = log
-        stems = sorted({word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM})
+        stems = sorted(
+            {word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM}
+        )
         if len(rows) > MANY_ROWS and stems:
             related = rows[Expression(f"(?i){'|'.join(stems)}", ()).found_in(log.texts)[rows]]
             rows = related if len(related) else rows[:1]
@@ -55,7 +60,10 @@ class Shapes:
         self.firsts[shapes.codes[::-1]] = rows[::-1]
 
     def likeness(self, line: Line) -> NDArray[np.float64]:
-        """Returns the share of a template's words that each shape has. Long words count for more."""
+        """Returns the share of a template's words that each shape has.
+
+        Long words count for more.
+        """
         words = fixed_words(line)
         shared = np.zeros(len(self.texts))
         for word in words:
@@ -68,13 +76,21 @@ class Shapes:
         best = np.lexsort((self.counts, -likeness))[:MAX_SHAPES]
         return [
             Shape(self.log.text(row), self.log.place(row), int(number), likeness=float(share))
-            for row, number, share in zip(self.firsts[best], self.counts[best], likeness[best], strict=True)
+            for row, number, share in zip(
+                self.firsts[best], self.counts[best], likeness[best], strict=True
+            )
         ]
 
     def nearest(self, line: Line) -> TemplateUse:
         """Returns the use of a template that matches nothing."""
-        shape = max(self.most_like([line]), key=lambda shape: closeness(line, shape.example), default=None)
-        return TemplateUse(str(line), 0, shape.place, shape.example) if shape else TemplateUse(str(line), 0)
+        shape = max(
+            self.most_like([line]), key=lambda shape: closeness(line, shape.example), default=None
+        )
+        return (
+            TemplateUse(str(line), 0, shape.place, shape.example)
+            if shape
+            else TemplateUse(str(line), 0)
+        )
 
 
 def closeness(line: Line, text: str) -> tuple[int, float]:
@@ -89,7 +105,9 @@ class Accountant:
     is_free: the rows that no template matched. is_near: those of them that nearly match.
     """
 
-    def __init__(self, log: Log, ledger: Ledger, matches: Sequence[Matches], is_free: Bool, is_near: Bool) -> None:
+    def __init__(
+        self, log: Log, ledger: Ledger, matches: Sequence[Matches], is_free: Bool, is_near: Bool
+    ) -> None:
         self.log = log
         self.ledger = ledger
         self.matches = matches
@@ -102,9 +120,14 @@ class Accountant:
         self._skip(np.flatnonzero(is_near), NEAR)
 
     def close(self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch]) -> Trace:
-        """Adds the account to a trace. Nobody chose a draft's question, so any of its other lines may matter."""
+        """Adds the account to a trace.
+
+        Nobody chose a draft's question, so any of its other lines may matter.
+        """
         if mapping.drafted:
-            trace = self.ledger.close(trace, Clues(by_words=True, dismissed=mapping.harmless), rows=())
+            trace = self.ledger.close(
+                trace, Clues(by_words=True, dismissed=mapping.harmless), rows=()
+            )
             account = trace.accounts[-1]
         else:
             self.ledger.ignore(self.log.numbers[self.others])
@@ -113,31 +136,47 @@ class Accountant:
             others = self._new(self.others)
             lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
             alike = Shapes(self.log, others, lines).most_like(lines) if len(others) else []
-            account = replace(account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike))
+            account = replace(
+                account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike)
+            )
         uses = tuple(self._use(some, batches) for some in self.matches)
         return replace(trace, accounts=(replace(account, templates=uses),))
 
     def _skip(self, rows: Int64, reason: str) -> None:
-        self.ledger.add_many(self.log.numbers[rows].tolist(), reason, lambda k: self.log.text(rows[k]))
+        self.ledger.add_many(
+            self.log.numbers[rows].tolist(), reason, lambda k: self.log.text(rows[k])
+        )
 
     def _new(self, rows: Int64) -> Int64:
         return rows[self.log.excerpt.owns(self.log.numbers[rows])]
 
     @cached_property
     def _all_shapes(self) -> Shapes:
-        return Shapes(self.log, np.arange(len(self.log)), [some.line for some in self.matches if not len(some.rows)])
+        return Shapes(
+            self.log,
+            np.arange(len(self.log)),
+            [some.line for some in self.matches if not len(some.rows)],
+        )
 
     def _use(self, some: Matches, batches: Sequence[Batch]) -> TemplateUse:
         rows = np.append(some.rows, some.glued)
         if not len(rows):
             is_needed = len(self.log) and not some.line.is_optional
-            return self._all_shapes.nearest(some.line) if is_needed else TemplateUse(str(some.line), 0)
+            return (
+                self._all_shapes.nearest(some.line) if is_needed else TemplateUse(str(some.line), 0)
+            )
         own = [
-            {"process": self.log.writers.take(rows[:1]), **batch.fields} for batch in batches if batch.line is some.line
+            {"process": self.log.writers.take(rows[:1]), **batch.fields}
+            for batch in batches
+            if batch.line is some.line
         ]
         understood = _describe_first(own or [dict(some.values)])
         return TemplateUse(
-            str(some.line), len(self._new(rows)), self.log.place(rows[0]), self.log.text(rows[0]), understood
+            str(some.line),
+            len(self._new(rows)),
+            self.log.place(rows[0]),
+            self.log.text(rows[0]),
+            understood,
         )
 
 
@@ -146,8 +185,13 @@ def _describe_first(clauses: Sequence[Mapping[str, Values]]) -> str:
     phrases = []
     earlier: list[str] = []
     for fields in clauses:
-        given = {name: values for name, values in fields.items() if len(values) and values.codes[0] >= 0}
-        settings = [_as_setting(name, values.distinct[int(values.codes[0])]) for name, values in given.items()]
+        given = {
+            name: values for name, values in fields.items() if len(values) and values.codes[0] >= 0
+        }
+        settings = [
+            _as_setting(name, values.distinct[int(values.codes[0])])
+            for name, values in given.items()
+        ]
         phrases.append(" ".join(setting for setting in settings if setting not in earlier))
         earlier = settings
     return "; ".join(filter(None, phrases))

@@ -1,4 +1,6 @@
-"""Completes the calls of one run: pairs responses with requests, and splits a whole call into its two events."""
+"""Completes the calls of one run: pairs responses with requests, and splits a whole call into its
+two events.
+"""
 
 from __future__ import annotations
 
@@ -34,14 +36,19 @@ def take_process_from_call(events: Events, log: Log) -> Events:
     advice = "mark {process} in the response too, or a unique {request} in both lines"
     _refuse(events, log, is_anonymous & (calls < 0), "nothing says whose response this is", advice)
     is_repeated = np.bincount(calls[is_anonymous], minlength=len(calls))[calls] > 1
-    _refuse(events, log, is_anonymous & is_repeated, "several responses belong to one request", advice)
+    _refuse(
+        events, log, is_anonymous & is_repeated, "several responses belong to one request", advice
+    )
     _note_calls(events, log, calls)
     process = process.or_else(process.take(calls).only(is_anonymous))
     return replace(events, columns={**columns, "process": deduplicate(process)})
 
 
 def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
-    """Returns the events with the columns that a history has. steps: the precision of each column of times."""
+    """Returns the events with the columns that a history has.
+
+    steps: the precision of each column of times.
+    """
     columns = dict(events.columns)
     columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
     events = _split_instant(replace(events, columns=columns))
@@ -50,14 +57,22 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     is_response = columns["kind"].among(RESPONSES)
     calls = np.full(len(is_call), -1)
     if is_call.any():
-        calls = latest(is_call, combine_codes(columns["process"].codes, _column(events, "op").codes))
+        calls = latest(
+            is_call, combine_codes(columns["process"].codes, _column(events, "op").codes)
+        )
     is_whole = is_response & _column(events, "f").present
     is_timed = is_whole & (_column(events, "start").present | _column(events, "duration").present)
     is_timed &= (calls < 0) | _column(events, WHOLE).present
     _require_values(events, log, calls)
     has_both = _column(events, "value").present & _column(events, "answer").present
     advice = "mark {took} or {start}; if calls never overlap, add took=0 after the verb"
-    _refuse(events, log, has_both & ~is_timed, "a call with a `value` and a `result` needs its duration", advice)
+    _refuse(
+        events,
+        log,
+        has_both & ~is_timed,
+        "a call with a `value` and a `result` needs its duration",
+        advice,
+    )
     events = _with_arguments(events)
     if not is_timed.any():
         return _without_parts(events)
@@ -65,7 +80,10 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     if is_timed.all():
         return timed
     # The requests of other lines may be numbers too.
-    timed = replace(timed, columns={**timed.columns, "op": timed.columns["op"].map(lambda number: f"call {number}")})
+    timed = replace(
+        timed,
+        columns={**timed.columns, "op": timed.columns["op"].map(lambda number: f"call {number}")},
+    )
     others = _without_parts(select(events, np.flatnonzero(~is_timed)))
     return others.merge(timed).by_time()
 
@@ -86,7 +104,9 @@ def _split_instant(events: Events) -> Events:
     columns["kind"] = Values.constant("invoke", len(origins)).only(is_call).or_else(columns["kind"])
     is_of_other_half = np.where(columns["f"].among(READS), is_call, is_response)
     lacking = {"value": is_of_other_half, "old": is_response, "answer": is_call, WHOLE: is_response}
-    columns |= {name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns}
+    columns |= {
+        name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns
+    }
     return replace(events, rows=events.rows[origins], columns=columns)
 
 
@@ -110,13 +130,37 @@ def _require_values(events: Events, log: Log, calls: Int64) -> None:
     own = _column(events, "f")
     f = own.or_else(own.take(calls).only(calls >= 0))
     is_blank = ~_column(events, "value").present & ~_column(events, "answer").present
-    begins = kind.among(("invoke",)) | (kind.among(("ok", "info")) & ((calls < 0) | _column(events, WHOLE).present))
-    advice = "mark it as {value} in the template; if such a line means that there is none, add value=nil after the verb"
-    _refuse(events, log, is_blank & begins & f.among((*WRITES, "set")), "the write has no `value`", advice)
-    _refuse(events, log, is_blank & kind.among(("ok",)) & f.among(READS), "the read has no `value`", advice)
-    is_pair = _column(events, "value").only(f.among(("cas",))).map(lambda text: text if "[" in text else None).present
+    begins = kind.among(("invoke",)) | (
+        kind.among(("ok", "info")) & ((calls < 0) | _column(events, WHOLE).present)
+    )
+    advice = (
+        "mark it as {value} in the template; if such a line means that there is none, "
+        "add value=nil after the verb"
+    )
+    _refuse(
+        events,
+        log,
+        is_blank & begins & f.among((*WRITES, "set")),
+        "the write has no `value`",
+        advice,
+    )
+    _refuse(
+        events,
+        log,
+        is_blank & kind.among(("ok",)) & f.among(READS),
+        "the read has no `value`",
+        advice,
+    )
+    is_pair = (
+        _column(events, "value")
+        .only(f.among(("cas",)))
+        .map(lambda text: text if "[" in text else None)
+        .present
+    )
     lacks_old = begins & f.among(("cas",)) & ~_column(events, "old").present & ~is_pair
-    _refuse(events, log, lacks_old, "`cas` needs the field `old`", "mark the expected value as {old}")
+    _refuse(
+        events, log, lacks_old, "`cas` needs the field `old`", "mark the expected value as {old}"
+    )
     _note_calls(events, log, calls)
 
 
@@ -140,7 +184,11 @@ def _with_arguments(events: Events) -> Events:
 
 
 def _without_parts(events: Events) -> Events:
-    columns = {name: values for name, values in events.columns.items() if name not in ("start", "duration", "answer")}
+    columns = {
+        name: values
+        for name, values in events.columns.items()
+        if name not in ("start", "duration", "answer")
+    }
     if "answer" in events.columns:
         columns["value"] = _column(events, "value").or_else(events.columns["answer"])
     return replace(events, columns=columns)
@@ -157,12 +205,21 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
     if "time_ns" in columns:
         columns["end"] = columns.pop("time_ns")
     given = [columns[name].present for name in ("start", "end", "duration") if name in columns]
-    is_known = np.full(len(is_read), len(given) >= 2) & given[0] & (given[:2][-1] | columns["outcome"].among(("info",)))
+    is_known = (
+        np.full(len(is_read), len(given) >= 2)
+        & given[0]
+        & (given[:2][-1] | columns["outcome"].among(("info",)))
+    )
     advice = "give every call the same two of {start}, {took} and {time}, which is its end"
     _refuse(events, log, ~is_known, "the start or the end of the call is unknown", advice)
     if {"start", "end"} <= columns.keys():
-        is_reversed = columns["end"].present & (columns["end"].integers() < columns["start"].integers())
+        is_reversed = columns["end"].present & (
+            columns["end"].integers() < columns["start"].integers()
+        )
         _refuse(events, log, is_reversed, "the call ends before it starts", advice)
-    table = Table(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})  # No two lines count as copies.
-    split = operations_as_events(columns, {**steps, "end": steps.get("time_ns", 1)}, table, Rejects(""), guesses)
+    # No two lines count as copies.
+    table = Table(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
+    split = operations_as_events(
+        columns, {**steps, "end": steps.get("time_ns", 1)}, table, Rejects(""), guesses
+    )
     return replace(split, rows=events.rows[split.rows])

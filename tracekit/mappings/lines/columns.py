@@ -1,4 +1,6 @@
-"""The columns that the right side of a line can use: those of JSON, of a table, or of ``key=value`` pairs."""
+"""The columns that the right side of a line can use: those of JSON, of a table, or of ``key=value``
+pairs.
+"""
 
 from __future__ import annotations
 
@@ -45,14 +47,19 @@ class Columns:
         for row, text in enumerate(texts):
             names = _cells(text, text)
             is_named = sum(map(bool, names)) > 1 and all(map(COLUMN_NAME.fullmatch, names))
-            widths = [len(_cells(below, text)) for below in texts[row + 1 : row + 4]] if is_named else []
+            widths = (
+                [len(_cells(below, text)) for below in texts[row + 1 : row + 4]] if is_named else []
+            )
             if is_named and (len(names) in widths or not widths):
                 return row
         return None
 
     @cached_property
     def table(self) -> Table | None:
-        """The log as a table, if its header has one of the names. Its `lines` count from the header."""
+        """The log as a table, if its header has one of the names.
+
+        Its `lines` count from the header.
+        """
         if self.header is None:
             return None
         text = self.log.texts[self.header].as_py()
@@ -69,7 +76,10 @@ class Columns:
         if not names or not len(rows):
             return {name: Values.absent(len(rows)) for name in names}
         if self.table is not None:
-            return {name: self._from_table(self.table, name).take(rows).without_unused() for name in names}
+            return {
+                name: self._from_table(self.table, name).take(rows).without_unused()
+                for name in names
+            }
         texts = self.log.texts_at(rows)
         is_json = matching(texts, r'^\s*\{\s*"')
         if is_json.all():
@@ -78,7 +88,10 @@ class Columns:
         pairs = {name: _from_pairs(texts, name).only(~is_json) for name in names}
         if objects.null_count == len(objects):
             return pairs
-        return {name: own.or_else(pairs[name]) for name, own in _from_json(objects.fill_null("{}"), names).items()}
+        return {
+            name: own.or_else(pairs[name])
+            for name, own in _from_json(objects.fill_null("{}"), names).items()
+        }
 
     def exists(self, name: str) -> bool:
         """Whether the header or any line has a column."""
@@ -87,7 +100,9 @@ class Columns:
         return bool(self.at(np.arange(len(self.log)), [name])[name].present.any())
 
     def _from_table(self, table: Table, name: str) -> Values:
-        spelled = next((other for other in table.names() if letters_of(other) == letters_of(name)), name)
+        spelled = next(
+            (other for other in table.names() if letters_of(other) == letters_of(name)), name
+        )
         column = table.column(name if name in table.names() else spelled)
         return scatter([(table.lines - 1 + (self.header or 0), as_strings(column))], len(self.log))
 

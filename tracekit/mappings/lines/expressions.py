@@ -1,4 +1,7 @@
-"""Translates a template into regular expressions. RE2 matches them, so no template can take more than linear time."""
+"""Translates a template into regular expressions.
+
+RE2 matches them, so no template can take more than linear time.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +32,16 @@ def _nested(opening: str, closing: str, depth: int) -> str:
 
 
 BLANK = r"[ \t\xa0]"
-BRACKETED = "|".join([_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)])
+BRACKETED = "|".join(
+    [_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)]
+)
 QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}"
 NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
 MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
-VECTOR = rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
+VECTOR = (
+    rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
+)
 EDGE = r"(?:\b|[^\w\n])"
 GAP = rf"{EDGE}(?:|.*?{EDGE})"
 """Matches any text that neither begins nor ends inside a word."""
@@ -68,7 +75,9 @@ def compile_line(line: Line, description: Description) -> Expressions:
     takes_rest = bool(parts[-1]["gap"]) or parts[-1]["many"] == "..."
     parts = parts[bool(parts[0]["gap"]) : len(parts) - bool(parts[-1]["gap"])]
     forms = {name: _form_of(name, line, description) for name in line.placeholders}
-    untyped = {name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()}
+    untyped = {
+        name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
+    }
     body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms))
     return Expressions(
         exact=_with_groups(parts, forms),
@@ -87,7 +96,10 @@ def fixed_words(line: Line) -> list[str]:
 
 
 def _form_of(name: str, line: Line, description: Description) -> str:
-    """Returns what a placeholder matches. A number ends with its digits, so ``{term}`` finds 5 in ``5:leader``."""
+    """Returns what a placeholder matches.
+
+    A number ends with its digits, so ``{term}`` finds 5 in ``5:leader``.
+    """
     if time := TIME_FIELD.fullmatch(name):
         return MEASURE if time["unit"] else f"{TIMESTAMP}|{VALUE}"
     for other, clause in description.events:
@@ -125,7 +137,9 @@ def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
     for position, part in enumerate(parts):
         neighbors = parts[max(position - 1, 0) : position + 2]
         if part["slot"] is not None:
-            pieces.append(_placeholder(part, forms, is_last=part is parts[-1] or bool(neighbors[-1]["feed"])))
+            pieces.append(
+                _placeholder(part, forms, is_last=part is parts[-1] or bool(neighbors[-1]["feed"]))
+            )
         elif part["feed"]:
             pieces.append(rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})")
         elif part["gap"]:
@@ -142,7 +156,9 @@ def _gap(previous: Part, following: Part) -> str:
 
 
 def _up_to(character: Part) -> str:
-    """Returns the same as ``.*?`` before a character, in a form that jumps from one occurrence to the next."""
+    """Returns the same as ``.*?`` before a character, in a form that jumps from one occurrence to
+    the next.
+    """
     others = rf"[^{_escape(character)}\n]*"
     boundary = r"\b" if _is_word(character) else ""
     return f"{others}(?:{_escape(character)}{others})*?{boundary}"
@@ -165,7 +181,9 @@ def _end(parts: list[Part], forms: Mapping[str, str]) -> str:
 
 
 def _fixed_text(parts: list[Part]) -> str:
-    """Returns an expression in which each placeholder is any text or none, together with the blanks around it."""
+    """Returns an expression in which each placeholder is any text or none, together with the blanks
+    around it.
+    """
     pieces = []
     for position, part in enumerate(parts):
         neighbors = parts[max(position - 1, 0) : position + 2]

@@ -1,4 +1,6 @@
-"""Settles what no single log of a run can: whom names mean, and which receive belongs to which send."""
+"""Settles what no single log of a run can: whom names mean, and which receive belongs to which
+send.
+"""
 
 from __future__ import annotations
 
@@ -39,8 +41,12 @@ def _link(trace: Trace) -> Trace:
     # Joining has taken each unresolved name for a process without a log.
     coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
     other = {key: value for key, value in trace.run.other.items() if key != UNLINKED}
-    inferred = tuple(phrase for phrase in trace.inferred if facts_of(phrase).get("about") != "coverage")
-    trace = replace(trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred)
+    inferred = tuple(
+        phrase for phrase in trace.inferred if facts_of(phrase).get("about") != "coverage"
+    )
+    trace = replace(
+        trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred
+    )
     known = {*trace.processes, *facts["processes"]}
     trace = _resolve_names(trace, known)
     _refuse_strange_candidates(trace, known)
@@ -63,7 +69,9 @@ def _strings(trace: Trace, name: str) -> Values:
         return Values.absent(len(trace))
     if column.texts is None:
         return Values.of_texts(column.to_arrow().cast(pa.string()))
-    return Values(np.where(column.present, column.values, -1).astype(np.int32), column.texts, unique=True)
+    return Values(
+        np.where(column.present, column.values, -1).astype(np.int32), column.texts, unique=True
+    )
 
 
 def _resolve_names(trace: Trace, processes: Collection[str]) -> Trace:
@@ -77,7 +85,9 @@ def _resolve_names(trace: Trace, processes: Collection[str]) -> Trace:
 
 
 def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None:
-    """If a template takes "Node" from "Node 2", every vote is for the same candidate, and no double vote shows."""
+    """If a template takes "Node" from "Node 2", every vote is for the same candidate, and no double
+    vote shows.
+    """
     votes = _strings(trace, "raft.vote")
     words = [name for name in votes.labels if name not in processes and number_of(name) is None]
     have_numbers = all(number_of(name) is not None for name in processes)
@@ -88,28 +98,48 @@ def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None
         clean(f'`candidate` is "{shorten(words[0], 60)}", which names no process'),
         at=trace.place(int(votes.among(words[:1]).argmax())),
         want=clean(shorten(listed(sorted(processes), "or"))),
-        help="make that word part of the template's fixed text\n"
-        "if it means the voter itself, give such lines their own template: => vote candidate={process}",
+        help=(
+            "make that word part of the template's fixed text\n"
+            "if it means the voter itself, give such lines their own template: "
+            "=> vote candidate={process}"
+        ),
     )
 
 
 def _doubt_strange_peers(trace: Trace, processes: Collection[str]) -> Trace:
-    """Without ids, only peers say which sends a receive is compared with. Those that name nobody compare nothing."""
-    if len(processes) < 2 or not trace.columns.keys().isdisjoint(("message", "carried.lamport", "carried.vclock")):
+    """Without ids, only peers say which sends a receive is compared with.
+
+    Those that name nobody compare nothing.
+    """
+    if len(processes) < 2 or not trace.columns.keys().isdisjoint(
+        ("message", "carried.lamport", "carried.vclock")
+    ):
         return trace
     for kind in (Kind.SEND, Kind.RECEIVE):
         peers = _strings(trace, "peer").only(trace.is_kind(kind)).labels
         if peers and set(peers).isdisjoint(processes):
-            evidence = f'no `peer`, such as "{shorten(peers[0], 40)}", is {shorten(listed(sorted(processes), "or"))}'
+            evidence = (
+                f'no `peer`, such as "{shorten(peers[0], 40)}", is '
+                f"{shorten(listed(sorted(processes), 'or'))}"
+            )
             advice = "spell the peer like its process after the verb, as in peer=node{peer}"
             other = Alternative("they are those processes", evidence, advice, reverses=(PASS,))
-            guess = Guess(Assumed.READER, "the peers have no logs", "assumed", "write {} in place of {peer}", [other])
+            guess = Guess(
+                Assumed.READER,
+                "the peers have no logs",
+                "assumed",
+                "write {} in place of {peer}",
+                [other],
+            )
             return replace(trace, inferred=(*trace.inferred, guess))
     return trace
 
 
 def _identify_messages(trace: Trace) -> Trace:
-    """Makes ids unique that each sender or channel counts by itself. Snapshots need none, as channels keep order."""
+    """Makes ids unique that each sender or channel counts by itself.
+
+    Snapshots need none, as channels keep order.
+    """
     if "peer" not in trace:
         return trace
     is_message = trace.is_kind(Kind.SEND, Kind.RECEIVE) & ~_strings(trace, "name").among((MARKER,))
@@ -120,7 +150,11 @@ def _identify_messages(trace: Trace) -> Trace:
     if not is_send.any() or not (is_message & ~is_send).any():
         return trace
     if RECORD in trace.names and not ids.present.any() and peer.present[is_message].all():
-        ids = _strings(trace, "snapshot.value").or_else(Values.constant("", len(trace))).only(is_message)
+        ids = (
+            _strings(trace, "snapshot.value")
+            .or_else(Values.constant("", len(trace)))
+            .only(is_message)
+        )
     elif np.bincount(ids.codes[is_send & ids.present]).max(initial=0) < 2:
         return trace
     if not peer.present[ids.present & ~is_send].all():
@@ -132,15 +166,23 @@ def _identify_messages(trace: Trace) -> Trace:
     columns = {**trace.columns, "message": from_arrow(unique.or_else(written).texts())}
     if LISTED in trace:
         columns.setdefault("snapshot.item", from_arrow(ids.texts()))
-    note = Statement(Assumed.READER, f"equal messages of a {per} arrive in the order in which they were sent (assumed)")
+    note = Statement(
+        Assumed.READER,
+        f"equal messages of a {per} arrive in the order in which they were sent (assumed)",
+    )
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 
 
 def _doubt_missing_decisions(trace: Trace, verb: str, processes: Collection[str]) -> Trace:
-    """With one sort of decision, all decisions agree. A process that lacks one may have logged the other sort."""
+    """With one sort of decision, all decisions agree.
+
+    A process that lacks one may have logged the other sort.
+    """
     txn = _strings(trace, "commit.txn")
     decides = _strings(trace, "commit.decision").present
-    decisions = unique(txn.codes[decides].astype(np.int64) * len(trace.processes) + trace.process[decides])
+    decisions = unique(
+        txn.codes[decides].astype(np.int64) * len(trace.processes) + trace.process[decides]
+    )
     deciders = np.bincount(decisions // max(len(trace.processes), 1))
     patterns = set(map(pattern_of, trace.processes))
     expected = sum(pattern_of(name) in patterns for name in processes)
@@ -148,24 +190,36 @@ def _doubt_missing_decisions(trace: Trace, verb: str, processes: Collection[str]
     if not len(lacking):
         return trace
     advice = f"describe such a line, with a question mark if the logs may have none: => {verb}?"
-    evidence = f"no template says `{verb}`, and some process has no decision on {shorten(txn.labels[lacking[0]], 40)}"
-    other = Alternative(f"it {verb}", evidence, advice, reverses=(PASS,), fields=("commit.decision",))
+    evidence = (
+        f"no template says `{verb}`, and some process has no decision on "
+        f"{shorten(txn.labels[lacking[0]], 40)}"
+    )
+    other = Alternative(
+        f"it {verb}", evidence, advice, reverses=(PASS,), fields=("commit.decision",)
+    )
     guess = Guess(Assumed.READER, f"no process {verb}", "assumed", advice, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
 
 
 def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:
-    """The order of lines counts only if all events are in one file, and that is not one log after another.
+    """The order of lines counts only if all events are in one file, and that is not one log after
+    another.
 
-    Nor does it count for broadcasts, which a sender often logs only after others have delivered them.
+    Nor does it count for broadcasts, which a sender often logs only after others have delivered
+    them.
     """
     index = trace.get("index")
     if index is None or not has_line_order(trace):
         return trace
-    is_concatenated = has_sections and 0 < np.count_nonzero(np.diff(trace.process)) < len(first_seqs(trace))
-    has_broadcasts = "broadcast.broadcast" in trace.names and not ("f" in trace or "lock.grant" in trace.names)
+    is_concatenated = has_sections and 0 < np.count_nonzero(np.diff(trace.process)) < len(
+        first_seqs(trace)
+    )
+    has_broadcasts = "broadcast.broadcast" in trace.names and not (
+        "f" in trace or "lock.grant" in trace.names
+    )
     if not index.present.all() or is_concatenated or has_broadcasts:
         return without_line_order(trace)
-    if (np.diff(index.values) > 0).all():  # The sample of a large run keeps the numbers of its rows.
+    # The sample of a large run keeps the numbers of its rows.
+    if (np.diff(index.values) > 0).all():
         return trace
     return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))})

@@ -60,8 +60,12 @@ class Log:
         origins = latest(values.present, self.writers.codes)
         has_origin = origins >= 0
         if self.excerpt.is_piece and has_origin.any():
-            self.excerpt.needs.append((self.numbers, np.where(has_origin, self.numbers[origins], self.numbers)))
-            self.excerpt.keep += self.numbers[values.present & (self.numbers < self.excerpt.own.stop)][-1:].tolist()
+            self.excerpt.needs.append(
+                (self.numbers, np.where(has_origin, self.numbers[origins], self.numbers))
+            )
+            self.excerpt.keep += self.numbers[
+                values.present & (self.numbers < self.excerpt.own.stop)
+            ][-1:].tolist()
         return values.take(origins).only(has_origin)
 
 
@@ -84,7 +88,10 @@ def count_within(*keys: NDArray[Any]) -> Int64:
 
 
 def scatter(parts: Sequence[tuple[Int64, Values]], size: int) -> Values:
-    """Builds a column from parts that each fill some of its rows. Equal strings may get different codes."""
+    """Builds a column from parts that each fill some of its rows.
+
+    Equal strings may get different codes.
+    """
     parts = [(rows, values) for rows, values in parts if len(values.distinct)]
     codes = np.full(size, -1, np.int32)
     offset = 0
@@ -100,7 +107,9 @@ def scatter(parts: Sequence[tuple[Int64, Values]], size: int) -> Values:
 def with_strings(values: Values, distinct: pa.Array) -> Values:
     """Replaces a column's distinct values. Equal strings get one code, and nulls become absent."""
     encoded = Values.of_texts(distinct)
-    return Values(np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True)
+    return Values(
+        np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True
+    )
 
 
 def deduplicate(values: Values) -> Values:

@@ -71,7 +71,9 @@ class Matcher:
         return [self._match(line, expressions) for line, expressions in self.compiled]
 
     def near_matches(self) -> tuple[Bool, list[Matches]]:
-        """Returns the free rows that nearly match, and among them the matches with a word in place of a number."""
+        """Returns the free rows that nearly match, and among them the matches with a word in place
+        of a number.
+        """
         is_near = np.zeros(len(self.log), np.bool_)
         mistyped = []
         unusual, normalized = self._normalize_free_rows()
@@ -85,15 +87,21 @@ class Matcher:
             if len(rows):
                 fits = expressions.untyped.found_in(texts)
                 _, *groups, behind = expressions.untyped.extract(texts.filter(fits)).flatten()
-                mistyped.append(Matches(line, rows[fits], _as_values(line, groups), behind, rows[:0]))
+                mistyped.append(
+                    Matches(line, rows[fits], _as_values(line, groups), behind, rows[:0])
+                )
         return is_near, mistyped
 
     def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:
-        """Returns the free rows that are not ASCII, and their texts without wide forms and invisible characters."""
+        """Returns the free rows that are not ASCII, and their texts without wide forms and
+        invisible characters.
+        """
         rows = np.flatnonzero(self.is_free)
         if len(rows):
             rows = rows[~numbers_of(pc.string_is_ascii(self.log.texts))[rows]]
-        return rows, pc.replace_substring_regex(pc.utf8_normalize(self.log.texts_at(rows), "NFKC"), r"\p{Cf}", "")
+        return rows, pc.replace_substring_regex(
+            pc.utf8_normalize(self.log.texts_at(rows), "NFKC"), r"\p{Cf}", ""
+        )
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
         rows, texts = self._search(line, expressions.found)
@@ -111,12 +119,19 @@ class Matcher:
         is_glued = self._is_glued(line, expressions, groups)
         if is_glued.any():
             groups = [group.filter(~is_glued) for group in groups]
-        return Matches(line, rows[~is_glued], _as_values(line, groups[1:-1]), groups[-1], rows[is_glued])
+        return Matches(
+            line, rows[~is_glued], _as_values(line, groups[1:-1]), groups[-1], rows[is_glued]
+        )
 
     def _search(self, line: Line, expression: Expression) -> tuple[Int64, pa.Array]:
-        """Returns the free rows at which an expression is found, and their texts with as many lines as it spans."""
-        rows = np.flatnonzero((self.is_free & self._may_match)[: max(len(self.log) - line.height + 1, 0)])
-        if line.height == 1 and 2 * len(rows) > len(self.log):  # Searching all lines is cheaper than copying most.
+        """Returns the free rows at which an expression is found, and their texts with as many lines
+        as it spans.
+        """
+        rows = np.flatnonzero(
+            (self.is_free & self._may_match)[: max(len(self.log) - line.height + 1, 0)]
+        )
+        # Searching all lines is cheaper than copying most.
+        if line.height == 1 and 2 * len(rows) > len(self.log):
             rows = np.flatnonzero(expression.found_in(self.log.texts) & self.is_free)
             return rows, self.log.texts_at(rows)
         texts = self.log.texts_at(rows)
@@ -127,20 +142,33 @@ class Matcher:
         return rows[is_found], texts if is_found.all() else texts.filter(is_found)
 
     def _may_hold_match(self, texts: pa.Array) -> bool:
-        """Whether any of the strings has the longest word of a template. That is far cheaper than matching each."""
+        """Whether any of the strings has the longest word of a template.
+
+        That is far cheaper than matching each.
+        """
         text = bytes_of(texts)[0].tobytes().lower()
-        return any(_longest_word(line).encode() in text for line, _ in self.compiled if line.has_events)
+        return any(
+            _longest_word(line).encode() in text for line, _ in self.compiled if line.has_events
+        )
 
     def _is_glued(self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]) -> Bool:
-        """Returns which matches share their line with another, as when two processes print at once."""
+        """Returns which matches share their line with another, as when two processes print at
+        once.
+        """
         before = groups[0]
         behind = groups[-1]
         if not len(before) or line.has(IGNORE) or not (line.placeholders or fixed_words(line)):
             return np.zeros(len(before), np.bool_)
-        if not line.template.endswith("...}") and not any(map(self._may_hold_match, (before, behind))):
+        if not line.template.endswith("...}") and not any(
+            map(self._may_hold_match, (before, behind))
+        ):
             return np.zeros(len(before), np.bool_)
         # A template without words would be found in almost any text.
-        others = [found.glued.text for other, found in self.compiled if other.has_events and fixed_words(other)]
+        others = [
+            found.glued.text
+            for other, found in self.compiled
+            if other.has_events and fixed_words(other)
+        ]
         own = [expressions.glued.text] if line.has_events else []
         if line.template.endswith("...}") and line.placeholders:
             behind = groups[-2]
@@ -157,7 +185,10 @@ def _longest_word(line: Line) -> str:
 
 
 def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
-    """Returns the rows with the longest word of some template. If most lines are chatter, that saves many passes."""
+    """Returns the rows with the longest word of some template.
+
+    If most lines are chatter, that saves many passes.
+    """
     words = list(map(_longest_word, lines))
     if len(log) > SLICE and all(words) and all(line.height == 1 for line in lines):
         expression = Expression(f"(?i){'|'.join(words)}", ())
@@ -167,13 +198,17 @@ def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
 
 
 def _say_more(line: Line, expressions: Expressions, texts: pa.Array) -> Bool:
-    """Returns which matches have words that a draft has not seen: "n1 released it late", or "n1 never released it"."""
+    """Returns which matches have words that a draft has not seen: "n1 released it late", or "n1
+    never released it".
+    """
     before, *groups, behind = expressions.exact.extract(texts).flatten()
     says_more = np.zeros(len(texts), np.bool_)
     if not expressions.takes_rest:  # A quotation mark ends the message, and other columns follow.
         says_more |= matching(behind, r'^[^"]*[\pL\d]')
     if line.template.startswith("{process}"):
-        says_more |= matching(groups[0], r"^\pL+$") & matching(before, r"(?:^|[\s\[])\pL[\w-]*\d\]?:?\s+$")
+        says_more |= matching(groups[0], r"^\pL+$") & matching(
+            before, r"(?:^|[\s\[])\pL[\w-]*\d\]?:?\s+$"
+        )
     return says_more
 
 
@@ -210,7 +245,12 @@ def _as_values(line: Line, groups: Sequence[pa.Array]) -> dict[str, Values]:
 def unquote(values: Values) -> Values:
     """Removes the blanks and quotation marks around strings."""
     text, offsets = bytes_of(values.distinct)
-    if not len(text) or not _WRAPPING[text.take(np.append(offsets[:-1], offsets[1:] - 1), mode="clip")].any():
+    if (
+        not len(text)
+        or not _WRAPPING[text.take(np.append(offsets[:-1], offsets[1:] - 1), mode="clip")].any()
+    ):
         return values
     trimmed = pc.utf8_trim_whitespace(values.distinct)
-    return with_strings(values, pc.replace_substring_regex(trimmed, r"""^"(.*)"$|^'(.*)'$""", r"\1\2"))
+    return with_strings(
+        values, pc.replace_substring_regex(trimmed, r"""^"(.*)"$|^'(.*)'$""", r"\1\2")
+    )

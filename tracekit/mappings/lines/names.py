@@ -1,4 +1,6 @@
-"""Finds the process that a name means, since a log may call it ``3`` in one line and ``node3`` in another."""
+"""Finds the process that a name means, since a log may call it ``3`` in one line and ``node3`` in
+another.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +8,14 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Collection
 
-NAMES = ("peer", "raft.vote", "raft.leader", "lock.holder", "snapshot.channel_from", "snapshot.process")
+NAMES = (
+    "peer",
+    "raft.vote",
+    "raft.leader",
+    "lock.holder",
+    "snapshot.channel_from",
+    "snapshot.process",
+)
 """The columns that name a process."""
 
 
@@ -17,7 +26,9 @@ def number_of(name: str) -> int | None:
 
 
 def pattern_of(name: str) -> str:
-    """Returns what the names of a series share, such as ``node1`` and ``node2``, or ``node_a`` and ``node_b``."""
+    """Returns what the names of a series share, such as ``node1`` and ``node2``, or ``node_a`` and
+    ``node_b``.
+    """
     return re.sub(r"\d+|(?<![A-Za-z])[A-Za-z]$|(?<=[a-z])[A-Z]$", "#", name)
 
 
@@ -38,15 +49,28 @@ def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[st
             resolved[name] = fitting[0]
     # a1 and b1 cannot both be process 1.
     rivals = Counter(process for name, process in resolved.items() if not name.isdecimal())
-    return {name: process for name, process in resolved.items() if name.isdecimal() or rivals[process] == 1}
+    return {
+        name: process
+        for name, process in resolved.items()
+        if name.isdecimal() or rivals[process] == 1
+    }
 
 
-def _identifying_numbers(processes: Collection[str], wanted: set[int | None]) -> dict[str, int | None]:
-    """Returns each process's last number, or an earlier one if that fits more names, as in ``node2_run1``."""
-    numbers = {process: [int(digits) for digits in re.findall(r"[0-9]{1,18}", process)] for process in processes}
+def _identifying_numbers(
+    processes: Collection[str], wanted: set[int | None]
+) -> dict[str, int | None]:
+    """Returns each process's last number, or an earlier one if that fits more names, as in
+    ``node2_run1``.
+    """
+    numbers = {
+        process: [int(digits) for digits in re.findall(r"[0-9]{1,18}", process)]
+        for process in processes
+    }
     choices = [{process: number_of(process) for process in processes}]
     earlier = range(min(map(len, numbers.values()), default=0) - 1)
-    choices += [{process: own[position] for process, own in numbers.items()} for position in earlier]
+    choices += [
+        {process: own[position] for process, own in numbers.items()} for position in earlier
+    ]
 
     def count_fitting(choice: dict[str, int | None]) -> int:
         uses = Counter(choice.values())
@@ -56,7 +80,9 @@ def _identifying_numbers(processes: Collection[str], wanted: set[int | None]) ->
 
 
 def _may_mean(name: str, process: str) -> bool:
-    """Whether two names with the same number fit: ``3`` or ``P3`` and ``process_3``, or ``A`` and ``node_a``."""
+    """Whether two names with the same number fit: ``3`` or ``P3`` and ``process_3``, or ``A`` and
+    ``node_a``.
+    """
     own = re.findall(r"[^\W\d_]+|\d+", name.lower())
     other = re.findall(r"[^\W\d_]+|\d+", process.lower())
     if not own or not other:
@@ -68,7 +94,9 @@ def _may_mean(name: str, process: str) -> bool:
         return False
     if name.isdecimal() or process.isdecimal():
         return True
-    return len(shorter) == 2 and any(_abbreviates(shorter[0], word) for word in longer if word.isalpha())
+    return len(shorter) == 2 and any(
+        _abbreviates(shorter[0], word) for word in longer if word.isalpha()
+    )
 
 
 def _abbreviates(one: str, other: str) -> bool:

@@ -1,6 +1,8 @@
-"""Supplies what a log leaves unsaid about snapshots: their numbers, where markers go, and the channels' states.
+"""Supplies what a log leaves unsaid about snapshots: their numbers, where markers go, and the
+channels' states.
 
-It looks only at the events of the snapshot algorithm, which are few beside the application's messages.
+It looks only at the events of the snapshot algorithm, which are few beside the application's
+messages.
 """
 
 from __future__ import annotations
@@ -13,7 +15,15 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import order_by
-from tracekit.mappings.channels import CHANNEL_STATE, EVERYONE, IN_CHANNEL, LISTED, MARKER, OWNER, SENDER
+from tracekit.mappings.channels import (
+    CHANNEL_STATE,
+    EVERYONE,
+    IN_CHANNEL,
+    LISTED,
+    MARKER,
+    OWNER,
+    SENDER,
+)
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import from_values
 from tracekit.trace.join import concatenate
@@ -41,7 +51,10 @@ Channel = tuple[str | None, str | None, str]
 
 @dataclass
 class Step:
-    """An event of the snapshot algorithm. It takes the place of a row, whose other columns it keeps."""
+    """An event of the snapshot algorithm.
+
+    It takes the place of a row, whose other columns it keeps.
+    """
 
     row: int
     process: str
@@ -62,7 +75,10 @@ class Step:
 
 
 def complete_snapshots(trace: Trace, in_flight: str) -> Trace:
-    """Returns the trace as the checks of snapshots expect it. in_flight: `BY_CHANNEL`, `BY_PROCESS`, or empty."""
+    """Returns the trace as the checks of snapshots expect it.
+
+    in_flight: `BY_CHANNEL`, `BY_PROCESS`, or empty.
+    """
     steps = list(_read_steps(trace))
     if not steps:
         return trace
@@ -91,7 +107,9 @@ def _read_steps(trace: Trace) -> Iterator[Step]:
 
 
 def _number_snapshots(steps: Sequence[Step]) -> None:
-    """A process's k-th state and a channel's k-th marker belong to the k-th snapshot, which other lines may name."""
+    """A process's k-th state and a channel's k-th marker belong to the k-th snapshot, which other
+    lines may name.
+    """
     named: dict[str | None, dict[str, None]] = defaultdict(dict)
     for step in steps:
         if step.snapshot is not None:
@@ -106,11 +124,16 @@ def _number_snapshots(steps: Sequence[Step]) -> None:
         if step.snapshot is None:
             number = max(counts[sort], 1)
             known = ids.get(step.owner) or ids.get(None, [])
-            step.snapshot = known[number - 1] if number <= len(known) else "#" * bool(known) + str(number)
+            step.snapshot = (
+                known[number - 1] if number <= len(known) else "#" * bool(known) + str(number)
+            )
 
 
 def _address_markers(steps: Sequence[Step]) -> Iterator[Step]:
-    """Gives each marker an id. One without a peer goes to every process that ever gets a marker from its sender."""
+    """Gives each marker an id.
+
+    One without a peer goes to every process that ever gets a marker from its sender.
+    """
     receivers: dict[str | None, dict[str, None]] = defaultdict(dict)
     for step in steps:
         if step.kind == Kind.RECEIVE:
@@ -122,15 +145,22 @@ def _address_markers(steps: Sequence[Step]) -> Iterator[Step]:
             yield step
             continue
         for peer in receivers[step.process] if step.peer in (None, EVERYONE) else [step.peer]:
-            channel = f"{step.process}>{peer}" if step.kind == Kind.SEND else f"{peer}>{step.process}"
+            channel = (
+                f"{step.process}>{peer}" if step.kind == Kind.SEND else f"{peer}>{step.process}"
+            )
             message = f"{channel}:marker {step.snapshot}"
             counts[step.kind, message] += 1
             repeat = counts[step.kind, message]
-            yield replace(step, peer=peer, message=message if repeat == 1 else f"{message}#{repeat}")
+            yield replace(
+                step, peer=peer, message=message if repeat == 1 else f"{message}#{repeat}"
+            )
 
 
 def _channel_states(steps: Sequence[Step], in_flight: str) -> list[Step]:
-    """Returns one state for each channel, after its last line and its marker. A channel without a line is empty."""
+    """Returns one state for each channel, after its last line and its marker.
+
+    A channel without a line is empty.
+    """
     notes: dict[Channel, list[Step]] = defaultdict(list)
     for step in steps:
         if step.name == IN_CHANNEL:
@@ -159,16 +189,25 @@ def _channel_states(steps: Sequence[Step], in_flight: str) -> list[Step]:
 
 
 def _channel_ends(steps: Sequence[Step], in_flight: str) -> dict[Channel, Step]:
-    """Returns the step after which each channel's state is known: its marker, or else its receiver's state."""
+    """Returns the step after which each channel's state is known: its marker, or else its
+    receiver's state.
+    """
     records = [step for step in steps if step.name == RECORD]
     markers = [step for step in steps if step.kind == Kind.RECEIVE]
     if in_flight == BY_PROCESS:
-        ends: dict[Channel, Step] = {(step.snapshot, None, step.owner): step for step in (*records, *markers)}
+        ends: dict[Channel, Step] = {
+            (step.snapshot, None, step.owner): step for step in (*records, *markers)
+        }
     elif markers:
         ends = {(step.snapshot, step.peer, step.owner): step for step in reversed(markers)}
     else:
         owners = dict.fromkeys(step.owner for step in records)
-        ends = {(step.snapshot, peer, step.owner): step for step in records for peer in owners if peer != step.owner}
+        ends = {
+            (step.snapshot, peer, step.owner): step
+            for step in records
+            for peer in owners
+            if peer != step.owner
+        }
     states = {(step.snapshot, step.owner): step for step in records if not step.reported}
     for channel, end in ends.items():  # The first marker arrives before the state is recorded.
         state = states.get((end.snapshot, end.owner), end)
@@ -176,7 +215,11 @@ def _channel_ends(steps: Sequence[Step], in_flight: str) -> dict[Channel, Step]:
             ends[channel] = state
     # A collector's silence means an empty channel only once it has reported on the receiver.
     reports = {(step.snapshot, step.owner) for step in records if step.reported}
-    return {channel: end for channel, end in ends.items() if not reports or (end.snapshot, end.owner) in reports}
+    return {
+        channel: end
+        for channel, end in ends.items()
+        if not reports or (end.snapshot, end.owner) in reports
+    }
 
 
 def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -> Trace:
@@ -189,7 +232,9 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
         others = trace.columns[column].take(kept) if column in trace else None
         if others is not None or own.present.any():
             columns[column] = concatenate([others, own], [len(kept), len(steps)])
-    is_new = np.append(np.zeros(len(kept), np.bool_), [step.name == CHANNEL_STATE for step in steps]).astype(np.bool_)
+    is_new = np.append(
+        np.zeros(len(kept), np.bool_), [step.name == CHANNEL_STATE for step in steps]
+    ).astype(np.bool_)
     for clock in {"lamport", "vclock"} & columns.keys():  # A copied clock would not have ticked.
         columns[clock] = replace(columns[clock], valid=columns[clock].present & ~is_new)
     kinds = np.append(trace.kind[kept], np.array([step.kind for step in steps], np.int8))

@@ -26,7 +26,9 @@ COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime")
 _CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?"
 _CLOCK_IN_TIMES = re.compile(r"\\d\\d\??:\\d\\d:\\d\\d(?:\(\?:\[\.,\]\\d\+\)\?)?")
 SPELLINGS = tuple(
-    dict.fromkeys(_CLOCK_IN_TIMES.sub(lambda _: _CLOCK, look) for look, unit in TIMES if "%f" not in unit)
+    dict.fromkeys(
+        _CLOCK_IN_TIMES.sub(lambda _: _CLOCK, look) for look, unit in TIMES if "%f" not in unit
+    )
 )
 """The known spellings, each with or without a fraction of a second."""
 TIMESTAMP = "|".join(look for look in SPELLINGS if _CLOCK in look)
@@ -86,11 +88,16 @@ def _convert(written: Values, unit: str, zone: int | None) -> Times:
 
 
 def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
-    """Converts each distinct second once, and adds the fractions. Some libraries leave out a fraction of zero."""
+    """Converts each distinct second once, and adds the fractions.
+
+    Some libraries leave out a fraction of zero.
+    """
     expression = r"^(?P<head>.*?\d:\d\d:\d\d)(?:(?P<mark>[.,:])(?P<digits>\d{1,9})\d*)?(?P<tail>(?:[^\d:].*)?)$"
     head, mark, digits, tail = extract_groups(written.distinct, expression).flatten()
     seconds = with_strings(written, pc.binary_join_element_wise(head, tail, ""))
-    seconds = with_strings(seconds, pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2"))
+    seconds = with_strings(
+        seconds, pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2")
+    )
     unit = unit_of_times(seconds.labels[:SAMPLE])
     if unit is None:
         return None
@@ -104,7 +111,10 @@ def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
 
 
 def leading_times(log: Log, rows: Int64) -> Values:
-    """Returns the timestamp at the start of each line, as written. Only the given rows are sure to get theirs."""
+    """Returns the timestamp at the start of each line, as written.
+
+    Only the given rows are sure to get theirs.
+    """
     spelling = _usual_spelling(log, rows) or _usual_spelling(log, np.arange(len(log)))
     if spelling is None:
         return Values.absent(len(log))
@@ -118,14 +128,19 @@ def leading_times(log: Log, rows: Int64) -> Values:
 
 
 def at_start(spelling: str) -> str:
-    """Returns the expression for a line's leading time. A bare number is a time only if nothing precedes it."""
+    """Returns the expression for a line's leading time.
+
+    A bare number is a time only if nothing precedes it.
+    """
     prefix = PREFIX if _CLOCK in spelling else r"^[ \t\[(<]*"
     return rf"{prefix}(?P<time>{spelling})(?:\D|$)"
 
 
 def _usual_spelling(log: Log, rows: Int64) -> str | None:
     texts = log.texts_at(rows[:: len(rows) // SAMPLE + 1])
-    counts = Counter({spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in SPELLINGS})
+    counts = Counter(
+        {spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in SPELLINGS}
+    )
     # The first spellings are the longest, and the bare clock also fits their lines.
     most = max(counts.values())
     return next((spelling for spelling, number in counts.items() if 2 * number > most), None)

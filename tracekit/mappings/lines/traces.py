@@ -40,8 +40,13 @@ RECENT_NS = 10**18
 """A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
 
 
-def build_run(path: Path, events: Events, translator: Translator, guesses: Guesses, number: int = 0) -> Trace:
-    """Returns the trace of some events. number: how many `new-run` lines precede them."""
+def build_run(
+    path: Path, events: Events, translator: Translator, guesses: Guesses, number: int = 0
+) -> Trace:
+    """Returns the trace of some events.
+
+    number: how many `new-run` lines precede them.
+    """
     log = translator.log
     description = translator.description
     run = _declare(events, description, guesses, number)
@@ -50,17 +55,29 @@ def build_run(path: Path, events: Events, translator: Translator, guesses: Guess
     events = _with_processes(take_process_from_call(events, log), log)
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns:
-        steps = {column: max(times.step for times in some) for column, some in translator.times.items()}
+        steps = {
+            column: max(times.step for times in some) for column, some in translator.times.items()
+        }
         steps = {column: log.excerpt.finest(column, step) for column, step in steps.items()}
         events = complete_calls(events, log, steps, guesses)
-    columns = {name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)}
-    clocks = {name: from_arrow(columns.pop(name).texts()) for name in AS_WRITTEN.values() if name in columns}
+    columns = {
+        name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)
+    }
+    clocks = {
+        name: from_arrow(columns.pop(name).texts())
+        for name in AS_WRITTEN.values()
+        if name in columns
+    }
     if "commit.vote" in columns and "commit.participants" not in columns:
         columns["commit.participants"] = (
             columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
         )
-    if "commit.txn" in columns and not any("commit.txn" in description.evidence_of(*own) for own in description.events):
-        evidence = "no `txn` is given; a line that starts each one can count them: => header txn={#}"
+    if "commit.txn" in columns and not any(
+        "commit.txn" in description.evidence_of(*own) for own in description.events
+    ):
+        evidence = (
+            "no `txn` is given; a line that starts each one can count them: => header txn={#}"
+        )
         guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
     reader = ColumnReader(Table(log.numbers, log.texts, {}), Rejects(log.name), guesses)
@@ -75,7 +92,9 @@ def build_run(path: Path, events: Events, translator: Translator, guesses: Guess
 
 
 def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
-    """Returns what the mapping declares, with the checks that its verbs require, and what linking needs to know."""
+    """Returns what the mapping declares, with the checks that its verbs require, and what linking
+    needs to know.
+    """
     mapping = guesses.mapping
     memory = guesses.excerpt.memory
     origins = events.columns[ORIGIN].labels if ORIGIN in events.columns else []
@@ -89,15 +108,27 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         seen.update(memory.get("evidence", ()))
         memory["evidence"] = sorted(seen)
     fields = [(clause, description.fields_of(line, clause)) for line, clause in description.events]
-    in_flight = [BY_CHANNEL if "peer" in own else BY_PROCESS for clause, own in fields if clause.name == "in-flight"]
+    in_flight = [
+        BY_CHANNEL if "peer" in own else BY_PROCESS
+        for clause, own in fields
+        if clause.name == "in-flight"
+    ]
     facts = {
         "run": number,
         "processes": list(mapping.processes),
         "in_flight": min(in_flight, default=""),
         "compares": sorted(
-            {_origin_of_process(description, *event) for event in description.events if event[1].verb.compares}
+            {
+                _origin_of_process(description, *event)
+                for event in description.events
+                if event[1].verb.compares
+            }
         ),
-        "undescribed": [verb for verb in ("committed", "aborted") if not (description.has(verb) or mapping.drafted)],
+        "undescribed": [
+            verb
+            for verb in ("committed", "aborted")
+            if not (description.has(verb) or mapping.drafted)
+        ],
         "sections": "process" in description.of_headers,
     }
     run = mapping.run
@@ -115,11 +146,17 @@ def _origin_of_process(description: Description, line: Line, clause: Clause) -> 
 
 def _time_sources(times: Mapping[str, Sequence[Times]]) -> tuple[Source, ...]:
     """Returns the lines with which a mapping would declare these times."""
-    return tuple(Source(column, 0, "", columns=("time",), unit=some[0].unit) for column, some in times.items())
+    return tuple(
+        Source(column, 0, "", columns=("time",), unit=some[0].unit)
+        for column, some in times.items()
+    )
 
 
 def _with_processes(events: Events, log: Log) -> Events:
-    """The writer is the process of the lines that name none. If the others all call it ``1``, that is ``node1``."""
+    """The writer is the process of the lines that name none.
+
+    If the others all call it ``1``, that is ``node1``.
+    """
     named = events.columns["process"]
     if named.present.all():
         return events
@@ -135,7 +172,11 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
     instants = [times for name in ("time_ns", "start") for times in translator.times.get(name, ())]
     zones = {zone for times in instants for zone in times.zones}
     is_marked = translator.line_times is None and not zones and "time_ns" in columns
-    if is_marked and guesses.mapping.in_order is None and columns["time_ns"].integers().max(initial=0) > RECENT_NS:
+    if (
+        is_marked
+        and guesses.mapping.in_order is None
+        and columns["time_ns"].integers().max(initial=0) > RECENT_NS
+    ):
         # Such a time says when the event happened. Its line may have been written much later.
         guesses.mapping = replace(guesses.mapping, in_order=False)
     Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
@@ -143,9 +184,11 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
 
 
 def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
-    """If the lines are in the order of their times, they also order the events that have equal times.
+    """If the lines are in the order of their times, they also order the events that have equal
+    times.
 
-    That is not so in a file that was merged by sorting. There, equal times always have the processes in one order.
+    That is not so in a file that was merged by sorting. There, equal times always have the
+    processes in one order.
     """
     time = trace.get("time_ns")
     line = trace.get("line")
@@ -169,5 +212,9 @@ def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
             reverses=(VIOLATION,),
         )
         declare = f"in {guesses.mapping.title}, write one_recorder = true"
-        inferred += (Guess(Assumed.READER, "one program wrote the file", "assumed", declare, [other]),)
-    return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))}, inferred=inferred)
+        inferred += (
+            Guess(Assumed.READER, "one program wrote the file", "assumed", declare, [other]),
+        )
+    return replace(
+        trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))}, inferred=inferred
+    )

@@ -34,43 +34,70 @@ def are_vectors(texts: pa.Array) -> Bool:
     for position in np.flatnonzero(~is_valid).tolist():
         with suppress(ValueError, TypeError):
             clock = parse_clock(texts[position].as_py())
-            is_valid[position] = min(clock.values() if isinstance(clock, dict) else clock, default=0) >= 0
+            is_valid[position] = (
+                min(clock.values() if isinstance(clock, dict) else clock, default=0) >= 0
+            )
     return is_valid
 
 
 def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[str]) -> Trace:
-    """Replaces the columns `AS_WRITTEN`. Raises TracekitError TK213 if the components cannot be named.
+    """Replaces the columns `AS_WRITTEN`.
+
+    Raises TracekitError TK213 if the components cannot be named.
 
     declared: the components, if the mapping lists them. mentioned: other processes that may exist.
     """
-    written = {name: column for name, own in AS_WRITTEN.items() if (column := trace.get(own)) is not None}
+    written = {
+        name: column for name, own in AS_WRITTEN.items() if (column := trace.get(own)) is not None
+    }
     if not written:
         return trace
     clocks = {name: _parse(column) for name, column in written.items()}
-    keys = {key for some in clocks.values() if isinstance(some, list) for clock in some for key in _keys(clock)}
+    keys = {
+        key
+        for some in clocks.values()
+        if isinstance(some, list)
+        for clock in some
+        for key in _keys(clock)
+    }
     renamed = resolve_names(keys, trace.processes)
-    components = list(dict.fromkeys([*declared, *in_natural_order({renamed.get(key, key) for key in keys})]))
+    components = list(
+        dict.fromkeys([*declared, *in_natural_order({renamed.get(key, key) for key in keys})])
+    )
     positions = {key: components.index(renamed.get(key, key)) for key in keys}
     lists = {name: _as_lists(clocks[name], column, positions) for name, column in written.items()}
     width = max(int(np.diff(column.offsets).max(initial=0)) for column in lists.values())
     inferred = trace.inferred
     if not components:
         components = _name_components(trace, next(iter(lists.values())), width, mentioned)
-        inferred += (Statement(Assumed.READER, f"the components of vectors are {shorten(listed(components))}"),)
+        inferred += (
+            Statement(
+                Assumed.READER, f"the components of vectors are {shorten(listed(components))}"
+            ),
+        )
     if len(components) < width:
         raise _unknown_components(trace, components, width)
     if keys:  # A process that no clock names has never ticked.
-        components += [name for name in _owners(trace, next(iter(lists.values()))) if name not in components]
-    columns = {name: column for name, column in trace.columns.items() if name not in AS_WRITTEN.values()}
+        components += [
+            name for name in _owners(trace, next(iter(lists.values()))) if name not in components
+        ]
+    columns = {
+        name: column for name, column in trace.columns.items() if name not in AS_WRITTEN.values()
+    }
     ordered = with_processes(trace, list(dict.fromkeys([*components, *trace.processes])))
     return replace(ordered, components=len(components), columns=columns | lists, inferred=inferred)
 
 
 def with_processes(trace: Trace, processes: Sequence[str]) -> Trace:
-    """Renumbers the processes of a trace without vectors. Those that are left out must have no events."""
+    """Renumbers the processes of a trace without vectors.
+
+    Those that are left out must have no events.
+    """
     position = {name: code for code, name in enumerate(processes)}
     codes = np.array([position.get(name, -1) for name in trace.processes], np.int32)
-    return replace(trace, processes=tuple(processes), components=len(processes), process=codes[trace.process])
+    return replace(
+        trace, processes=tuple(processes), components=len(processes), process=codes[trace.process]
+    )
 
 
 def _keys(clock: list[int] | dict[str, int]) -> Collection[str]:
@@ -89,7 +116,9 @@ def _parse(column: Column) -> pa.Array | list[list[int] | dict[str, int]]:
 
 
 def _as_lists(
-    clocks: pa.Array | list[list[int] | dict[str, int]], column: Column, positions: Mapping[str, int]
+    clocks: pa.Array | list[list[int] | dict[str, int]],
+    column: Column,
+    positions: Mapping[str, int],
 ) -> ListColumn:
     if isinstance(clocks, list):
         clocks = pa.array([_as_list(clock, positions) for clock in clocks], pa.list_(pa.int64()))
@@ -106,11 +135,18 @@ def _as_list(clock: list[int] | dict[str, int], positions: Mapping[str, int]) ->
 
 
 def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
-    return in_natural_order([trace.processes[code] for code in unique(trace.process[clocks.present]).tolist()])
+    return in_natural_order(
+        [trace.processes[code] for code in unique(trace.process[clocks.present]).tolist()]
+    )
 
 
-def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Collection[str]) -> list[str]:
-    """The components follow the processes' names. If there are more, the number in a name is its position."""
+def _name_components(
+    trace: Trace, clocks: ListColumn, width: int, mentioned: Collection[str]
+) -> list[str]:
+    """The components follow the processes' names.
+
+    If there are more, the number in a name is its position.
+    """
     owners = _owners(trace, clocks)
     if len(owners) >= width:
         return _order_by_ticks(trace, clocks, owners)
@@ -119,7 +155,8 @@ def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Co
         return in_natural_order(everyone)
     numbers = {number_of(name): name for name in owners}
     choices = [
-        [numbers.get(position + base, f"component {position + base}") for position in range(width)] for base in (0, 1)
+        [numbers.get(position + base, f"component {position + base}") for position in range(width)]
+        for base in (0, 1)
     ]
     possible = [components for components in choices if set(owners) <= set(components)]
     if not possible:
@@ -128,7 +165,10 @@ def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Co
 
 
 def _order_by_ticks(trace: Trace, clocks: ListColumn, owners: list[str]) -> list[str]:
-    """Names such as "server" and "ann" have no natural order. Takes the first in which every event ticks, if any."""
+    """Names such as "server" and "ann" have no natural order.
+
+    Takes the first in which every event ticks, if any.
+    """
     if len(set(map(pattern_of, owners))) == 1 or len(owners) > MAX_REORDERED:
         return owners
     events = min(int(np.count_nonzero(clocks.present)), SAMPLE)
@@ -141,7 +181,9 @@ def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int
     rows = np.flatnonzero(clocks.present)[:SAMPLE]
     rows = rows[order_by(trace.process[rows])]
     process = trace.process[rows]
-    positions = np.array([components.index(name) if name in components else 0 for name in trace.processes])
+    positions = np.array(
+        [components.index(name) if name in components else 0 for name in trace.processes]
+    )
     own = as_matrix(clocks, rows, len(components))[np.arange(len(rows)), positions[process]]
     previous = np.where(np.diff(process, prepend=-1) == 0, np.roll(own, 1), 0)
     return int(np.count_nonzero(own > previous))
@@ -150,7 +192,8 @@ def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int
 def _unknown_components(trace: Trace, processes: Sequence[str], width: int) -> TracekitError:
     return TracekitError(
         "TK213",
-        f"the vector clocks have {count(width, 'component')}, but the run has {count(len(processes), 'process')}",
+        f"the vector clocks have {count(width, 'component')}, but the run has "
+        f"{count(len(processes), 'process')}",
         at=trace.path,
         found=clean(shorten(listed(processes))),
         help="mark {process} in the templates, or add the missing logs\n"

@@ -1,7 +1,8 @@
 """SQL's isolation levels, and what a database promises at each.
 
-A history claims what the database's manual promises, not what the level is called. PostgreSQL's repeatable read, for
-example, claims snapshot isolation. Otherwise documented behavior would be reported as a violation.
+A history claims what the database's manual promises, not what the level is called. PostgreSQL's
+repeatable read, for example, claims snapshot isolation. Otherwise documented behavior would be
+reported as a violation.
 """
 
 from __future__ import annotations
@@ -12,7 +13,11 @@ LEVELS = ("serializable", "repeatable-read", "read-committed", "read-uncommitted
 OWN_LEVELS = (*LEVELS, "snapshot", "strong-snapshot", "strict-serializable")
 """What a user's own client can promise."""
 
-SNAPSHOT = {("postgresql", "repeatable-read"), ("tidb", "repeatable-read"), ("oracle", "serializable")}
+SNAPSHOT = {
+    ("postgresql", "repeatable-read"),
+    ("tidb", "repeatable-read"),
+    ("oracle", "serializable"),
+}
 """The levels that a database's manual defines as snapshot isolation, which allows write skew."""
 
 MYSQL_DIALECTS = ("mysql", "mariadb")
@@ -21,27 +26,46 @@ MYSQL_VARIABLES = ("version", "innodb_snapshot_isolation", "tidb_txn_mode")
 
 
 def identify(dialect: str, variables: Mapping[str, str]) -> str:
-    """Names the database. That is the URL's dialect, unless the server's `MYSQL_VARIABLES` show otherwise."""
+    """Names the database.
+
+    That is the URL's dialect, unless the server's `MYSQL_VARIABLES` show otherwise.
+    """
     if "tidb_txn_mode" in variables:
         return "tidb"
     return "mariadb" if "MariaDB" in variables.get("version", "") else dialect
 
 
-def claims(database: str, level: str, model: str, variables: Mapping[str, str] | None = None) -> tuple[str, ...]:
-    """The checks that a history of this model must pass. The database is named as `identify` does: ``postgresql``."""
-    if model == "bank":  # the weak levels allow lost updates, so they promise nothing about the total
-        return () if level in ("read-committed", "read-uncommitted") else ("consistency.linearizable",)
-    if (database, level) in SNAPSHOT or (level == "repeatable-read" and _innodb_snapshots(variables or {})):
+def claims(
+    database: str, level: str, model: str, variables: Mapping[str, str] | None = None
+) -> tuple[str, ...]:
+    """The checks that a history of this model must pass.
+
+    The database is named as `identify` does: ``postgresql``.
+    """
+    # the weak levels allow lost updates, so they promise nothing about the total
+    if model == "bank":
+        return (
+            () if level in ("read-committed", "read-uncommitted") else ("consistency.linearizable",)
+        )
+    if (database, level) in SNAPSHOT or (
+        level == "repeatable-read" and _innodb_snapshots(variables or {})
+    ):
         return ("isolation.snapshot",)
     return (f"isolation.{level}",)
 
 
 def known_to_lose_updates(database: str, level: str, variables: Mapping[str, str]) -> str | None:
-    """Describes the server if, at repeatable read, its UPDATE overwrites rows that are newer than its snapshot."""
+    """Describes the server if, at repeatable read, its UPDATE overwrites rows that are newer than
+    its snapshot.
+    """
     if level != "repeatable-read" or _innodb_snapshots(variables):
         return None
     if database == "tidb":
-        return "TiDB in pessimistic mode" if variables["tidb_txn_mode"].lower() == "pessimistic" else None
+        return (
+            "TiDB in pessimistic mode"
+            if variables["tidb_txn_mode"].lower() == "pessimistic"
+            else None
+        )
     return {"mysql": "MySQL", "mariadb": "MariaDB without innodb_snapshot_isolation"}.get(database)
 
 

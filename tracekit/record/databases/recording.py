@@ -29,7 +29,8 @@ def record(
 
     Raises
     ------
-    TracekitError: TK501 to TK503 as `Cluster` does; TK506 if the table cannot be created or dropped.
+    TracekitError: TK501 to TK503 as `Cluster` does; TK506 if the table cannot be created or
+        dropped.
     """
     with ExitStack() as stack:
         server = None
@@ -49,13 +50,18 @@ def record(
         history.prefix = ""  # The table is new.
         connect = partial(database.connect, load.timeout)
         name = "n1" if server else dialect
-        clients = [Session(f"c{number + 1}", history, connect, name) for number in range(load.clients)]
+        clients = [
+            Session(f"c{number + 1}", history, connect, name) for number in range(load.clients)
+        ]
         Trial(load, history, say, clients, [Session("r1", history, connect, name)], server).run()
 
 
 @contextmanager
 def new_sqlite() -> Iterator[str]:
-    """Yields the URL of a temporary database. It uses a write-ahead log, so readers do not block the writer."""
+    """Yields the URL of a temporary database.
+
+    It uses a write-ahead log, so readers do not block the writer.
+    """
     folder = tempfile.TemporaryDirectory(prefix="tracekit-")
     try:
         with closing(sqlite3.connect(f"{folder.name}/db")) as connection:

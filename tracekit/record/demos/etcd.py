@@ -29,7 +29,13 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     with EtcdCluster(3) as cluster:
         history.name_server = name_nodes(cluster)
         targets = [Target(cluster.endpoint(node), TIMEOUT) for node in cluster.nodes]
-        with running(sessions(SYSTEM, targets, history, CLIENTS), workload, keys=3, rate=100, grace=2 * TIMEOUT):
+        with running(
+            sessions(SYSTEM, targets, history, CLIENTS),
+            workload,
+            keys=3,
+            rate=100,
+            grace=2 * TIMEOUT,
+        ):
             _inject_faults(Nemesis(cluster, history, say))
         for node in cluster.nodes:
             cluster.kill(node)
@@ -44,7 +50,9 @@ def _inject_faults(nemesis: Nemesis) -> None:
 
     def wait_for_more(kind: str, number: int) -> None:
         goal = outcomes[kind] + number
-        cluster.wait_for(f"{number} more operations to end in {kind}", lambda: outcomes[kind] >= goal)
+        cluster.wait_for(
+            f"{number} more operations to end in {kind}", lambda: outcomes[kind] >= goal
+        )
 
     wait_for_more("ok", 60)
     old = cluster.leader()
@@ -62,9 +70,15 @@ def _inject_faults(nemesis: Nemesis) -> None:
 
 
 def _keep_logs(cluster: EtcdCluster, node: str, folder: Path) -> list[Path]:
-    """Copies a node's log and write-ahead log. Segments are 64 MB of mostly zeros, so they are compressed."""
+    """Copies a node's log and write-ahead log.
+
+    Segments are 64 MB of mostly zeros, so they are compressed.
+    """
     (folder / node).mkdir(exist_ok=True)
     for segment in (cluster.folder / node).rglob("*.wal"):
-        with segment.open("rb") as source, gzip.open(folder / node / f"{segment.name}.gz", "wb", 1) as copy:
+        with (
+            segment.open("rb") as source,
+            gzip.open(folder / node / f"{segment.name}.gz", "wb", 1) as copy,
+        ):
             shutil.copyfileobj(source, copy)
     return [Path(shutil.copy(cluster.log(node), folder)), folder / node]

@@ -1,4 +1,6 @@
-"""PostgreSQL allows a lost update at read committed and write skew at repeatable read, but neither one level up."""
+"""PostgreSQL allows a lost update at read committed and write skew at repeatable read, but neither
+one level up.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +24,14 @@ from tracekit.trace.trace import Trace
 
 MODEL = "rw-register"
 RACES = {
-    "lost-update": ([Step("read", "x"), Step("write", "x", 2)], [Step("read", "x"), Step("write", "x", 3)]),
-    "write-skew": ([Step("read", "y"), Step("write", "x", 2)], [Step("read", "x"), Step("write", "y", 3)]),
+    "lost-update": (
+        [Step("read", "x"), Step("write", "x", 2)],
+        [Step("read", "x"), Step("write", "x", 3)],
+    ),
+    "write-skew": (
+        [Step("read", "y"), Step("write", "x", 2)],
+        [Step("read", "x"), Step("write", "y", 3)],
+    ),
 }
 """The steps of c1 and of c2."""
 
@@ -50,7 +58,10 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 
 
 class Overtaken(Transaction):
-    """Calls `meanwhile` before its last step. One thread runs both transactions, so the order is deterministic."""
+    """Calls `meanwhile` before its last step.
+
+    One thread runs both transactions, so the order is deterministic.
+    """
 
     def __init__(self, *steps: Step, meanwhile: Callable[[], object]) -> None:
         super().__init__(*steps)
@@ -71,10 +82,15 @@ def race(url: str, level: str, name: str, say: Callable[[str], None]) -> Trace:
     database = Database(url, level)
     database.create()
     history = History(Run(system=dialect, model=MODEL, claims=claims(dialect, level, MODEL)))
-    c1, c2 = (Session(client, history, partial(database.connect, WAIT_LIMIT_S)) for client in ("c1", "c2"))
+    c1, c2 = (
+        Session(client, history, partial(database.connect, WAIT_LIMIT_S)) for client in ("c1", "c2")
+    )
     slow, fast = RACES[name]
     with closing(c1), closing(c2):
         c1.perform(Transaction(Step("write", "x", 1), Step("write", "y", 1)))
         outcome = c1.perform(Overtaken(*slow, meanwhile=lambda: c2.perform(Transaction(*fast))))
-    say(f"{name} at {level}: c2 overtakes c1; c1 {f'gets {outcome.error}' if outcome.error else 'commits'}")
+    say(
+        f"{name} at {level}: c2 overtakes c1; c1 "
+        f"{f'gets {outcome.error}' if outcome.error else 'commits'}"
+    )
     return history.trace()

@@ -1,4 +1,6 @@
-"""In PySyncObj 0.3.10, a follower copies its leader's commit index even if it is lower. Later releases fix this.
+"""In PySyncObj 0.3.10, a follower copies its leader's commit index even if it is lower.
+
+Later releases fix this.
 
 pip fetches both releases into the user's cache, because one environment cannot hold two.
 """
@@ -44,9 +46,13 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 def _change_leader_after_commit(cluster: SyncObjCluster, say: Callable[[str], None]) -> None:
     cluster.fire("n1", "election")
     say("n1 is elected, and appends entry 2")
-    if cluster.step("n1")["raft.commit"] < 2:  # the old release acknowledges an entry one message late
+    # the old release acknowledges an entry one message late
+    if cluster.step("n1")["raft.commit"] < 2:
         cluster.fire("n1", "heartbeat")
-    say(f"n1 has commit index {cluster.step('n1')['raft.commit']}; n2 times out before it learns this")
+    say(
+        f"n1 has commit index {cluster.step('n1')['raft.commit']}; "
+        "n2 times out before it learns this"
+    )
     cluster.fire("n2", "election")
     say(f"n2 is elected; n1 has commit index {cluster.step('n1')['raft.commit']}")
     for _ in range(2):
@@ -66,7 +72,8 @@ class SyncObjCluster(Cluster):
         return [sys.executable, "-m", f"{__package__}.pysyncobj_node", *arguments]
 
     def is_ready(self, node: str) -> bool:
-        states = {member: self.step(member) for member in self.nodes}  # both ends must step to connect
+        # both ends must step to connect
+        states = {member: self.step(member) for member in self.nodes}
         return bool(states[node]["peers"] == len(self.nodes) - 1)
 
     def _remote(self, node: str) -> ServerProxy:
@@ -85,11 +92,16 @@ class SyncObjCluster(Cluster):
         """Fires a timer, and waits until every resulting message has been handled."""
         self._remote(node).fire(timer)
         # Nodes only work during a step, so their counts form a consistent snapshot.
-        self.wait_for("all messages", lambda: not sum(s["sent"] - s["received"] for s in map(self.step, self.nodes)))
+        self.wait_for(
+            "all messages",
+            lambda: not sum(s["sent"] - s["received"] for s in map(self.step, self.nodes)),
+        )
 
 
 def release(version: str, say: Callable[[str], None]) -> Path:
-    """The cached folder of a release, which pip fetches on first use. One environment cannot hold two releases.
+    """The cached folder of a release, which pip fetches on first use.
+
+    One environment cannot hold two releases.
 
     Raises TracekitError TK501 if pip fails.
     """
@@ -98,10 +110,13 @@ def release(version: str, say: Callable[[str], None]) -> Path:
     if folder.exists():
         return folder
     say(f"fetching PySyncObj {version} with pip into {cache}")
-    cache.mkdir(0o700, parents=True, exist_ok=True)  # The kernel cache shares it, and must stay private.
+    # The kernel cache shares it, and must stay private.
+    cache.mkdir(0o700, parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache) as partial:
         install = ["pip", "install", "--no-deps", f"pysyncobj=={version}", "--target"]
-        pip = subprocess.run([sys.executable, "-m", *install, f"{partial}/new"], capture_output=True, text=True)
+        pip = subprocess.run(
+            [sys.executable, "-m", *install, f"{partial}/new"], capture_output=True, text=True
+        )
         if pip.returncode:
             raise TracekitError(
                 "TK501",

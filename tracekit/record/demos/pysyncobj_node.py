@@ -1,8 +1,10 @@
 """Runs one PySyncObj server: the unmodified library over TCP, with a `Recorder` in its transport.
 
-Its election and heartbeat timers fire only on request (XML-RPC). Raft must be safe no matter when they fire.
+Its election and heartbeat timers fire only on request (XML-RPC). Raft must be safe no matter when
+they fire.
 
-Arguments: the library's folder, the node's name, its control port, and ``name=host:port`` for each node.
+Arguments: the library's folder, the node's name, its control port, and ``name=host:port`` for each
+    node.
 """
 
 from __future__ import annotations
@@ -25,13 +27,18 @@ MESSAGES = {
 
 
 class Node:
-    """One instrumented server. The library has no hooks for its state, so this reads its private attributes."""
+    """One instrumented server.
+
+    The library has no hooks for its state, so this reads its private attributes.
+    """
 
     def __init__(self, name: str, addresses: dict[str, str]) -> None:
         from pysyncobj import SyncObj, SyncObjConf
 
         self._names = {address: node for node, address in addresses.items()}
-        self._recorder = Recorder(f"{name}.jsonl", name, Run(system="pysyncobj", protocol="raft", n=len(addresses)))
+        self._recorder = Recorder(
+            f"{name}.jsonl", name, Run(system="pysyncobj", protocol="raft", n=len(addresses))
+        )
         self._messages = {"sent": 0, "received": 0}
         settings = SyncObjConf(
             autoTick=False,
@@ -70,17 +77,22 @@ class Node:
     def _send(self, peer: Any, message: dict[str, Any]) -> Any:
         self._record_change()
         self._messages["sent"] += 1
-        context = self._recorder.send(MESSAGES[message["type"]], to=self._names[peer.id], fields=_contents(message))
+        context = self._recorder.send(
+            MESSAGES[message["type"]], to=self._names[peer.id], fields=_contents(message)
+        )
         return self._transmit(peer, {**message, "tracekit": context})
 
     def _receive(self, peer: Any, message: dict[str, Any]) -> None:
         self._record_change()
         self._messages["received"] += 1
-        self._recorder.receive(message.pop("tracekit"), MESSAGES[message["type"]], fields=_contents(message))
+        self._recorder.receive(
+            message.pop("tracekit"), MESSAGES[message["type"]], fields=_contents(message)
+        )
         self._private("onMessageReceived")(peer, message)
 
     def _role_changed(self, old: int, new: int) -> None:
-        if ROLES[new] == "leader":  # This shows the election apart from the entry that the winner appends.
+        # This shows the election apart from the entry that the winner appends.
+        if ROLES[new] == "leader":
             self._record_change()
 
     def _record_change(self) -> None:
@@ -103,7 +115,9 @@ def _contents(message: dict[str, Any]) -> dict[str, Any]:
         "raft.message_term": message.get("term"),
         "raft.message_commit": message.get("commit_index"),
         "raft.message_entries": len(message["entries"]) if "entries" in message else None,
-        "raft.message_index": message["next_node_idx"] - 1 if message.get("success") else message.get("prevLogIdx"),
+        "raft.message_index": message["next_node_idx"] - 1
+        if message.get("success")
+        else message.get("prevLogIdx"),
     }
 
 

@@ -1,4 +1,6 @@
-"""Redis acknowledges writes before replicating them, so a failover loses a write and grants a lock twice."""
+"""Redis acknowledges writes before replicating them, so a failover loses a write and grants a lock
+twice.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     """Runs the same failover twice: once with a register, and once with a lock."""
     require(SYSTEM.library)
     analyses = []
-    for name, workload, script in (("lost-write", "register", _lose_write), ("lock-twice", "lock", _lock_twice)):
+    for name, workload, script in (
+        ("lost-write", "register", _lose_write),
+        ("lock-twice", "lock", _lock_twice),
+    ):
         say("starting the primary n1 and its replica n2")
         path = folder / f"{name}.parquet"
         with RedisCluster(2) as cluster, Stage(SYSTEM, cluster, workload, path, say) as stage:

@@ -20,28 +20,45 @@ from tracekit.trace.run import Run
 
 
 class Stage(ExitStack):
-    """Records one history on a running cluster, and writes it to `path` at the end of the `with` block."""
+    """Records one history on a running cluster, and writes it to `path` at the end of the `with`
+    block.
+    """
 
-    def __init__(self, system: System, cluster: Cluster, workload: str, path: Path, say: Callable[[str], None]) -> None:
+    def __init__(
+        self,
+        system: System,
+        cluster: Cluster,
+        workload: str,
+        path: Path,
+        say: Callable[[str], None],
+    ) -> None:
         super().__init__()
         self._system = system
         self._cluster = cluster
         self._say = say
-        self._history = History(Run(system=system.name, n=len(cluster.nodes), model=system.workloads[workload].model))
+        self._history = History(
+            Run(system=system.name, n=len(cluster.nodes), model=system.workloads[workload].model)
+        )
         self._history.name_server = name_nodes(cluster)
         self.nemesis = Nemesis(cluster, self._history, say)
         self.callback(lambda: write_parquet(self._history.trace(), path))
 
     def client(self, name: str, node: str, **options: str) -> Callable[..., Any]:
-        """Returns ``call(method, key, *arguments)``, which calls this node and returns the outcome's value."""
+        """Returns ``call(method, key, *arguments)``, which calls this node and returns the
+        outcome's value.
+        """
         target = Target(self._cluster.endpoint(node), WAIT_LIMIT_S, options)
         connect = partial(self._system.connect, target)
-        session = self.enter_context(closing(Session(name, self._history, connect, target.endpoint)))
+        session = self.enter_context(
+            closing(Session(name, self._history, connect, target.endpoint))
+        )
 
         def call(method: str, key: str, *arguments: Any) -> Any:
             outcome = session.perform(Call(method, key, *arguments))
             result = outcome.error or (outcome.kind if arguments else outcome.value)
-            self._say(f"{name} at {node}: {' '.join(map(str, (method, key, *arguments)))} -> {result}")
+            self._say(
+                f"{name} at {node}: {' '.join(map(str, (method, key, *arguments)))} -> {result}"
+            )
             return outcome.value
 
         return call

@@ -1,4 +1,7 @@
-"""A ZooKeeper follower serves reads from its own replica. If it lags they are stale, unless the client syncs."""
+"""A ZooKeeper follower serves reads from its own replica.
+
+If it lags they are stale, unless the client syncs.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +22,13 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     synced = folder / "with-sync.parquet"
     say("starting 3 ZooKeeper servers")
     with ZooKeeperCluster(3, sync_limit=2 * WAIT_LIMIT_S) as cluster:
-        # A local read never waits for the delay, so the delay can be longer than any hiccup of this machine.
+        # A local read never waits for the delay, so the delay can be longer than any hiccup of this
+        # machine.
         for path, reads, delay in ((stale, "local", WAIT_LIMIT_S), (synced, "sync", 0.3)):
-            say(f"{cluster.leader()} is the leader; clients read {'with' if reads == 'sync' else 'without'} sync")
+            say(
+                f"{cluster.leader()} is the leader; clients read "
+                f"{'with' if reads == 'sync' else 'without'} sync"
+            )
             with Stage(SYSTEM, cluster, "register", path, say) as stage:
                 _read_behind_delay(cluster, stage, reads, delay)
     return [

@@ -1,4 +1,7 @@
-"""Systems that can be recorded. Each module of this package has a `SYSTEM`, and becomes ``tracekit record NAME``."""
+"""Systems that can be recorded.
+
+Each module of this package has a `SYSTEM`, and becomes ``tracekit record NAME``.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Option:
-    """A system-specific option, which clients read from `Target.options`. The first choice is the default."""
+    """A system-specific option, which clients read from `Target.options`.
+
+    The first choice is the default.
+    """
 
     name: str
     choices: tuple[str, ...]
@@ -28,7 +34,8 @@ class System:
 
     Attributes
     ----------
-    connect: creates a client (`tracekit.record.clients`). It changes no data, so if it raises, the call has failed.
+    connect: creates a client (`tracekit.record.clients`). It changes no data, so if it raises, the
+        call has failed.
     cluster: creates a cluster of the given size. None if tracekit cannot start the system.
     workloads: the workloads by name. The first is the default.
     library: the module from the `record` extra that clients need.

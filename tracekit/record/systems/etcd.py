@@ -27,7 +27,10 @@ class EtcdClient(VersionedClient):
         self._connection.connect()
 
     def post(self, path: str, request: dict[str, Any]) -> Any:
-        """Sends a request. Raises OSError and never Rejected, because etcd may still commit after a timeout."""
+        """Sends a request.
+
+        Raises OSError and never Rejected, because etcd may still commit after a timeout.
+        """
         try:
             self._connection.request("POST", f"/v3/{path}", json.dumps(request).encode())
             response = self._connection.getresponse()
@@ -40,15 +43,28 @@ class EtcdClient(VersionedClient):
         return body
 
     def get(self, key: str) -> tuple[Any, int]:
-        entries = self.post("kv/range", {"key": _encode(key), "serializable": self._local}).get("kvs")
-        return (json.loads(b64decode(entries[0]["value"])), int(entries[0]["mod_revision"])) if entries else (None, 0)
+        entries = self.post("kv/range", {"key": _encode(key), "serializable": self._local}).get(
+            "kvs"
+        )
+        return (
+            (json.loads(b64decode(entries[0]["value"])), int(entries[0]["mod_revision"]))
+            if entries
+            else (None, 0)
+        )
 
     def write(self, key: str, value: int) -> None:
         self.post("kv/put", _put(key, value))
 
     def put_if(self, key: str, value: Any, version: int) -> bool:
-        unchanged = {"key": _encode(key), "target": "MOD", "result": "EQUAL", "mod_revision": version}
-        body = self.post("kv/txn", {"compare": [unchanged], "success": [{"request_put": _put(key, value)}]})
+        unchanged = {
+            "key": _encode(key),
+            "target": "MOD",
+            "result": "EQUAL",
+            "mod_revision": version,
+        }
+        body = self.post(
+            "kv/txn", {"compare": [unchanged], "success": [{"request_put": _put(key, value)}]}
+        )
         return bool(body.get("succeeded"))
 
     def clean_up(self, keys: list[str]) -> None:
@@ -74,12 +90,19 @@ class EtcdCluster(Cluster):
     def command(self, node: str) -> list[str]:
         return [
             program("etcd", "etcd-server"),
-            *(f"--name={node}", "--data-dir=data", "--logger=zap", "--log-level=debug", "--log-outputs=stderr"),
+            *(
+                f"--name={node}",
+                "--data-dir=data",
+                "--logger=zap",
+                "--log-level=debug",
+                "--log-outputs=stderr",
+            ),
             f"--listen-client-urls=http://{self.endpoint(node)}",
             f"--advertise-client-urls=http://{self.endpoint(node)}",
             f"--listen-peer-urls=http://{self.address(node, 'peer')}",
             f"--initial-advertise-peer-urls=http://{self.proxy(node)}",
-            "--initial-cluster=" + ",".join(f"{member}=http://{self.proxy(member)}" for member in self.nodes),
+            "--initial-cluster="
+            + ",".join(f"{member}=http://{self.proxy(member)}" for member in self.nodes),
         ]
 
     def is_ready(self, node: str) -> bool:

@@ -1,4 +1,6 @@
-"""Redis through redis-py: one primary with replicas that follow it asynchronously, or a Redis Cluster."""
+"""Redis through redis-py: one primary with replicas that follow it asynchronously, or a Redis
+Cluster.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +14,13 @@ from tracekit.record.clients import Rejected, Target
 from tracekit.record.cluster import WAIT_LIMIT_S, Cluster, program
 from tracekit.record.systems import System
 
-CAS = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) return 1 end return 0"
-RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
+CAS = (
+    "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], "
+    "ARGV[2]) return 1 end return 0"
+)
+RELEASE = (
+    "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
+)
 MAX_REDIRECTS = 5
 
 
@@ -23,7 +30,8 @@ class Redirected(Rejected):
     Attributes
     ----------
     address: that node's host and port. An empty host means the same host.
-    asking: whether the key's slot is migrating (ASK), so that only the next command should go there.
+    asking: whether the key's slot is migrating (ASK), so that only the next command should go
+        there.
     """
 
     def __init__(self, reply: str) -> None:
@@ -34,23 +42,33 @@ class Redirected(Rejected):
 
 
 class Connection:
-    """A bare connection. The usual client retries a command after a timeout, so it could take effect twice.
+    """A bare connection.
 
-    If `address` is given, it replaces the endpoint's host and port, but not its credentials and options.
+    The usual client retries a command after a timeout, so it could take effect twice.
+
+    If `address` is given, it replaces the endpoint's host and port, but not its credentials and
+    options.
     """
 
-    def __init__(self, endpoint: str, timeout: float, address: tuple[str, int] | None = None) -> None:
+    def __init__(
+        self, endpoint: str, timeout: float, address: tuple[str, int] | None = None
+    ) -> None:
         from redis import ConnectionPool
 
         url = endpoint if "://" in endpoint else f"redis://{endpoint}"
         timeouts = {"socket_timeout": timeout, "socket_connect_timeout": timeout}
-        self._connection = ConnectionPool.from_url(url, decode_responses=True, protocol=2, **timeouts).make_connection()
+        self._connection = ConnectionPool.from_url(
+            url, decode_responses=True, protocol=2, **timeouts
+        ).make_connection()
         if address:
             self._connection.host = address[0] or self._connection.host
             self._connection.port = address[1]
 
     def __call__(self, *command: object) -> Any:
-        """Runs a command. Raises Rejected if it was not sent or the server refuses it, and otherwise OSError."""
+        """Runs a command.
+
+        Raises Rejected if it was not sent or the server refuses it, and otherwise OSError.
+        """
         from redis import exceptions
 
         try:
@@ -72,8 +90,16 @@ class Connection:
 
 
 def _cluster_refusal(error: Exception) -> Rejected | None:
-    """Recognizes the replies with which a cluster's node declines a command. Newer redis-py strips their codes."""
-    codes = {"MovedError": "MOVED", "AskError": "ASK", "ClusterDownError": "CLUSTERDOWN", "TryAgainError": "TRYAGAIN"}
+    """Recognizes the replies with which a cluster's node declines a command.
+
+    Newer redis-py strips their codes.
+    """
+    codes = {
+        "MovedError": "MOVED",
+        "AskError": "ASK",
+        "ClusterDownError": "CLUSTERDOWN",
+        "TryAgainError": "TRYAGAIN",
+    }
     reply = f"{codes.get(type(error).__name__, '')} {error}".strip()
     if re.fullmatch(r"(MOVED|ASK) \d+ \S*:\d+", reply):
         return Redirected(reply)
@@ -95,7 +121,10 @@ def connect(target: Target) -> RedisClient:
 
 
 class RedisClient:
-    """Implements each call as one command. In a Redis Cluster, it follows redirects to the node that serves the key."""
+    """Implements each call as one command.
+
+    In a Redis Cluster, it follows redirects to the node that serves the key.
+    """
 
     def __init__(self, endpoint: str, timeout: float) -> None:
         self.served_by = endpoint
@@ -109,7 +138,10 @@ class RedisClient:
         return self._connections[None](*command)
 
     def _run(self, key: str, *command: object) -> Any:
-        """Runs a command on the node that serves its key. A redirected command has not run, so it may be sent again."""
+        """Runs a command on the node that serves its key.
+
+        A redirected command has not run, so it may be sent again.
+        """
         address = self._owners.get(key)
         asking = False
         for _ in range(MAX_REDIRECTS + 1):
@@ -167,7 +199,9 @@ def _number(text: str | None) -> int | None:
 
 
 class RedisCluster(Cluster):
-    """Redis has no elections, so this class fails over with the commands that Sentinel would send."""
+    """Redis has no elections, so this class fails over with the commands that Sentinel would
+    send.
+    """
 
     primary = "n1"
 
@@ -175,13 +209,25 @@ class RedisCluster(Cluster):
         return [
             program("redis-server", "redis-server"),
             *("--bind", LOOPBACK, "--port", str(self.port(node, "client"))),
-            *("--appendonly", "yes", "--appendfsync", "always", "--save", "", "--repl-diskless-sync", "no"),
+            *(
+                "--appendonly",
+                "yes",
+                "--appendfsync",
+                "always",
+                "--save",
+                "",
+                "--repl-diskless-sync",
+                "no",
+            ),
             *(() if node == self.primary else ("--replicaof", *self._primary_address(node))),
         ]
 
     def ask(self, node: str, *command: object) -> Any:
         """Runs a command without recording it. Returns None if the node is not serving."""
-        with suppress(OSError, Rejected), closing(Connection(self.endpoint(node), WAIT_LIMIT_S)) as connection:
+        with (
+            suppress(OSError, Rejected),
+            closing(Connection(self.endpoint(node), WAIT_LIMIT_S)) as connection,
+        ):
             return connection(*command)
         return None
 

@@ -22,7 +22,8 @@ from tracekit.record.systems import Option, System
 from tracekit.record.versioned import VersionedClient
 
 ABSENT = -1
-"""The version of a znode that does not exist. No znode is deleted during a recording, so no version is reused."""
+"""The version of a znode that does not exist. No znode is deleted during a recording, so no version
+is reused."""
 TICK_MS = 200
 DEBIAN_JARS = Path("/usr/share/java")
 QUIET = logging.Logger(__name__, logging.CRITICAL)
@@ -35,7 +36,8 @@ class ZooKeeperClient(VersionedClient):
     def __init__(self, target: Target) -> None:
         from kazoo.client import KazooClient
 
-        socket.create_connection(target.address, target.timeout).close()  # kazoo reports a refusal as a timeout
+        # kazoo reports a refusal as a timeout
+        socket.create_connection(target.address, target.timeout).close()
         self._timeout = target.timeout
         self._sync = target.options.get("reads") != "local"
         self._zk = KazooClient(target.endpoint, timeout=4 * target.timeout, logger=QUIET)
@@ -87,7 +89,10 @@ class ZooKeeperClient(VersionedClient):
                 self._wait(pending)
 
     def close(self) -> None:
-        """Ends the session. It waits only briefly, because that needs a quorum and there may be none."""
+        """Ends the session.
+
+        It waits only briefly, because that needs a quorum and there may be none.
+        """
 
         def end() -> None:
             with suppress(Exception):
@@ -101,7 +106,10 @@ class ZooKeeperClient(VersionedClient):
 
 
 def classpath() -> str:
-    """The jars of the release in ZOOKEEPER_HOME, or else Debian's. Raises TracekitError TK501 if there are none."""
+    """The jars of the release in ZOOKEEPER_HOME, or else Debian's.
+
+    Raises TracekitError TK501 if there are none.
+    """
     if home := os.environ.get("ZOOKEEPER_HOME"):
         return str(Path(home).absolute() / "lib/*")
     if not (DEBIAN_JARS / "zookeeper.jar").exists():
@@ -109,13 +117,19 @@ def classpath() -> str:
             "TK501",
             "ZooKeeper is not installed",
             at=str(DEBIAN_JARS),
-            help="on Debian or Ubuntu: apt-get install zookeeper; or set ZOOKEEPER_HOME to an unpacked release",
+            help=(
+                "on Debian or Ubuntu: apt-get install zookeeper; "
+                "or set ZOOKEEPER_HOME to an unpacked release"
+            ),
         )
     return f"{DEBIAN_JARS}/zookeeper.jar:{DEBIAN_JARS}/slf4j-simple.jar"
 
 
 class ZooKeeperCluster(Cluster):
-    """An ensemble. sync_limit: the seconds of silence after which leader and follower disconnect."""
+    """An ensemble.
+
+    sync_limit: the seconds of silence after which leader and follower disconnect.
+    """
 
     def __init__(self, size: int, sync_limit: float = 1.6) -> None:
         super().__init__(size)
@@ -178,7 +192,10 @@ class ZooKeeperCluster(Cluster):
             _, self._election_addresses[source, target] = self._addresses(source, target)
 
     def _redirect(self, source: str, target: str, data: bytes) -> bytes:
-        """Rewrites the callback address in a voter's greeting. Otherwise votes would bypass every partition."""
+        """Rewrites the callback address in a voter's greeting.
+
+        Otherwise votes would bypass every partition.
+        """
         direct = self._election_addresses[source, source].encode()
         proxied = self._election_addresses[target, source].encode()
         return data.replace(len(direct).to_bytes(4) + direct, len(proxied).to_bytes(4) + proxied)
@@ -190,5 +207,10 @@ READS = Option(
     "Call sync before each read (sync), or read without it (local), which may return stale data.",
 )
 SYSTEM = System(
-    "zookeeper", "Run a workload against ZooKeeper.", ZooKeeperClient, ZooKeeperCluster, (READS,), library="kazoo"
+    "zookeeper",
+    "Run a workload against ZooKeeper.",
+    ZooKeeperClient,
+    ZooKeeperCluster,
+    (READS,),
+    library="kazoo",
 )

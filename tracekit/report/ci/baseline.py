@@ -1,10 +1,11 @@
 """Known violations, which do not fail the command.
 
-An entry matches on a path, a check, its anomalies and a count. Event numbers, values and lines change with every
-recording, so a fingerprint of the witness would never match twice. The price is that a new bug with the same anomaly
-can replace an old one unnoticed.
+An entry matches on a path, a check, its anomalies and a count. Event numbers, values and lines
+change with every recording, so a fingerprint of the witness would never match twice. The price is
+that a new bug with the same anomaly can replace an old one unnoticed.
 
-An entry counts as gone only if its check holds. That does not fail the job, because a race need not occur in every run.
+An entry counts as gone only if its check holds. That does not fail the job, because a race need not
+occur in every run.
 """
 
 from __future__ import annotations
@@ -30,7 +31,9 @@ SCHEMA = "tracekit.baseline/1"
 
 @immutable_value
 class Entry:
-    """In a run whose files all match `paths`, `check` may find these anomalies, `at_most` times (None: no limit)."""
+    """In a run whose files all match `paths`, `check` may find these anomalies, `at_most` times
+    (None: no limit).
+    """
 
     paths: Sequence[str]
     check: str
@@ -39,9 +42,16 @@ class Entry:
     reason: str = ""
 
     def widened(self, found: CheckResult) -> Entry:
-        """The narrowest entry that also accepts this result. It equals this entry if that already accepts it."""
+        """The narrowest entry that also accepts this result.
+
+        It equals this entry if that already accepts it.
+        """
         new = sorted({violation.anomaly for violation in found.violations} - set(self.anomalies))
-        at_most = None if self.at_most is None else max(self.at_most, found.violations_total, len(found.violations))
+        at_most = (
+            None
+            if self.at_most is None
+            else max(self.at_most, found.violations_total, len(found.violations))
+        )
         return replace(self, anomalies=[*self.anomalies, *new], at_most=at_most)
 
     def __str__(self) -> str:
@@ -57,7 +67,10 @@ class Baseline:
     entries: list[Entry]
 
     def apply(self, run: CheckedRun, widen: bool = False) -> CheckedRun:
-        """Marks the run's known violations. widen: first add all its violations to the baseline."""
+        """Marks the run's known violations.
+
+        widen: first add all its violations to the baseline.
+        """
         accepted = {}
         exceeded = {}
         for check in (check for check in run.result.required if check.verdict is Verdict.VIOLATED):
@@ -72,7 +85,11 @@ class Baseline:
 
     def accepts(self, files: Sequence[str], check: CheckResult) -> bool:
         """Whether an entry accepts what a check has found so far in the run in these files."""
-        entries = (entry for entry in self.entries if entry.check == check.check and self._covers(entry, files))
+        entries = (
+            entry
+            for entry in self.entries
+            if entry.check == check.check and self._covers(entry, files)
+        )
         return any(entry.widened(check) == entry for entry in entries)
 
     def mark_gone(self, runs: Sequence[CheckedRun]) -> list[CheckedRun]:
@@ -85,7 +102,10 @@ class Baseline:
         return marked
 
     def write(self, runs: Sequence[CheckedRun]) -> None:
-        """Writes the file, without the entries that are gone in these runs. Raises TracekitError TK109."""
+        """Writes the file, without the entries that are gone in these runs.
+
+        Raises TracekitError TK109.
+        """
         self.entries = [entry for entry in self.entries if not self._is_gone(entry, runs)]
         entries = sorted(self.entries, key=lambda entry: (entry.paths, entry.check))
         text = as_json({"schema": SCHEMA, "accepted": list(map(asdict, entries))}) + "\n"
@@ -100,36 +120,61 @@ class Baseline:
             self.entries[self.entries.index(entries[0])] = entries[0].widened(check)
 
     def _entries(self, run: CheckedRun, check: CheckResult) -> list[Entry]:
-        return [entry for entry in self.entries if entry.check == check.check and self._covers(entry, run.files)]
+        return [
+            entry
+            for entry in self.entries
+            if entry.check == check.check and self._covers(entry, run.files)
+        ]
 
     def _covers(self, entry: Entry, files: Sequence[str]) -> bool:
         return all(matches(file, entry.paths, self.path.parent) for file in files)
 
     def _is_gone(self, entry: Entry, runs: Sequence[CheckedRun]) -> bool:
-        """Whether the check was seen to hold. One that did not run, is unknown or saw only some logs proves nothing."""
+        """Whether the check was seen to hold.
+
+        One that did not run, is unknown or saw only some logs proves nothing.
+        """
         covered = [run for run in runs if self._covers(entry, run.files)]
         files = [file for run in covered for file in run.files]
-        all_read = all(any(matches(file, [path], self.path.parent) for file in files) for path in entry.paths)
-        holding = ({c.check for c in run.result.required if c.verdict is Verdict.HOLDS} for run in covered)
+        all_read = all(
+            any(matches(file, [path], self.path.parent) for file in files) for path in entry.paths
+        )
+        holding = (
+            {c.check for c in run.result.required if c.verdict is Verdict.HOLDS} for run in covered
+        )
         return all_read and all(entry.check in names for names in holding)
 
 
 def read_baseline(path: Path, create: bool = False) -> Baseline:
-    """Reads a baseline, or raises TracekitError TK344. create: treat a missing file as an empty baseline."""
+    """Reads a baseline, or raises TracekitError TK344.
+
+    create: treat a missing file as an empty baseline.
+    """
     try:
         raw = parse_shallow(json.loads, path.read_bytes())
     except FileNotFoundError:
         if create:
             return Baseline(path, [])
         raise TracekitError(
-            "TK344", "the baseline does not exist", at=str(path), help="add --update-baseline to create it"
+            "TK344",
+            "the baseline does not exist",
+            at=str(path),
+            help="add --update-baseline to create it",
         ) from None
     except (OSError, ValueError) as error:
-        raise TracekitError("TK344", "cannot read the baseline", at=str(path), found=str(error)) from None
-    if not isinstance(raw, dict) or raw.get("schema") != SCHEMA or not isinstance(raw.get("accepted"), list):
+        raise TracekitError(
+            "TK344", "cannot read the baseline", at=str(path), found=str(error)
+        ) from None
+    if (
+        not isinstance(raw, dict)
+        or raw.get("schema") != SCHEMA
+        or not isinstance(raw.get("accepted"), list)
+    ):
         want = f'{{"schema": "{SCHEMA}", "accepted": [...]}}'
         raise TracekitError("TK344", "this file is not a baseline", at=str(path), want=want)
-    return Baseline(path, [_entry(entry, f"{path}, entry {k}") for k, entry in enumerate(raw["accepted"], 1)])
+    return Baseline(
+        path, [_entry(entry, f"{path}, entry {k}") for k, entry in enumerate(raw["accepted"], 1)]
+    )
 
 
 def _are_names(value: Any) -> bool:
@@ -140,7 +185,10 @@ FIELDS: dict[str, tuple[Callable[[Any], bool], str]] = {
     "paths": (lambda value: _are_names(value) and bool(value), "a list of paths or globs"),
     "check": (lambda value: isinstance(value, str), "the name of a check"),
     "anomalies": (_are_names, "a list of names"),
-    "at_most": (lambda value: value is None or type(value) is int, "a number, or null for no limit"),
+    "at_most": (
+        lambda value: value is None or type(value) is int,
+        "a number, or null for no limit",
+    ),
     "reason": (lambda value: isinstance(value, str | None), "a string"),
 }
 
@@ -148,8 +196,16 @@ FIELDS: dict[str, tuple[Callable[[Any], bool], str]] = {
 def _entry(raw: Any, at: str) -> Entry:
     if not isinstance(raw, dict) or raw.keys() - FIELDS.keys():
         want = f"an object with {', '.join(FIELDS)}"
-        raise TracekitError("TK344", "invalid baseline entry", at=at, found=json.dumps(raw)[:200], want=want)
+        raise TracekitError(
+            "TK344", "invalid baseline entry", at=at, found=json.dumps(raw)[:200], want=want
+        )
     for key, (fits, want) in FIELDS.items():
         if not fits(raw.get(key)):
-            raise TracekitError("TK344", f"invalid value for {key}", at=at, found=json.dumps(raw.get(key)), want=want)
+            raise TracekitError(
+                "TK344",
+                f"invalid value for {key}",
+                at=at,
+                found=json.dumps(raw.get(key)),
+                want=want,
+            )
     return Entry(**raw)

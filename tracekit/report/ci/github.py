@@ -10,7 +10,8 @@ from tracekit.base.ci_commands import defuse
 from tracekit.base.words import clean, count
 from tracekit.report.ci.outcome import Case, Outcome, Status, shorten, within
 
-# GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1 MiB.
+# GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1
+# MiB.
 ANNOTATIONS = 10
 MESSAGE_BYTES = 4_000
 SUMMARY_BYTES = 1 << 20
@@ -26,14 +27,19 @@ def render(outcome: Outcome) -> str:
     lines = [_annotation("error", case) for case in errors[:shown]]
     lines += [_annotation("notice", case) for case in notices[:shown]]
     if left := len(errors) + len(notices) - len(lines):
-        lines.append(f"::warning title=tracekit::{count(left, 'more finding')} in the step summary and the log")
+        lines.append(
+            f"::warning title=tracekit::{count(left, 'more finding')} in the step summary and the "
+            "log"
+        )
     return "\n".join(lines)
 
 
 def _annotation(level: str, case: Case) -> str:
     title = shorten(f"{case.check}: {case.status}", 200)
     properties = {"file": clean(case.place.path), "line": str(case.place.line or 1), "title": title}
-    listed = ",".join(f"{key}={defuse(value).translate(PROPERTY)}" for key, value in properties.items())
+    listed = ",".join(
+        f"{key}={defuse(value).translate(PROPERTY)}" for key, value in properties.items()
+    )
     return f"::{level} {listed}::{shorten(defuse(case.text), MESSAGE_BYTES).translate(MESSAGE)}"
 
 
@@ -42,7 +48,9 @@ def append_summary(outcome: Outcome, path: Path) -> None:
     findings = outcome.findings
     with path.open("ab") as file:
         room = SUMMARY_BYTES - file.tell()
-        shown = list(within((_details(case, first=k == 0) for k, case in enumerate(findings)), room - 500))
+        shown = list(
+            within((_details(case, first=k == 0) for k, case in enumerate(findings)), room - 500)
+        )
         blocks = [f"\n### tracekit\n\n{outcome.tally}\n\n", *shown]
         if left := len(findings) - len(shown):
             blocks.append(f"{count(left, 'more finding')} in the log.\n")
@@ -50,9 +58,13 @@ def append_summary(outcome: Outcome, path: Path) -> None:
 
 
 def _details(case: Case, first: bool) -> str:
-    """Recorded text appears only in code spans, where it cannot become a link, an image or a mention."""
+    """Recorded text appears only in code spans, where it cannot become a link, an image or a
+    mention.
+    """
     text = shorten(case.text, 20_000)
     fence = "`" * (max(map(len, re.findall("`+", text)), default=0) + 3)
-    check, place = (f"<code>{html.escape(shorten(str(part), 500))}</code>" for part in (case.check, case.place))
+    check, place = (
+        f"<code>{html.escape(shorten(str(part), 500))}</code>" for part in (case.check, case.place)
+    )
     title = f"<summary><b>{case.status.upper()}</b> {check} at {place}</summary>"
     return f"<details{' open' * first}>{title}\n\n{fence}text\n{text}\n{fence}\n\n</details>\n\n"

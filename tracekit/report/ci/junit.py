@@ -1,7 +1,8 @@
-"""JUnit XML, as the schema of Jenkins' xUnit plugin defines it: a suite for each run, a test for each check.
+"""JUnit XML, as the schema of Jenkins' xUnit plugin defines it: a suite for each run, a test for
+each check.
 
-Unknown and unreadable runs are errors, because CI hosts show skipped tests as passing. The schema has no file or line
-for a test, so the failure's text starts with the location.
+Unknown and unreadable runs are errors, because CI hosts show skipped tests as passing. The schema
+has no file or line for a test, so the failure's text starts with the location.
 """
 
 from __future__ import annotations
@@ -13,10 +14,16 @@ from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from tracekit.report.ci.outcome import Case, Outcome, Status, shorten
 
-TAGS = {Status.VIOLATED: "failure", Status.UNKNOWN: "error", Status.UNREADABLE: "error", Status.ACCEPTED: "skipped"}
+TAGS = {
+    Status.VIOLATED: "failure",
+    Status.UNKNOWN: "error",
+    Status.UNREADABLE: "error",
+    Status.ACCEPTED: "skipped",
+}
 """Unknown is an error, because hosts show a skipped test as a pass."""
 TEXT_BYTES = 5_000_000
-"""The limit for all explanations together. GitLab reads up to 30 MB, and escaping can grow text fivefold."""
+"""The limit for all explanations together. GitLab reads up to 30 MB, and escaping can grow text
+fivefold."""
 
 
 def render(outcome: Outcome) -> str:
@@ -28,17 +35,27 @@ def render(outcome: Outcome) -> str:
         skipped = sum(case.status is Status.ACCEPTED for case in cases)
         suite = SubElement(root, "testsuite", _totals(cases), name=run, skipped=str(skipped))
         for case in cases:
-            test = SubElement(suite, "testcase", classname=run, name=case.check, time=f"{case.seconds:.3f}")
+            test = SubElement(
+                suite, "testcase", classname=run, name=case.check, time=f"{case.seconds:.3f}"
+            )
             if case.status in TAGS:
-                problem = SubElement(test, TAGS[case.status], type=str(case.status), message=case.summary)
+                problem = SubElement(
+                    test, TAGS[case.status], type=str(case.status), message=case.summary
+                )
                 problem.text = shorten(f"{case.place}\n\n{case.text}", share)
             elif case.text:
                 SubElement(test, "system-out").text = case.text
     indent(root)
-    return '<?xml version="1.0" encoding="UTF-8"?>\n' + tostring(root).decode()  # ASCII, so right in any locale
+    # ASCII, so right in any locale
+    return '<?xml version="1.0" encoding="UTF-8"?>\n' + tostring(root).decode()
 
 
 def _totals(cases: Sequence[Case]) -> dict[str, str]:
     tags = Counter(TAGS.get(case.status) for case in cases)
     time = f"{sum(case.seconds for case in cases):.3f}"
-    return {"tests": str(len(cases)), "failures": str(tags["failure"]), "errors": str(tags["error"]), "time": time}
+    return {
+        "tests": str(len(cases)),
+        "failures": str(tags["failure"]),
+        "errors": str(tags["error"]),
+        "time": time,
+    }

@@ -21,7 +21,10 @@ SUMMARY_CASES = 30
 
 
 def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:
-    """Describes one of `among` runs. Known violations are only named, so that new ones stand out."""
+    """Describes one of `among` runs.
+
+    Known violations are only named, so that new ones stand out.
+    """
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
         number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
         return _labelled(run.status, f"{run.name}{number}   {caveats(run.result)}".rstrip(), style)
@@ -35,29 +38,46 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     if not known:
         blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
     notes = [
-        ("accepted", f"{name} is violated: {why or 'listed in the baseline'}") for name, why in run.accepted.items()
+        ("accepted", f"{name} is violated: {why or 'listed in the baseline'}")
+        for name, why in run.accepted.items()
     ]
-    notes += [("baseline", f"{name}: the baseline accepts only {entry}") for name, entry in run.exceeded.items()]
-    blocks += ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
+    notes += [
+        ("baseline", f"{name}: the baseline accepts only {entry}")
+        for name, entry in run.exceeded.items()
+    ]
+    blocks += (
+        ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
+    )
     return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
 
 
 def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
-    """Runs that hold get one line each, but a pass is worth only as much as the templates behind it."""
+    """Runs that hold get one line each, but a pass is worth only as much as the templates behind
+    it.
+    """
     accounts = {
-        (frozenset(run.files), one): one for run in runs for one in run.result.trace.accounts if one.is_described
+        (frozenset(run.files), one): one
+        for run in runs
+        for one in run.result.trace.accounts
+        if one.is_described
     }
     lines = describe_accounts(list(accounts.values()), most=1)
-    return [f"{'' if number else 'READ':<{LABEL}}{clean(line)}" for number, line in enumerate(lines)]
+    return [
+        f"{'' if number else 'READ':<{LABEL}}{clean(line)}" for number, line in enumerate(lines)
+    ]
 
 
-def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float) -> str:
+def summarize(
+    outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float
+) -> str:
     """The end of the log, where people look first: what failed and where, and what to do next.
 
     seconds: how long the whole command has taken.
     """
     several = outcome.statuses.total() > 1
-    cases = [c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)]
+    cases = [
+        c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)
+    ]
     cases = [case for case in cases if case.check != NOT_CHECKED]
     lines = ["", "== Summary", ""] if several else [""]
     if outcome.statuses.total() > FEW_RUNS and not verbose:
@@ -68,7 +88,10 @@ def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report:
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
     lines += ["", ""] if cases else [""]
-    for part in [f"{seconds:.1f} s, exit {outcome.exit_code}", *_next_steps(outcome, verbose, report)]:
+    for part in [
+        f"{seconds:.1f} s, exit {outcome.exit_code}",
+        *_next_steps(outcome, verbose, report),
+    ]:
         beside = f"{lines[-1]}    {part}" if lines[-1] else part
         lines[-1:] = [beside] if len(beside) <= width else [lines[-1], part]
     return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
@@ -77,12 +100,19 @@ def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report:
 def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str]:
     parts = []
     required = causes_first(
-        check for run in outcome.runs for check in run.remaining.required if check.check != NOT_CHECKED
+        check
+        for run in outcome.runs
+        for check in run.remaining.required
+        if check.check != NOT_CHECKED
     )
-    wrong = next((c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None)
+    wrong = next(
+        (c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None
+    )
     if wrong is not None:
         parts.append(f"explain: {shell.command('explain', wrong.check)}")
-    elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs):
+    elif any(
+        run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs
+    ):
         parts.append("fields that checks need: tracekit explain mapping")
     parts.append(f"HTML report: {report or '--report run.html'}")
     return parts if verbose else [*parts, "details: -v"]

@@ -1,7 +1,8 @@
-"""What one command found in all its runs, also as the flat list of cases that every host's format is made from.
+"""What one command found in all its runs, also as the flat list of cases that every host's format
+is made from.
 
-There is one case per check and run, because one bug can break a rule a thousand times, and hosts show only a few
-annotations.
+There is one case per check and run, because one bug can break a rule a thousand times, and hosts
+show only a few annotations.
 """
 
 from __future__ import annotations
@@ -29,7 +30,10 @@ from tracekit.results import CheckResult, Verdict
 
 
 class Status(StrEnum):
-    """The status of a case or a run, worst first. ACCEPTED and GONE are violations in the baseline."""
+    """The status of a case or a run, worst first.
+
+    ACCEPTED and GONE are violations in the baseline.
+    """
 
     UNREADABLE = "unreadable"
     VIOLATED = "violated"
@@ -60,8 +64,13 @@ class Place(NamedTuple):
 
     @property
     def path(self) -> str:
-        """The path relative to the root of the checkout, as hosts expect it, wherever the step runs."""
-        return relative(self.file or ".", os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".")
+        """The path relative to the root of the checkout, as hosts expect it, wherever the step
+        runs.
+        """
+        return relative(
+            self.file or ".",
+            os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".",
+        )
 
 
 @immutable_value
@@ -86,8 +95,12 @@ class Case:
 
     @property
     def fingerprint(self) -> str:
-        """Stays the same when the run is recorded again, so that a host does not take an old alert for a new one."""
-        return hashlib.sha256(f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}".encode()).hexdigest()
+        """Stays the same when the run is recorded again, so that a host does not take an old alert
+        for a new one.
+        """
+        return hashlib.sha256(
+            f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}".encode()
+        ).hexdigest()
 
 
 @immutable_value
@@ -111,15 +124,22 @@ class CheckedRun:
     def name(self) -> str:
         """``runs/a.jsonl``, ``runs/n1.log and 2 more files``."""
         first, *more = sorted(self.files)
-        return clean(os.path.normpath(first)) + (f" and {count(len(more), 'more file')}" if more else "")
+        return clean(os.path.normpath(first)) + (
+            f" and {count(len(more), 'more file')}" if more else ""
+        )
 
     @cached_property
     def remaining(self) -> RunResult:
-        """The result without accepted violations. What their checks left undecided stays undecided."""
+        """The result without accepted violations.
+
+        What their checks left undecided stays undecided.
+        """
         if not self.accepted:
             return self.result
         checks = (
-            replace(check, violations=(), violations_total=0) if check.check in self.accepted else check
+            replace(check, violations=(), violations_total=0)
+            if check.check in self.accepted
+            else check
             for check in self.result.checks
             if check.reasons or check.check not in self.accepted
         )
@@ -128,24 +148,41 @@ class CheckedRun:
     @cached_property
     def status(self) -> Status:
         """The verdict, or ACCEPTED if every violation is known."""
-        fails = any(check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for check in self.remaining.required)
+        fails = any(
+            check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN)
+            for check in self.remaining.required
+        )
         return Status.ACCEPTED if self.accepted and not fails else Status(self.remaining.verdict)
 
     def cases(self) -> list[Case]:
         """The run's cases. There is always at least one."""
         remaining = {check.check: check for check in self.remaining.required}
-        checks = [remaining.get(c.check, c) for c in self.result.required if c.verdict is not Verdict.NOT_APPLICABLE]
+        checks = [
+            remaining.get(c.check, c)
+            for c in self.result.required
+            if c.verdict is not Verdict.NOT_APPLICABLE
+        ]
         nothing = CheckResult(
             check="nothing-examined",
-            reasons=(Statement(Why.NOTHING_EXAMINED, "no required check found anything to examine"),),
+            reasons=(
+                Statement(Why.NOTHING_EXAMINED, "no required check found anything to examine"),
+            ),
             tried=("tracekit explain mapping, which lists the fields that checks need",),
         )
         return [self._case(check) for check in causes_first(checks) or [nothing]]
 
     def _case(self, check: CheckResult) -> Case:
-        case = Case(self.name, clean(check.check), Status(check.verdict), self.locate(None), seconds=check.seconds)
+        case = Case(
+            self.name,
+            clean(check.check),
+            Status(check.verdict),
+            self.locate(None),
+            seconds=check.seconds,
+        )
         if check.check in self.gone:
-            gone = "The violation in the baseline no longer occurs. Remove it with --update-baseline."
+            gone = (
+                "The violation in the baseline no longer occurs. Remove it with --update-baseline."
+            )
             return replace(case, status=Status.GONE, summary=gone, text=gone)
         if check.verdict is Verdict.HOLDS:
             return case
@@ -154,8 +191,14 @@ class CheckedRun:
             why = "; ".join(check.reasons) or "nothing could be examined"
             return replace(case, summary=shorten(clean(f"Unknown: {why}"), 500))
         events = check.violations[0].events if check.violations else ()
-        summary = sentences(check.violations[0].summary)[0] if check.violations else "The check is violated."
-        steps = tuple((self.locate(e.source), shorten(clean(f"{e.event} {e.text}"), 500)) for e in events)
+        summary = (
+            sentences(check.violations[0].summary)[0]
+            if check.violations
+            else "The check is violated."
+        )
+        steps = tuple(
+            (self.locate(e.source), shorten(clean(f"{e.event} {e.text}"), 500)) for e in events
+        )
         return replace(
             case,
             status=Status.ACCEPTED if check.check in self.accepted else Status.VIOLATED,
@@ -165,9 +208,14 @@ class CheckedRun:
         )
 
     def locate(self, source: str | None) -> Place:
-        """The file and line of ``n1.log:912``. Only files that were read qualify, as a trace may name any source."""
+        """The file and line of ``n1.log:912``.
+
+        Only files that were read qualify, as a trace may name any source.
+        """
         name, _, line = (source or "").rpartition(":")
-        fitting = [file for file in self.files if Path(file).absolute().as_posix().endswith(f"/{name}")]
+        fitting = [
+            file for file in self.files if Path(file).absolute().as_posix().endswith(f"/{name}")
+        ]
         if len(fitting) == 1 and line.isdecimal() and len(line) < 10:
             return Place(fitting[0], int(line) or None)
         return Place(self.files[0])
@@ -175,12 +223,16 @@ class CheckedRun:
     def to_json(self) -> dict[str, Any]:
         """``tracekit.result/1``. The baseline changes no verdict in it."""
         baseline = {"accepted": list(self.accepted), "gone": list(self.gone)}
-        return self.result.to_json() | ({"baseline": baseline} if self.accepted or self.gone else {})
+        return self.result.to_json() | (
+            {"baseline": baseline} if self.accepted or self.gone else {}
+        )
 
 
 @immutable_value
 class Outcome:
-    """All runs, the errors by path, the number of skipped files, and the outputs that could not be written."""
+    """All runs, the errors by path, the number of skipped files, and the outputs that could not be
+    written.
+    """
 
     runs: Sequence[CheckedRun]
     errors: Mapping[str, TracekitError]
@@ -202,15 +254,29 @@ class Outcome:
         """``3 runs: 1 violated, 2 hold``."""
         numbers = self.statuses
         words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
-        each = ", ".join(f"{numbers[status]:,} {words.get(status, status)}" for status in Status if numbers[status])
+        each = ", ".join(
+            f"{numbers[status]:,} {words.get(status, status)}"
+            for status in Status
+            if numbers[status]
+        )
         skipped = f"; {count(self.skipped, 'file')} skipped" if self.skipped else ""
         return f"{count(numbers.total(), 'run')}: {each}{skipped}"
 
     @cached_property
     def cases(self) -> list[Case]:
-        """All cases, run by run. Runs from one file are numbered, because hosts drop cases with the same name."""
+        """All cases, run by run.
+
+        Runs from one file are numbered, because hosts drop cases with the same name.
+        """
         cases = [
-            Case(clean(path), e.code, Status.UNREADABLE, Place(path), clean(e.summary), clean(str(e), lines=True))
+            Case(
+                clean(path),
+                e.code,
+                Status.UNREADABLE,
+                Place(path),
+                clean(e.summary),
+                clean(str(e), lines=True),
+            )
             for path, e in self.errors.items()
         ]
         seen: Counter[str] = Counter()
@@ -223,7 +289,13 @@ class Outcome:
     @property
     def findings(self) -> list[Case]:
         """Cases to report, worst first, so that a host's limit cuts off the least important."""
-        return [case for status in Status if status is not Status.HOLDS for case in self.cases if case.status is status]
+        return [
+            case
+            for status in Status
+            if status is not Status.HOLDS
+            for case in self.cases
+            if case.status is status
+        ]
 
     def to_json(self) -> dict[str, Any]:
         """``tracekit.result/1`` for a single run, else ``tracekit.results/1``."""
@@ -231,18 +303,30 @@ class Outcome:
             return self.runs[0].to_json()
         return {
             "schema": "tracekit.results/1",
-            "verdict": str(Status.UNREADABLE if self.errors else worst(run.result.verdict for run in self.runs)),
+            "verdict": str(
+                Status.UNREADABLE if self.errors else worst(run.result.verdict for run in self.runs)
+            ),
             "runs": [run.to_json() for run in self.runs],
-            "errors": [{"path": path, "code": error.code, "error": str(error)} for path, error in self.errors.items()],
+            "errors": [
+                {"path": path, "code": error.code, "error": str(error)}
+                for path, error in self.errors.items()
+            ],
         }
 
 
 def shorten(text: str, size: int) -> str:
-    """Cuts text to `size` bytes of UTF-8. The middle goes, because an explanation ends with the broken rule."""
+    """Cuts text to `size` bytes of UTF-8.
+
+    The middle goes, because an explanation ends with the broken rule.
+    """
     data = text.encode()
     gap = " [...] "
     half = (size - len(gap)) // 2
-    return text if len(data) <= size else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
+    return (
+        text
+        if len(data) <= size
+        else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
+    )
 
 
 def within(texts: Iterable[str], size: int) -> Iterator[str]:

@@ -1,4 +1,7 @@
-"""SARIF 2.1.0 (OASIS), within the limits of GitHub's code scanning. A violation's events are its code flow."""
+"""SARIF 2.1.0 (OASIS), within the limits of GitHub's code scanning.
+
+A violation's events are its code flow.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,12 @@ from tracekit.registry import checks
 from tracekit.report.ci.outcome import Case, Outcome, Place, Status, shorten, within
 from tracekit.version import TOOL
 
-SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
+SCHEMA = (
+    "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
+)
 LEVELS = {Status.UNREADABLE: "error", Status.VIOLATED: "error", Status.UNKNOWN: "warning"}
-"""Violations in the baseline are left out, because GitHub ignores `suppressions` and would open an alert for each."""
+"""Violations in the baseline are left out, because GitHub ignores `suppressions` and would open an
+alert for each."""
 FINGERPRINT = "tracekit/v1"
 """GitHub's upload computes `primaryLocationLineHash` itself, and warns about any other value."""
 # GitHub shows 5,000 results with 1,000 steps each, and refuses a file above 10 MB.
@@ -29,8 +35,12 @@ ESCAPES = str.maketrans({"\\": "\\\\", "[": "\\[", "]": "\\]", "{": "{{", "}": "
 def render(outcome: Outcome) -> str:
     """The JSON document."""
     cases = [case for case in outcome.findings if case.status in LEVELS]
-    results = [json.loads(text) for text in within((json.dumps(_result(case)) for case in cases[:RESULTS]), BYTES)]
-    # GitHub refuses the whole file after an unsuccessful execution. An unreadable input is a result like any other.
+    results = [
+        json.loads(text)
+        for text in within((json.dumps(_result(case)) for case in cases[:RESULTS]), BYTES)
+    ]
+    # GitHub refuses the whole file after an unsuccessful execution. An unreadable input is a result
+    # like any other.
     invocation: dict[str, Any] = {"executionSuccessful": True, "exitCode": outcome.exit_code}
     if left := len(cases) - len(results):
         message = _message(f"{count(left, 'more result')} did not fit in this file.")
@@ -62,14 +72,19 @@ def _result(case: Case) -> dict[str, Any]:
         "partialFingerprints": {FINGERPRINT: case.fingerprint},
     }
     if case.steps:
-        steps = [{"location": _location(place) | {"message": _message(text)}} for place, text in case.steps[-STEPS:]]
+        steps = [
+            {"location": _location(place) | {"message": _message(text)}}
+            for place, text in case.steps[-STEPS:]
+        ]
         result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
     return result
 
 
 def _location(place: Place) -> dict[str, Any]:
     file = {"uri": quote(os.fsencode(place.path))}
-    return {"physicalLocation": {"artifactLocation": file, "region": {"startLine": place.line or 1}}}
+    return {
+        "physicalLocation": {"artifactLocation": file, "region": {"startLine": place.line or 1}}
+    }
 
 
 def _message(text: str) -> dict[str, str]:

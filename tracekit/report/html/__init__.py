@@ -1,28 +1,36 @@
 """The HTML report: one self-contained offline page per analysis.
 
-The findings are plain HTML (``static/page.html``) and can be read without scripts. Scripts add the diagram:
+The findings are plain HTML (``static/page.html``) and can be read without scripts. Scripts add the
+diagram:
 
-- ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of the findings.
-- ``article.py`` is one finding. ``overview.py`` and ``leaders.py`` describe the whole run, and ``allowed.py`` its
-  operations.
-- ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over them.
-- ``static/viewport.js`` shows a range of events along an axis (``axis.js``). ``drawing.js`` draws that range, and
-  ``minimap.js`` draws the whole run.
-- ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js`` filters.
+- ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of
+  the findings.
+- ``article.py`` is one finding. ``overview.py`` and ``leaders.py`` describe the whole run, and
+  ``allowed.py`` its operations.
+- ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over
+  them.
+- ``static/viewport.js`` shows a range of events along an axis (``axis.js``). ``drawing.js`` draws
+  that range, and ``minimap.js`` draws the whole run.
+- ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
+  filters.
 - ``snapshots.py`` lists the snapshots with their ledgers.
-- ``states.py`` packs the changes of state (`tracekit.report.state`), which ``static/state_panel.js`` shows.
-- ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both panes.
+- ``states.py`` packs the changes of state (`tracekit.report.state`), which
+  ``static/state_panel.js`` shows.
+- ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both
+  panes.
 - ``static/navigation.js`` moves the cursor (``cursor.js``), which all views follow.
 - ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
-  ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the place of the lanes.
-- ``static/report.js`` controls one run's part of the page, and ``app.js`` handles the keyboard and the URL.
+  ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the
+  place of the lanes.
+- ``static/report.js`` controls one run's part of the page, and ``app.js`` handles the keyboard and
+  the URL.
 
-``page.schema.json`` defines the data that Python passes to the scripts. For a very large run, ``part.py`` chooses the
-events to embed and ``server.py`` serves the others.
+``page.schema.json`` defines the data that Python passes to the scripts. For a very large run,
+``part.py`` chooses the events to embed and ``server.py`` serves the others.
 
-``scripts.py`` bundles the modules into one script. The Content-Security-Policy allows that script by its hash and
-forbids network requests.
+``scripts.py`` bundles the modules into one script. The Content-Security-Policy allows that script
+by its hash and forbids network requests.
 """
 
 from tracekit.report.html.page import render_report, write_report

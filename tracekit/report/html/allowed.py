@@ -1,7 +1,7 @@
 """The answers to "why is this allowed?" that a page carries, for ``static/allowed.js``.
 
-They come from the code behind ``show --why``. Deriving them in the page would need a second implementation of every
-model.
+They come from the code behind ``show --why``. Deriving them in the page would need a second
+implementation of every model.
 """
 
 from __future__ import annotations
@@ -22,16 +22,28 @@ MAX_OPERATIONS = 1_000
 MAX_EVENTS = 200_000
 
 
-def explanations(result: RunResult, execution: Execution, articles: Sequence[Article]) -> list[dict[str, Any]]:
-    """Explains the operations nearest to the findings, or else the first ones. The most relevant come first."""
+def explanations(
+    result: RunResult, execution: Execution, articles: Sequence[Article]
+) -> list[dict[str, Any]]:
+    """Explains the operations nearest to the findings, or else the first ones.
+
+    The most relevant come first.
+    """
     trace = execution.trace
     if len(trace) > MAX_EVENTS or trace.outline is not None or not len(execution.operations):
         return []
     from tracekit.explain.why import explain
 
     violations = [(article, article.violation) for article in articles if article.violation]
-    anchors = {(article.check.check, violation.culprit): article.id for article, violation in reversed(violations)}
-    culprits = [trace.find(one.culprit) for article, one in violations if article.check.required and one.culprit]
+    anchors = {
+        (article.check.check, violation.culprit): article.id
+        for article, violation in reversed(violations)
+    }
+    culprits = [
+        trace.find(one.culprit)
+        for article, one in violations
+        if article.check.required and one.culprit
+    ]
     rows = _nearest(execution.operations.row, [row for row in culprits if row is not None] or [0])
     return [
         {
@@ -40,7 +52,9 @@ def explanations(result: RunResult, execution: Execution, articles: Sequence[Art
             "check": why.check,
             "sentences": plain([why.violation.summary] if why.violation else why.sentences),
             "order": [[step.event, plain(step.text), step.source] for step in why.order],
-            "finding": anchors.get((why.check, why.violation.culprit), "") if why.violation else None,
+            "finding": anchors.get((why.check, why.violation.culprit), "")
+            if why.violation
+            else None,
             "assumes": plain(why.rests_on),
         }
         for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items()
@@ -51,6 +65,8 @@ def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:
     """Sorts rows by their distance from the nearest center."""
     ordered = np.sort(centres)
     after = np.minimum(np.searchsorted(ordered, rows), len(ordered) - 1)
-    distance = np.minimum(np.abs(rows - ordered[after]), np.abs(rows - ordered[np.maximum(after - 1, 0)]))
+    distance = np.minimum(
+        np.abs(rows - ordered[after]), np.abs(rows - ordered[np.maximum(after - 1, 0)])
+    )
     nearest: Rows = rows[order_by(distance.astype(np.int64))]
     return nearest

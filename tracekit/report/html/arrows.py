@@ -1,4 +1,6 @@
-"""What the arrows of the lanes mean: the type of each message, and which arrow of a story breaks its rule."""
+"""What the arrows of the lanes mean: the type of each message, and which arrow of a story breaks
+its rule.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +27,16 @@ MAX_NAMED_TYPES = 10
 """Rarer types are drawn as `OTHER`. ``static/arrows.js`` has a style for each of the rest."""
 MAX_NAMES = 1_000
 """Only the most common names are looked at, since a log may give each message its own."""
-RESPONSE = re.compile(r"(?:[_ -](?i:response|resp|reply|ack)|(?<=[a-z])(?:Response|Resp|Reply|Ack))$")
+RESPONSE = re.compile(
+    r"(?:[_ -](?i:response|resp|reply|ack)|(?<=[a-z])(?:Response|Resp|Reply|Ack))$"
+)
 REQUEST = re.compile(r"(?:[_ -](?i:request)|(?<=[a-z])Request)$")
 LIKE_A_HEARTBEAT = re.compile(r"(?i)(?:heart[_ -]?beat|keep[_ -]?alive)$")
 APPEND = "raft.append_entries"
 ETCD = "etcd raft library"
 MESSAGE_RULES = ("broadcast", "channel", "clock", "snapshot", "timing")
-"""The families whose rules a message can break. A protocol's rules are broken by what the receiver then does."""
+"""The families whose rules a message can break. A protocol's rules are broken by what the receiver
+then does."""
 READ_RULES = ("consistency.causal", "consistency.pram", "consistency.sequential", "session.")
 
 
@@ -39,18 +44,29 @@ READ_RULES = ("consistency.causal", "consistency.pram", "consistency.sequential"
 
 
 def pack_message_types(columns: Columns) -> dict[str, Any]:
-    """Packs a byte for each event: 0 if it is not a message, else twice its type's number from 1, plus 1 if a response.
+    """Packs a byte for each event: 0 if it is not a message, else twice its type's number from 1,
+    plus 1 if a response.
 
     The bytes are stored as they are, so that the page has nothing to decode when it opens.
     """
     names, codes = columns.execution.derive(_classify_messages)
     data = compress(codes[columns.rows].astype(np.uint8).tobytes())
-    column = {"count": len(columns.rows), "origin": 0, "top": 255, "width": 1, "steps": False, "data": data}
+    column = {
+        "count": len(columns.rows),
+        "origin": 0,
+        "top": 255,
+        "width": 1,
+        "steps": False,
+        "data": data,
+    }
     return {"names": names, "codes": column}
 
 
 def _classify_messages(execution: Execution) -> tuple[list[str], Int64]:
-    """Returns the names of the types, and the code of each row. Both ends of a message get the same code."""
+    """Returns the names of the types, and the code of each row.
+
+    Both ends of a message get the same code.
+    """
     timeline = Timeline(execution)
     is_message = timeline.kind(Kind.SEND, Kind.RECEIVE)
     send_of = execution.messages.send_of[timeline.rows]
@@ -80,7 +96,10 @@ def _encode(types: list[str], name: str) -> int:
 
 
 def _choose_types(execution: Execution, names: Int64) -> tuple[list[str], Int64]:
-    """Returns the types, and the code for each event name. The last code is for messages without a name."""
+    """Returns the types, and the code for each event name.
+
+    The last code is for messages without a name.
+    """
     types = list(FIXED_TYPES)
     times = np.bincount(names)
     codes = np.full(len(times) + 1, _encode(types, OTHER))
@@ -113,15 +132,20 @@ def _name_type(name: str, answered: set[str]) -> str:
 def _count_entries(timeline: Timeline) -> Int64:
     """Returns how many entries each AppendEntries carries, or -1 if that is not recorded."""
     entries = timeline.numbers("raft.message_entries").copy()
-    if timeline.trace.run.system == ETCD:  # Its reader gives a number to all of them except MsgHeartbeat.
+    # Its reader gives a number to all of them except MsgHeartbeat.
+    if timeline.trace.run.system == ETCD:
         entries[entries < 0] = 0
     return entries
 
 
 def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
-    """Finds the responses whose sender has received only heartbeats from that peer since its last response."""
+    """Finds the responses whose sender has received only heartbeats from that peer since its last
+    response.
+    """
     is_request = timeline.named(APPEND, "raft.install_snapshot") & timeline.kind(Kind.RECEIVE)
-    is_response = timeline.named(f"{APPEND}_response", "raft.install_snapshot_response") & timeline.kind(Kind.SEND)
+    is_response = timeline.named(
+        f"{APPEND}_response", "raft.install_snapshot_response"
+    ) & timeline.kind(Kind.SEND)
     at = np.flatnonzero((is_request | is_response) & (timeline.peer >= 0))
     channel = timeline.process[at].astype(np.int64) * len(timeline.names) + timeline.peer[at]
     order = order_by(channel, at)
@@ -140,12 +164,17 @@ def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
 
 
 def add_story_arrows(steps: list[dict[str, Any]], article: Article, columns: Columns) -> None:
-    """Adds to each step the arrow by which it learned of another step: a message, a broadcast or a value read.
+    """Adds to each step the arrow by which it learned of another step: a message, a broadcast or a
+    value read.
 
     The arrow that breaks the rule is the first one that ends at a blamed step.
     """
     shown = {step["event"] for step in steps}
-    arrows = {end: (start, is_read) for start, end, is_read in _list_arrows(article, columns) if start in shown}
+    arrows = {
+        end: (start, is_read)
+        for start, end, is_read in _list_arrows(article, columns)
+        if start in shown
+    }
     blamed = next((step for step in steps if step["wrong"] and step["event"] in arrows), None)
     for step in steps:
         if step["event"] in arrows:
@@ -153,8 +182,12 @@ def add_story_arrows(steps: list[dict[str, Any]], article: Article, columns: Col
             step["arrow"] = {"from": start, "read": is_read, "wrong": step is blamed}
 
 
-def _list_arrows(article: Article, columns: Columns) -> Iterator[tuple[int | None, int | None, bool]]:
-    """Yields the numbers of both ends of each arrow that the rule is about, and whether it stands for a read."""
+def _list_arrows(
+    article: Article, columns: Columns
+) -> Iterator[tuple[int | None, int | None, bool]]:
+    """Yields the numbers of both ends of each arrow that the rule is about, and whether it stands
+    for a read.
+    """
     if article.story is None:
         return
     check = article.check.check

@@ -30,11 +30,15 @@ class Article:
 
     @property
     def overview(self) -> list[tuple[str, int]]:
-        """For each violation of this check: what happened, and the number of the first one with the same culprit."""
+        """For each violation of this check: what happened, and the number of the first one with the
+        same culprit.
+        """
         first_with: dict[str, int] = {}
         rows = []
         for number, violation in enumerate(self.check.violations, 1):
-            first = first_with.setdefault(violation.culprit, number) if violation.culprit else number
+            first = (
+                first_with.setdefault(violation.culprit, number) if violation.culprit else number
+            )
             rows.append((sentences(violation.summary)[0], first))
         return rows
 
@@ -46,7 +50,9 @@ class Article:
     @property
     def sentences(self) -> tuple[str, str]:
         """The sentence that says what happened, and the rest, which is usually the rule."""
-        return sentences(self.story.summary if self.story else self.about.summary if self.about else "")
+        return sentences(
+            self.story.summary if self.story else self.about.summary if self.about else ""
+        )
 
     @property
     def steps(self) -> list[tuple[Step, str]]:
@@ -55,8 +61,11 @@ class Article:
             return []
         steps = self.story.story
         witness = {event.event for event in self.story.events}
-        roles = ["rival" if step.rival else "" if step.event in witness else "cause" for step in steps]
+        roles = [
+            "rival" if step.rival else "" if step.event in witness else "cause" for step in steps
+        ]
         named = [k for k, step in enumerate(steps) if step.event == self.story.culprit]
-        if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):  # Other pictures blame nothing.
+        # Other pictures blame nothing.
+        if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):
             roles[named[-1]] = "culprit"
         return list(zip(steps, roles, strict=True))

@@ -15,7 +15,8 @@ from tracekit.report.times import Times
 from tracekit.trace.schema import Kind
 
 MAX_ROUNDS = 40
-"""Maximum rounds of correcting times by messages. After that, Lamport timestamps alone decide the order."""
+"""Maximum rounds of correcting times by messages. After that, Lamport timestamps alone decide the
+order."""
 
 
 class Numbering:
@@ -40,8 +41,8 @@ class Numbering:
 def in_order(execution: Execution, times: Times) -> Rows:
     """Sorts all rows so that causes precede their effects, and otherwise by time. O(n log n).
 
-    Clocks may contradict messages, so a receive counts as no earlier than its send. Events on a cycle of messages are
-    sorted by time.
+    Clocks may contradict messages, so a receive counts as no earlier than its send. Events on a
+    cycle of messages are sorted by time.
     """
     program = execution.program_order
     order = execution.happens_before
@@ -64,12 +65,16 @@ def in_order(execution: Execution, times: Times) -> Rows:
     if (rank[edges.sources] < rank[edges.targets]).all():
         return rows
     clock = order.lamport(program.rows)
-    clock[(clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)] = np.iinfo(np.int64).max
+    clock[(clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)] = np.iinfo(
+        np.int64
+    ).max
     return program.rows[order_by(time, clock, np.arange(len(clock)))]
 
 
 def last_recorded(execution: Execution, present: NDArray[np.bool_]) -> Rows:
-    """Shape (n,): for each event, the row of its process's latest value up to and including it, or -1."""
+    """Shape (n,): for each event, the row of its process's latest value up to and including it, or
+    -1.
+    """
     program = execution.program_order
     positions = np.where(present[program.rows], np.arange(len(program.rows)), -1)
     np.maximum.accumulate(positions, out=positions)

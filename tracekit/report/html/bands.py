@@ -24,7 +24,8 @@ MAX_FAULTS = 5_000
 
 @immutable
 class Changes:
-    """The events at which a process entered a phase (`Vocabulary.phase`), or started or stopped leading one.
+    """The events at which a process entered a phase (`Vocabulary.phase`), or started or stopped
+    leading one.
 
     Attributes
     ----------
@@ -45,7 +46,9 @@ def phase_changes(execution: Execution) -> Changes | None:
     trace = execution.trace
     declared = [v.phase for v in vocabularies().values() if v.phase]
     known = {phase: trace.get(phase.number) for phase in declared}
-    phase, column = next(((p, c) for p, c in known.items() if c is not None and c.texts is None), (None, None))
+    phase, column = next(
+        ((p, c) for p, c in known.items() if c is not None and c.texts is None), (None, None)
+    )
     if phase is None or column is None:
         return None
     roles = trace.get(phase.role)
@@ -54,17 +57,27 @@ def phase_changes(execution: Execution) -> Changes | None:
     number = np.where(at >= 0, column.values[at], -1)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
-        role_row = last_recorded(execution, roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART))[rows]
+        role_row = last_recorded(
+            execution, roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART)
+        )[rows]
         code = roles.code(phase.leader)
-        leads = (role_row >= 0) & roles.present[role_row] & (roles.values[role_row] == code) & (code >= 0)
+        leads = (
+            (role_row >= 0)
+            & roles.present[role_row]
+            & (roles.values[role_row] == code)
+            & (code >= 0)
+        )
         before = np.where(role_row >= 0, last_recorded(execution, column.present)[role_row], -1)
-        leads &= np.where(before >= 0, column.values[before], -1) == number  # Entering another phase ends leadership.
+        # Entering another phase ends leadership.
+        leads &= np.where(before >= 0, column.values[before], -1) == number
     down = trace.kind[rows] == Kind.CRASH
     number = np.where(down, -1, number)
     leads = leads & ~down
     process = trace.process[rows]
     new = np.ones(len(rows), np.bool_)
-    new[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
+    new[1:] = (
+        (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
+    )
     first = np.flatnonzero(new & ((number >= 0) | down))
     first = first[order_by(execution.derive(Numbering).position[rows[first]])]
     return Changes(phase.word, rows[first], number[first], leads[first])
@@ -86,11 +99,16 @@ def phases(columns: Columns) -> dict[str, Any] | None:
 def fault_rows(execution: Execution) -> Rows:
     """The first `MAX_FAULTS` faults, crashes and restarts."""
     numbering = execution.derive(Numbering)
-    return numbering.rows[np.sort(numbering.position[execution.trace.is_kind(*FAULTS)])[:MAX_FAULTS]]
+    return numbering.rows[
+        np.sort(numbering.position[execution.trace.is_kind(*FAULTS)])[:MAX_FAULTS]
+    ]
 
 
 def faults(columns: Columns) -> dict[str, Any]:
-    """The faults, each with the numbers of the events that start and end it. ``end`` is None if none does."""
+    """The faults, each with the numbers of the events that start and end it.
+
+    ``end`` is None if none does.
+    """
     trace = columns.trace
     number = columns.number
     rows = columns.execution.derive(fault_rows).tolist()
@@ -98,7 +116,9 @@ def faults(columns: Columns) -> dict[str, Any]:
     unended = int(number[rows[-1]]) if omitted else None  # An omitted event may have ended it.
     spans = [
         {
-            "what": plain(episode.name + (f": {' | '.join(episode.groups)}" if episode.groups else "")),
+            "what": plain(
+                episode.name + (f": {' | '.join(episode.groups)}" if episode.groups else "")
+            ),
             "state": plain(episode.state),
             "process": plain(episode.process),
             "start": int(number[episode.start]),

@@ -1,6 +1,8 @@
-"""Charts of a run as Plotly figures, for the report and for notebooks: ``latency(execution).show()``.
+"""Charts of a run as Plotly figures, for the report and for notebooks:
+``latency(execution).show()``.
 
-Each point names its event in ``customdata``. Strings from the trace are escaped, because Plotly interprets some markup.
+Each point names its event in ``customdata``. Strings from the trace are escaped, because Plotly
+interprets some markup.
 """
 
 from __future__ import annotations
@@ -48,29 +50,48 @@ def charts(execution: Execution) -> list[Figure]:
 
 
 def latency(execution: Execution) -> Figure | None:
-    """The latency of successful operations in seconds, by start time. Of many, the slowest per interval is shown."""
+    """The latency of successful operations in seconds, by start time.
+
+    Of many, the slowest per interval is shown.
+    """
     times = execution.derive(Times)
     operations = execution.operations
     begun = operations.invoke
     ended = operations.completion
-    known = (operations.outcome == Outcome.OK) & (begun >= 0) & times.present[begun] & times.present[ended]
+    known = (
+        (operations.outcome == Outcome.OK)
+        & (begun >= 0)
+        & times.present[begun]
+        & times.present[ended]
+    )
     if times.unit != "ns" or not known.any():
         return None
-    f = operations.f.values.astype(np.int64) if operations.f is not None else np.zeros(len(begun), np.int64)
+    f = (
+        operations.f.values.astype(np.int64)
+        if operations.f is not None
+        else np.zeros(len(begun), np.int64)
+    )
     frequency = np.bincount(f[known])
     dots = []
     for code in order_by(-frequency)[:MAX_COLOURS].tolist():
         matching = np.flatnonzero(known & (f == code))
         if len(matching):
-            name = str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
+            name = (
+                str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
+            )
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
-    figure = _over_time("Operation latency (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots))
+    figure = _over_time(
+        "Operation latency (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots)
+    )
     return figure.update_layout(shapes=_fault_bands(execution), showlegend=True)
 
 
 def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
-    """A logarithmic axis with round ticks. Latencies of zero are moved to its lower end, where they stay visible."""
+    """A logarithmic axis with round ticks.
+
+    Latencies of zero are moved to its lower end, where they stay visible.
+    """
     heights = np.concatenate([trace["y"] for trace in dots])
     least = float(heights[heights > 0].min(initial=heights.max()) or 1e-9)
     for trace in dots:
@@ -78,12 +99,17 @@ def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
     steps = (1,) if heights.max() > 300 * least else (1, 2, 5)
     ticks_ns = [step * 10**power for power in range(13) for step in steps]
     low, high = np.log10([least / 2.6, max(heights.max(), least) * 2.6])
-    ticks = {"tickvals": [ns / 1e9 for ns in ticks_ns], "ticktext": [duration(ns) for ns in ticks_ns]}
+    ticks = {
+        "tickvals": [ns / 1e9 for ns in ticks_ns],
+        "ticktext": [duration(ns) for ns in ticks_ns],
+    }
     return {"type": "log", "range": [low, high], **ticks}
 
 
 def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
-    """A band for each of the longest faults, with one color and one entry in the legend for each sort."""
+    """A band for each of the longest faults, with one color and one entry in the legend for each
+    sort.
+    """
     times = execution.derive(Times)
     spans = [
         (start, end, e.state)
@@ -117,7 +143,9 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
 
 
 def staleness(execution: Execution) -> Figure | None:
-    """For each stale read, a lower bound in seconds on how long its value had been overwritten when it started."""
+    """For each stale read, a lower bound in seconds on how long its value had been overwritten when
+    it started.
+    """
     times = execution.derive(Times)
     comparable = execution.operations.real_time.skew_ns is not None
     if times.unit != "ns" or not applies(execution) or not comparable:
@@ -143,12 +171,18 @@ def messages(execution: Execution) -> Figure | None:
     ends = process[np.stack([edges.sources, edges.targets])]
     total = np.bincount(ends.ravel(), minlength=n)
     busy = np.sort(order_by(-total)[: min(MAX_PROCESSES, np.count_nonzero(total))])
-    sender, receiver = (axis.ravel() for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij"))
+    sender, receiver = (
+        axis.ravel()
+        for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij")
+    )
     source, target = np.searchsorted(busy, ends[:, isin(ends, busy).all(axis=0)])
     counts = np.bincount(source * len(busy) + target, minlength=len(busy) ** 2)
     used = counts > 0
     labels = [_label(names[p], 12) for p in busy.tolist()]
-    shades = [f"rgba(30, 120, 220, {0.08 + 0.62 * value / counts.max():.2f})" for value in counts[used].tolist()]
+    shades = [
+        f"rgba(30, 120, 220, {0.08 + 0.62 * value / counts.max():.2f})"
+        for value in counts[used].tolist()
+    ]
     cells = {
         "type": "bar",
         "x": receiver[used],
@@ -163,10 +197,17 @@ def messages(execution: Execution) -> Figure | None:
         "hoverinfo": "text",
         "hovertext": [
             f"{labels[a]} to {labels[b]}: {count(value, 'message')}"
-            for a, b, value in zip(sender[used].tolist(), receiver[used].tolist(), counts[used].tolist(), strict=True)
+            for a, b, value in zip(
+                sender[used].tolist(), receiver[used].tolist(), counts[used].tolist(), strict=True
+            )
         ],
     }
-    ticks = {"tickvals": list(range(len(busy))), "ticktext": labels, "showgrid": False, "zeroline": False}
+    ticks = {
+        "tickvals": list(range(len(busy))),
+        "ticktext": labels,
+        "showgrid": False,
+        "zeroline": False,
+    }
     return _figure(
         "Messages delivered, by sender (row) and receiver (column)",
         [cells],
@@ -177,7 +218,9 @@ def messages(execution: Execution) -> Figure | None:
 
 
 def progress(execution: Execution) -> Figure | None:
-    """The progress of each process over time (`Vocabulary.progress`), such as Raft's commit index."""
+    """The progress of each process over time (`Vocabulary.progress`), such as Raft's commit
+    index.
+    """
     trace = execution.trace
     times = execution.derive(Times)
     program = execution.program_order
@@ -199,7 +242,9 @@ def progress(execution: Execution) -> Figure | None:
 
 
 def offsets(execution: Execution) -> Figure | None:
-    """Bounds on the offset between each pair of clocks at the start of the run, derived from their messages."""
+    """Bounds on the offset between each pair of clocks at the start of the run, derived from their
+    messages.
+    """
     bounds = [
         (name, float(line.offset_ns[0]) / 1e9, float(line.offset_ns[1]) / 1e9)
         for name, line in execution.derive(_clock_lines)
@@ -219,15 +264,22 @@ def drift(execution: Execution) -> Figure | None:
 
 
 def _clock_lines(execution: Execution) -> list[tuple[str, Any]]:
-    """The linear bounds on each pair of clocks, busiest pair first. Pairs that fit no line are left out."""
+    """The linear bounds on each pair of clocks, busiest pair first.
+
+    Pairs that fit no line are left out.
+    """
     names = execution.trace.processes
     readings = Readings.of(execution.trace, execution.happens_before)
     pairs = readings.pairs(order_by(-readings.exchanges)[:MAX_PAIRS])
-    lines = [(f"{_label(names[p.first], 12)}, {_label(names[p.second], 12)}", p.line) for p in pairs]
+    lines = [
+        (f"{_label(names[p.first], 12)}, {_label(names[p.second], 12)}", p.line) for p in pairs
+    ]
     return [(name, line) for name, line in lines if line is not None]
 
 
-def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, Any]) -> Figure | None:
+def _ranges(
+    title: str, bounds: list[tuple[str, float, float]], unit: dict[str, Any]
+) -> Figure | None:
     if not bounds:
         return None
     names, low, high = zip(*bounds, strict=True)
@@ -239,7 +291,8 @@ def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, 
         "y": list(range(len(names))),
         "hovertext": [f"{name}: {a:.3g} to {b:.3g}" for name, a, b in bounds],
         "hoverinfo": "text",
-        "marker": {"line": {"width": 2, "color": "rgb(30, 120, 220)"}},  # Otherwise a tight bound would be invisible.
+        # Otherwise a tight bound would be invisible.
+        "marker": {"line": {"width": 2, "color": "rgb(30, 120, 220)"}},
     }
     return _figure(
         title,
@@ -251,14 +304,17 @@ def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, 
 
 
 def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) -> dict[str, Any]:
-    """Plots the rows by time. If there are too many, keeps the highest in each of `MAX_POINTS` equal intervals."""
+    """Plots the rows by time.
+
+    If there are too many, keeps the highest in each of `MAX_POINTS` equal intervals.
+    """
     times = execution.derive(Times)
     seconds = (times.values[rows] - times.origin) / 1e9
     chosen = order_by(seconds)
     if len(chosen) > MAX_POINTS:
-        interval = np.minimum(MAX_POINTS * (seconds - seconds.min()) / (np.ptp(seconds) or 1), MAX_POINTS - 1).astype(
-            np.int64
-        )
+        interval = np.minimum(
+            MAX_POINTS * (seconds - seconds.min()) / (np.ptp(seconds) or 1), MAX_POINTS - 1
+        ).astype(np.int64)
         chosen = order_by(interval, height)
         chosen = chosen[np.flatnonzero(np.diff(interval[chosen], append=MAX_POINTS))]
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]
@@ -274,7 +330,9 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
     }
 
 
-def _over_time(title: str, times: Times, traces: list[dict[str, Any]], height: dict[str, Any]) -> Figure:
+def _over_time(
+    title: str, times: Times, traces: list[dict[str, Any]], height: dict[str, Any]
+) -> Figure:
     xaxis = SECONDS | {"range": [0, (times.end - times.origin) / 1e9]}
     return _figure(title, traces, xaxis=xaxis, yaxis=height | {"rangemode": "tozero"})
 
@@ -282,7 +340,9 @@ def _over_time(title: str, times: Times, traces: list[dict[str, Any]], height: d
 def _figure(title: str, traces: list[dict[str, Any]], **layout: Any) -> Figure:
     from plotly.graph_objects import Figure
 
-    return Figure(traces, {"title": {"text": title}, "barmode": "overlay", "template": "none", **layout})
+    return Figure(
+        traces, {"title": {"text": title}, "barmode": "overlay", "template": "none", **layout}
+    )
 
 
 def _label(text: object, longest: int) -> str:

@@ -1,7 +1,9 @@
-"""Packs the events of a run for the page: process, kind, time, messages, operations and all recorded fields.
+"""Packs the events of a run for the page: process, kind, time, messages, operations and all
+recorded fields.
 
-An event's number is its position in one total order that respects causality (`axis.in_order`). Recorded fields are
-packed process by process, because consecutive events of a process are similar and compress well.
+An event's number is its position in one total order that respects causality (`axis.in_order`).
+Recorded fields are packed process by process, because consecutive events of a process are similar
+and compress well.
 """
 
 from __future__ import annotations
@@ -24,13 +26,16 @@ from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 
 MAX_DESCRIBED = 6_000
-"""Maximum events that come with a description. The page describes the others itself, from their names."""
+"""Maximum events that come with a description. The page describes the others itself, from their
+names."""
 DESCRIBED_AROUND = 150
 """How many events on either side of a finding's event get a description."""
 MAX_LISTS = 40_000
-"""A list column is omitted if more events than this have it, because each list is packed as a string."""
+"""A list column is omitted if more events than this have it, because each list is packed as a
+string."""
 CLOCK_RANGE = 1_000_000
-"""A column with a larger range may be a clock, so its difference from the event's time is tried too."""
+"""A column with a larger range may be a clock, so its difference from the event's time is tried
+too."""
 ESSENTIAL_FIELDS = ("name", "f", "key", "value", "message", "peer")
 """Columns that the diagram needs. They are packed before the others."""
 
@@ -41,7 +46,8 @@ class Columns:
     Parameters
     ----------
     part: the events to include, or None for all.
-    checked: how many rows the checks saw. Later rows are single lines of other logs, so their messages are never lost.
+    checked: how many rows the checks saw. Later rows are single lines of other logs, so their
+        messages are never lost.
 
     Attributes
     ----------
@@ -50,7 +56,9 @@ class Columns:
     by_process: the same rows in program order.
     """
 
-    def __init__(self, execution: Execution, part: Part | None = None, checked: int | None = None) -> None:
+    def __init__(
+        self, execution: Execution, part: Part | None = None, checked: int | None = None
+    ) -> None:
         self.checked = len(execution.trace) if checked is None else checked
         self.execution = execution
         self.trace = execution.trace
@@ -73,9 +81,10 @@ class Columns:
 
         Parameters
         ----------
-        named: the numbers of the events that findings name. The events around them get a description.
-        room: the approximate size limit in characters. Fields that do not fit are omitted, least useful first, and
-            listed.
+        named: the numbers of the events that findings name. The events around them get a
+            description.
+        room: the approximate size limit in characters. Fields that do not fit are omitted, least
+            useful first, and listed.
         """
         trace = self.trace
         rows = self.rows
@@ -84,7 +93,9 @@ class Columns:
             "count": len(rows),
             "process": numbers(trace.process[rows]),
             "kind": numbers(trace.kind[rows]),
-            "time": numbers(self.times.since(rows) if self.times.name else self.whole.position[rows]),
+            "time": numbers(
+                self.times.since(rows) if self.times.name else self.whole.position[rows]
+            ),
             "untimed": numbers(np.flatnonzero(~self.times.present[rows])),
             **self._messages(),
             **self._operations(),
@@ -101,14 +112,21 @@ class Columns:
         return packed
 
     def _messages(self) -> dict[str, Any]:
-        """The messages in order of arrival: the number of each receive, and its distance from the send."""
+        """The messages in order of arrival: the number of each receive, and its distance from the
+        send.
+        """
         edges = self.execution.happens_before.edges()
         messages = self.execution.messages
         sent = self.number[edges.sources]
         received = self.number[edges.targets]
-        forward = np.flatnonzero((sent >= 0) & (sent < received))  # A cycle of messages also has backward edges.
+        # A cycle of messages also has backward edges.
+        forward = np.flatnonzero((sent >= 0) & (sent < received))
         forward = forward[order_by(received[forward])]
-        marks = {"lost": messages.undelivered, "unsent": messages.orphans, "ambiguous": messages.ambiguous}
+        marks = {
+            "lost": messages.undelivered,
+            "unsent": messages.orphans,
+            "ambiguous": messages.ambiguous,
+        }
         return {
             "received": numbers(received[forward]),
             "distance": numbers((received - sent)[forward]),
@@ -122,7 +140,9 @@ class Columns:
         return numbers(selected[selected >= 0])
 
     def _operations(self) -> dict[str, Any]:
-        """The operations in order of invocation, each with the distance to its completion (0 if it has none)."""
+        """The operations in order of invocation, each with the distance to its completion (0 if it
+        has none).
+        """
         if not bool(self.trace.is_kind(Kind.INVOKE).any()):
             return {"invoked": numbers(self.rows[:0]), "lasts": numbers(self.rows[:0])}
         operations = self.execution.operations
@@ -132,7 +152,10 @@ class Columns:
         completion = operations.completion[begun]
         lasts = np.where(completion >= 0, self.number[completion] - self.number[invoke], 0)
         order = order_by(self.number[invoke])
-        return {"invoked": numbers(self.number[invoke][order]), "lasts": numbers(np.maximum(lasts, 0)[order])}
+        return {
+            "invoked": numbers(self.number[invoke][order]),
+            "lasts": numbers(np.maximum(lasts, 0)[order]),
+        }
 
     def _descriptions(self, named: Iterable[int]) -> dict[str, Any]:
         """The descriptions of the events."""
@@ -140,10 +163,20 @@ class Columns:
         if n <= MAX_DESCRIBED:
             chosen = np.arange(n)
         else:
-            around = [np.arange(max(0, at - DESCRIBED_AROUND), min(n, at + DESCRIBED_AROUND)) for at in named]
-            chosen = np.unique(np.concatenate([np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]))
+            around = [
+                np.arange(max(0, at - DESCRIBED_AROUND), min(n, at + DESCRIBED_AROUND))
+                for at in named
+            ]
+            chosen = np.unique(
+                np.concatenate(
+                    [np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]
+                )
+            )
         # No description uses the vector clock, which may have thousands of components.
-        trace = replace(self.trace, columns={name: one for name, one in self.trace.columns.items() if name != "vclock"})
+        trace = replace(
+            self.trace,
+            columns={name: one for name, one in self.trace.columns.items() if name != "vclock"},
+        )
         code_of: dict[str, int] = {}
         codes = np.empty(len(chosen), np.int64)
         for k, row in enumerate(self.rows[chosen].tolist()):
@@ -154,7 +187,10 @@ class Columns:
     def _fields(self, room: int) -> tuple[list[dict[str, Any]], list[str]]:
         """The packed columns, and the names of those that did not fit."""
         columns = self.trace.columns
-        order = sorted(columns, key=lambda name: (isinstance(columns[name], ListColumn), name not in ESSENTIAL_FIELDS))
+        order = sorted(
+            columns,
+            key=lambda name: (isinstance(columns[name], ListColumn), name not in ESSENTIAL_FIELDS),
+        )
         packed: list[dict[str, Any]] = []
         omitted: list[str] = []
         masks: dict[bytes, int] = {}
@@ -166,7 +202,8 @@ class Columns:
             if column is None or size(column) > room:
                 omitted.append(name)
                 continue
-            mask = np.packbits(present).tobytes()  # A protocol's events mostly record the same fields.
+            # A protocol's events mostly record the same fields.
+            mask = np.packbits(present).tobytes()
             shared = masks.get(mask)
             column |= {"name": name}
             if shared is not None:
@@ -179,14 +216,22 @@ class Columns:
         return packed, omitted
 
     def _field(self, column: AnyColumn, positions: Rows) -> dict[str, Any] | None:
-        """Packs one column at these positions in program order. Returns None if it has too many lists."""
+        """Packs one column at these positions in program order.
+
+        Returns None if it has too many lists.
+        """
         rows = self.by_process[positions]
         if isinstance(column, ListColumn):
             return pack_cells(column, rows)
         packed = _scalars(column, rows)
-        if column.values.dtype != np.int64 or self.times.unit != "ns" or packed.get("top", 0) < CLOCK_RANGE:
+        if (
+            column.values.dtype != np.int64
+            or self.times.unit != "ns"
+            or packed.get("top", 0) < CLOCK_RANGE
+        ):
             return packed
-        since = numbers(column.values[rows] - self.times.since(rows))  # The column may be another clock.
+        # The column may be another clock.
+        since = numbers(column.values[rows] - self.times.since(rows))
         return {**since, "moving": True} if size(since) < size(packed) else packed
 
 
@@ -209,7 +254,10 @@ def _scalars(column: Column, rows: Rows) -> dict[str, Any]:
         return texts(_LazyStrings(column), values)
     if values.dtype == np.float64:
         return floats(values)
-    return {**numbers(values.astype(np.int64)), **({"flag": True} if values.dtype == np.bool_ else {})}
+    return {
+        **numbers(values.astype(np.int64)),
+        **({"flag": True} if values.dtype == np.bool_ else {}),
+    }
 
 
 class _LazyStrings(list[str]):

@@ -1,4 +1,6 @@
-"""The content of one analysis's page: articles for the reader, and events and findings for the diagram."""
+"""The content of one analysis's page: articles for the reader, and events and findings for the
+diagram.
+"""
 
 from __future__ import annotations
 
@@ -76,14 +78,19 @@ class Report:
     """
 
     def __init__(
-        self, result: RunResult, execution: Execution, prefix: str = "", compared: tuple[Divergence, int] | None = None
+        self,
+        result: RunResult,
+        execution: Execution,
+        prefix: str = "",
+        compared: tuple[Divergence, int] | None = None,
     ) -> None:
         self.result = result
         self.execution = execution
         self.prefix = prefix
         self.compared = compared
         path = result.trace.path or "TRACE"
-        is_joined = ", " in path and not os.path.lexists(path)  # Then it only lists the names of the logs.
+        # Then it only lists the names of the logs.
+        is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
         self.which_lines = "used"
 
@@ -121,13 +128,17 @@ class Report:
     @cached_property
     def surroundings(self) -> dict[str, list[Nearby]]:
         """By article, the elections and faults around a client's wrong result."""
-        stories = {a.id: a.story for a in self.articles if a.story and a.check.check.startswith(FAMILIES)}
+        stories = {
+            a.id: a.story for a in self.articles if a.story and a.check.check.startswith(FAMILIES)
+        }
         return find_surroundings(stories, self.execution, self.drawn) if stories else {}
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""
         return [
-            a for a in self.articles if a.number == 1 and a.check.required is required and a.check.verdict == verdict
+            a
+            for a in self.articles
+            if a.number == 1 and a.check.required is required and a.check.verdict == verdict
         ]
 
     def consequences(self, check: CheckResult) -> list[Article]:
@@ -136,11 +147,16 @@ class Report:
 
     def origin(self, check: CheckResult) -> Article | None:
         """The first article of the check whose violation led to this check's."""
-        return next((a for a in self.articles if a.check.check == check.consequence_of and a.violation), None)
+        return next(
+            (a for a in self.articles if a.check.check == check.consequence_of and a.violation),
+            None,
+        )
 
     @property
     def findings(self) -> list[tuple[Article, int]]:
-        """The violated required checks, each followed by its consequences, with their depth in that tree."""
+        """The violated required checks, each followed by its consequences, with their depth in that
+        tree.
+        """
         violated = self.having(Verdict.VIOLATED)
         names = {article.check.check for article in violated}
         listed: dict[str, tuple[Article, int]] = {}
@@ -158,7 +174,11 @@ class Report:
     @property
     def requests(self) -> dict[str, Article]:
         """The articles with a waterfall, by their name in the menu."""
-        return {REQUESTS[a.check.check]: a for a in self.articles if a.check.check in REQUESTS and a.story}
+        return {
+            REQUESTS[a.check.check]: a
+            for a in self.articles
+            if a.check.check in REQUESTS and a.story
+        }
 
     @cached_property
     def leading(self) -> list[Article]:
@@ -167,7 +187,9 @@ class Report:
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether the page opens with the run itself, because no required check is violated or unknown."""
+        """Whether the page opens with the run itself, because no required check is violated or
+        unknown.
+        """
         return not self.having(Verdict.VIOLATED) and not self.having(Verdict.UNKNOWN)
 
     @cached_property
@@ -178,7 +200,9 @@ class Report:
     @cached_property
     def leaders(self) -> Article | None:
         """The measurement of who led when, if the run has leaders or elections."""
-        return next((a for a in self.articles if a.check.check == "timing.leaders" and a.check.facts), None)
+        return next(
+            (a for a in self.articles if a.check.check == "timing.leaders" and a.check.facts), None
+        )
 
     @cached_property
     def snapshot(self) -> Article | None:
@@ -210,7 +234,10 @@ class Report:
     def guesses(self) -> list[dict[str, str]]:
         """A row for each guess."""
         guesses = guesses_among(self.result.rests_on)
-        return [{"chosen": one.chosen, "evidence": one.evidence, "to declare it": one.declare} for one in guesses]
+        return [
+            {"chosen": one.chosen, "evidence": one.evidence, "to declare it": one.declare}
+            for one in guesses
+        ]
 
     @cached_property
     def measured(self) -> list[tuple[str, str]]:
@@ -231,11 +258,23 @@ class Report:
     def processes(self) -> list[dict[str, Any]]:
         """A text alternative to the lanes: a row of counts for each of the first processes."""
         trace = self.execution.trace
-        kinds = {"sends": Kind.SEND, "receives": Kind.RECEIVE, "operations": Kind.INVOKE, "crashes": Kind.CRASH}
-        chosen = {"events": trace.process} | {word: trace.process[trace.kind == kind] for word, kind in kinds.items()}
-        counts = {word: np.bincount(codes, minlength=MAX_PROCESSES) for word, codes in chosen.items() if len(codes)}
+        kinds = {
+            "sends": Kind.SEND,
+            "receives": Kind.RECEIVE,
+            "operations": Kind.INVOKE,
+            "crashes": Kind.CRASH,
+        }
+        chosen = {"events": trace.process} | {
+            word: trace.process[trace.kind == kind] for word, kind in kinds.items()
+        }
+        counts = {
+            word: np.bincount(codes, minlength=MAX_PROCESSES)
+            for word, codes in chosen.items()
+            if len(codes)
+        }
         return [
-            {"process": shorten(name, 40)} | {word: int(counted[code]) for word, counted in counts.items()}
+            {"process": shorten(name, 40)}
+            | {word: int(counted[code]) for word, counted in counts.items()}
             for code, name in enumerate(trace.processes[:MAX_PROCESSES])
         ]
 
@@ -257,7 +296,9 @@ class Report:
         return compress(f"[{','.join(kept)}]".encode()) if kept else ""
 
     def data(self, size: int = SIZE, asked: Sequence[str] = ()) -> dict[str, Any]:
-        """Everything that the diagram needs (``page.schema.json``), in about `size` characters. O(n), vectorized.
+        """Everything that the diagram needs (``page.schema.json``), in about `size` characters.
+
+        O(n), vectorized.
 
         asked: events whose surroundings must be included if the whole run does not fit.
         """
@@ -266,16 +307,27 @@ class Report:
         part = None
         if not fits:
             most = max(MIN_EVENTS, size // AMPLE_EVENT_SIZE)
-            part = part_of(execution, most, self._named_events(), asked, kept=self.snapshots.find_cut_rows(execution))
+            part = part_of(
+                execution,
+                most,
+                self._named_events(),
+                asked,
+                kept=self.snapshots.find_cut_rows(execution),
+            )
         columns = Columns(execution, part, len(self.execution.trace))
-        findings = {article.id: _finding(self.snapshots.with_cut(article), columns) for article in self.articles}
+        findings = {
+            article.id: _finding(self.snapshots.with_cut(article), columns)
+            for article in self.articles
+        }
         for name, nearby in self.surroundings.items():
             marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
             findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
-        findings |= {one.article.id: _finding(one.article, columns) for one in self.snapshots.listed}
+        findings |= {
+            one.article.id: _finding(one.article, columns) for one in self.snapshots.listed
+        }
         named = [number for number in map(columns.of, asked) if number is not None]
         named += [step["event"] for finding in findings.values() for step in finding["steps"]]
         times = columns.times
@@ -288,7 +340,11 @@ class Report:
                 "end": times.end - times.origin,
             },
             "inferred": execution.happens_before.origin is not Origin.DECLARED,
-            "findings": {name: finding for name, finding in findings.items() if finding["steps"] or finding["moment"]},
+            "findings": {
+                name: finding
+                for name, finding in findings.items()
+                if finding["steps"] or finding["moment"]
+            },
             "phases": phases(columns),
             "types": pack_message_types(columns),
             "holdings": holdings(columns),
@@ -300,51 +356,86 @@ class Report:
             "quoted": _quoted_events(execution.trace.processes),
         }
         data["events"] = columns.pack(named, size - len(str(data)) - self.lines.reserve(size))
-        data["lines"] = self.lines.pack(columns, named, asked, min(size // 3, size - len(str(data))))
+        data["lines"] = self.lines.pack(
+            columns, named, asked, min(size // 3, size - len(str(data)))
+        )
         return data
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
         if self.leaders:
-            return _drawn("holds", False, [], leaders_picture(self.leaders.check.facts, self.execution), columns)
-        return _finding(self.snapshot, columns) if self.snapshot else _drawn("holds", False, [], None, columns)
+            return _drawn(
+                "holds",
+                False,
+                [],
+                leaders_picture(self.leaders.check.facts, self.execution),
+                columns,
+            )
+        return (
+            _finding(self.snapshot, columns)
+            if self.snapshot
+            else _drawn("holds", False, [], None, columns)
+        )
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
         row_of = self.drawn.derive(Numbering).row_of
-        return [(piece, k % 2 == 1 and row_of(piece) is not None) for k, piece in enumerate(EVENT.split(text))]
+        return [
+            (piece, k % 2 == 1 and row_of(piece) is not None)
+            for k, piece in enumerate(EVENT.split(text))
+        ]
 
     def _named_events(self) -> list[str]:
         named = [step.event for a in self.articles for step, _ in a.steps]
         named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
         named += self.snapshots.named_events
-        named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
+        named += [
+            event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)
+        ]
         named += [one.event for nearby in self.surroundings.values() for one in nearby]
-        named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
-        return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
+        named += [
+            event for check in self.result.checks for event, _ in _undecided_range(check.facts)
+        ]
+        return named + (
+            [step.event for step in self.compared[0].steps(self.compared[1])]
+            if self.compared
+            else []
+        )
 
 
 def _difference(divergence: Divergence, side: int, columns: Columns) -> dict[str, Any]:
     """The point where this run diverges from the other, in the form of a finding."""
     steps = list(divergence.steps(side))
-    marked = [(Step(s.event, s.text), "culprit" if k == len(steps) else "") for k, s in enumerate(steps, 1)]
-    return _drawn("differs", False, marked, {"picture": "beginning", "cut": dict(divergence.common)}, columns)
+    marked = [
+        (Step(s.event, s.text), "culprit" if k == len(steps) else "")
+        for k, s in enumerate(steps, 1)
+    ]
+    return _drawn(
+        "differs", False, marked, {"picture": "beginning", "cut": dict(divergence.common)}, columns
+    )
 
 
 def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:
-    """Event 0 of each process whose name needs quotes in a command. The page replaces the number."""
+    """Event 0 of each process whose name needs quotes in a command.
+
+    The page replaces the number.
+    """
     words = ((code, f"{name}:0") for code, name in enumerate(processes))
     return [[code, quoted] for code, word in words if (quoted := shell.quoted(word)) != word]
 
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
-    """What the diagram shows of an article: its story, or the events between which a search gave up."""
+    """What the diagram shows of an article: its story, or the events between which a search gave
+    up.
+    """
     check = article.check
     story = article.story
     steps = article.steps
     if story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
-    finding = _drawn(str(check.verdict), check.required, steps, story.moment if story else None, columns)
+    finding = _drawn(
+        str(check.verdict), check.required, steps, story.moment if story else None, columns
+    )
     add_story_arrows(finding["steps"], article, columns)
     cause = story.cause if story else None
     names = columns.trace.processes
@@ -354,7 +445,11 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
 
 
 def _drawn(
-    verdict: str, required: bool, steps: Sequence[tuple[Step, str]], moment: Mapping[str, Any] | None, columns: Columns
+    verdict: str,
+    required: bool,
+    steps: Sequence[tuple[Step, str]],
+    moment: Mapping[str, Any] | None,
+    columns: Columns,
 ) -> dict[str, Any]:
     """A finding with its steps as event numbers. Steps that are not on the page are left out."""
     shown: list[dict[str, Any]] = []
@@ -376,15 +471,25 @@ def _drawn(
             }
         )
     picture = _picture(moment) if moment else None
-    return {"verdict": verdict, "required": required, "steps": shown, "culprit": culprit, "moment": picture}
+    return {
+        "verdict": verdict,
+        "required": required,
+        "steps": shown,
+        "culprit": culprit,
+        "moment": picture,
+    }
 
 
 def _picture(moment: Mapping[str, Any]) -> Any:
-    """The data of a family's picture. Its ties get their code and facts, so that no script has to read a sentence."""
+    """The data of a family's picture.
+
+    Its ties get their code and facts, so that no script has to read a sentence.
+    """
     picture = dict(moment)
     if "ties" in picture:
         picture["ties"] = [
-            tie | {"code": code_of(tie["reason"]), "facts": dict(facts_of(tie["reason"]))} for tie in picture["ties"]
+            tie | {"code": code_of(tie["reason"]), "facts": dict(facts_of(tie["reason"]))}
+            for tie in picture["ties"]
         ]
     return plain(picture, sys.maxsize)
 
@@ -393,4 +498,8 @@ def _undecided_range(facts: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
     """The events between which a search gave up, if the check reports them."""
     undecided = facts.get("undecided") or [{}]
     first = undecided[0] if isinstance(undecided, list) and isinstance(undecided[0], dict) else {}
-    return [(first[end], text) for end, text in (("from", "undecided from here"), ("to", "to here")) if first.get(end)]
+    return [
+        (first[end], text)
+        for end, text in (("from", "undecided from here"), ("to", "to here"))
+        if first.get(end)
+    ]

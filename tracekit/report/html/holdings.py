@@ -15,17 +15,26 @@ from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
 
 SUBDIVISIONS = 1000
-"""A lease expires between two events, so the ends of a band are given in fractions of an event number."""
+"""A lease expires between two events, so the ends of a band are given in fractions of an event
+number."""
 
 
 def holdings(columns: Columns) -> list[dict[str, Any]]:
-    """The locks that each process recorded holding, or else those that it was granted. O(n log n)."""
+    """The locks that each process recorded holding, or else those that it was granted.
+
+    O(n log n).
+    """
     execution = columns.execution
-    if not any(checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")):
+    if not any(
+        checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")
+    ):
         return []
     own = execution.derive(held)
     granted = execution.derive(decided)
-    sources = (own, own.all.sure), (granted, granted.all.sure & ~isin(granted.all.holder, own.all.holder))
+    sources = (
+        (own, own.all.sure),
+        (granted, granted.all.sure & ~isin(granted.all.holder, own.all.holder)),
+    )
     return [_pack(columns, source, wanted) for source, wanted in sources if wanted.any()]
 
 
@@ -50,7 +59,9 @@ def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict
 
 
 def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
-    """Shape (holdings,): the earliest `Numbering` position at which each holding ends; infinite if unknown."""
+    """Shape (holdings,): the earliest `Numbering` position at which each holding ends; infinite if
+    unknown.
+    """
     position = columns.whole.position[source.locks.rows]
     times = columns.times
     ends = source.ends[source.ends.renewed < 0]
@@ -60,7 +71,9 @@ def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
         clock = np.maximum.accumulate(times.since(columns.whole.rows))
         expiry = np.interp(ends.early - times.origin, clock, np.arange(n), right=n)
         # If clocks disagree, the events of the process that times the lease take precedence.
-        expiry = np.clip(expiry, position[ends.since], np.where(ends.until >= 0, position[ends.until], n))
+        expiry = np.clip(
+            expiry, position[ends.since], np.where(ends.until >= 0, position[ends.until], n)
+        )
         at = np.where(np.abs(ends.early) < MAX_READING, expiry, at)
     first = np.full(len(source), np.inf)
     np.minimum.at(first, ends.holding, at)

@@ -1,4 +1,6 @@
-"""Who led when: the facts of ``timing.leaders`` on one axis with the faults, for ``static/families/leaders.js``."""
+"""Who led when: the facts of ``timing.leaders`` on one axis with the faults, for
+``static/families/leaders.js``.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +18,15 @@ LISTS = {"leaders": "leaders", "without leader": "gaps", "failed elections": "el
 
 
 def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str, Any]:
-    """Gives every period a ``start`` and an ``end``: times since the first event, or else positions in causal order."""
+    """Gives every period a ``start`` and an ``end``: times since the first event, or else positions
+    in causal order.
+    """
     times = execution.derive(Times)
     numbering = execution.derive(Numbering)
     periods = [period for name in LISTS for period in facts[name]]
-    timed = facts["clock"] == times.name and all(None not in (p["from, ns"], p["to, ns"]) for p in periods)
+    timed = facts["clock"] == times.name and all(
+        None not in (p["from, ns"], p["to, ns"]) for p in periods
+    )
     last = times.end - times.origin if timed else len(execution.trace) - 1
 
     def place_of_row(row: int | None) -> int | None:
@@ -31,10 +37,17 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
         return int(numbering.position[row])
 
     def place(period: Mapping[str, Any], end: str) -> int:
-        return int(period[f"{end}, ns"] - times.origin if timed else place_of_row(numbering.row_of(period[end])) or 0)
+        return int(
+            period[f"{end}, ns"] - times.origin
+            if timed
+            else place_of_row(numbering.row_of(period[end])) or 0
+        )
 
     lists: dict[str, list[dict[str, Any]]] = {
-        key: [{**period, "start": place(period, "from"), "end": place(period, "to")} for period in facts[name]]
+        key: [
+            {**period, "start": place(period, "from"), "end": place(period, "to")}
+            for period in facts[name]
+        ]
         for name, key in LISTS.items()
     }
     faults = [
@@ -49,7 +62,8 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
         for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
         if e.start != e.end
     ]
-    # The facts list only the first periods of a long run. Beyond them, an empty row would be a false statement.
+    # The facts list only the first periods of a long run. Beyond them, an empty row would be a
+    # false statement.
     until = min(
         (
             max(period["start"] for period in lists[key])

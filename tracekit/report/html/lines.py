@@ -1,7 +1,7 @@
 """Chooses and packs the original lines that a page holds. ``static/lines_data.js`` unpacks them.
 
-``lines_files.py`` lists the lines, and ``lines_order.py`` merges them. Events are named by their position in the whole
-run, so the lines stay valid whichever part of the run a page has.
+``lines_files.py`` lists the lines, and ``lines_order.py`` merges them. Events are named by their
+position in the whole run, so the lines stay valid whichever part of the run a page has.
 """
 
 from __future__ import annotations
@@ -64,10 +64,13 @@ class OriginalLines:
         """Returns how many characters of a page the events must leave for the lines."""
         return size // 12 if self.files else 0
 
-    def pack(self, columns: Columns, named: Sequence[int], asked: Sequence[str], room: int) -> dict[str, Any] | None:
+    def pack(
+        self, columns: Columns, named: Sequence[int], asked: Sequence[str], room: int
+    ) -> dict[str, Any] | None:
         """Packs lines into about `room` characters. Returns None if the page gets no pane of lines.
 
-        named, asked: the numbers of the findings' events and the names of those in view. Lines near them come first.
+        named, asked: the numbers of the findings' events and the names of those in view. Lines near
+            them come first.
         """
         if self.choice == "none" or not (self.files or self._list_changed()):
             return None
@@ -90,7 +93,10 @@ class OriginalLines:
         return self._pack_with_names(places[order_by(np.abs(places - place))])
 
     def pack_matches(self, terms: Sequence[str], *, whole_numbers: bool) -> dict[str, Any]:
-        """Packs the first lines that contain all terms, for the server. It matches like ``static/lines_search.js``."""
+        """Packs the first lines that contain all terms, for the server.
+
+        It matches like ``static/lines_search.js``.
+        """
         patterns = [_write_pattern(term, whole_numbers) for term in terms]
         matches = [np.empty(0, np.int64)]
         for places, texts in self._scan(np.arange(len(self.merged.anchor))):
@@ -118,7 +124,10 @@ class OriginalLines:
         return order_by(np.minimum.reduce(distances)) if distances else places
 
     def _scan(self, places: Int64) -> Iterator[tuple[Int64, pa.Array]]:
-        """Reads lines from their files, piece by piece. Yields indexes into `places`, and the texts."""
+        """Reads lines from their files, piece by piece.
+
+        Yields indexes into `places`, and the texts.
+        """
         files = self.merged.file[places]
         line_numbers = self.merged.number[places]
         order = order_by(files, line_numbers)
@@ -172,19 +181,27 @@ class OriginalLines:
         }
 
     def _pack_with_names(self, places: Int64) -> dict[str, Any]:
-        """Adds the name of each line's anchor, with which the page can ask for events that it lacks."""
+        """Adds the name of each line's anchor, with which the page can ask for events that it
+        lacks.
+        """
         places, texts = self._read(places)
         rows = self.execution.derive(Numbering).rows
         anchors = self.merged.anchor[np.sort(places)].tolist()
         trace = self.execution.trace
-        names = [trace.event(int(rows[anchor])) if 0 <= anchor < len(rows) else "" for anchor in anchors]
+        names = [
+            trace.event(int(rows[anchor])) if 0 <= anchor < len(rows) else "" for anchor in anchors
+        ]
         return self._pack(places, texts) | {"names": names}
 
     def _list_changed(self) -> list[str]:
         """The names of the files that gave lines or events, and no longer have them."""
         paths = {file.path for file in self.files}
         changed = filter(self.logs.has_changed, self.logs.paths)
-        return [self.sources.name(path) for path in changed if path in paths or len(self.sources.rows_of(path))]
+        return [
+            self.sources.name(path)
+            for path in changed
+            if path in paths or len(self.sources.rows_of(path))
+        ]
 
     def _write_notes(self) -> Iterator[str]:
         for name in self._list_changed():
@@ -200,7 +217,9 @@ class OriginalLines:
 
 
 def _weigh_distances(places: Int64, centres: Int64) -> Int64:
-    """The distance to the nearest centre, times the number of centres, so that each group gets the same room."""
+    """The distance to the nearest centre, times the number of centres, so that each group gets the
+    same room.
+    """
     following = np.searchsorted(centres, places)
     after = centres[np.minimum(following, len(centres) - 1)]
     before = centres[np.maximum(following - 1, 0)]
@@ -212,7 +231,9 @@ def _cut_long_lines(texts: pa.Array) -> pa.Array:
     is_long = pc.greater(pc.utf8_length(texts), MAX_LINE_LENGTH)
     if not pc.any(is_long).as_py():
         return texts
-    return pc.if_else(is_long, pc.utf8_replace_slice(texts, MAX_LINE_LENGTH, 2**40, "… (cut off)"), texts)
+    return pc.if_else(
+        is_long, pc.utf8_replace_slice(texts, MAX_LINE_LENGTH, 2**40, "… (cut off)"), texts
+    )
 
 
 def _write_pattern(term: str, whole_numbers: bool) -> str:

@@ -1,4 +1,7 @@
-"""Lists the lines of a run's text files, and the events that each gave. Their text stays in the files."""
+"""Lists the lines of a run's text files, and the events that each gave.
+
+Their text stays in the files.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,8 @@ class FileLines:
     numbers: shape (k,): their line numbers, ascending.
     times: shape (k,): their times as written, or 0 if they have none or it was not read.
     is_used: shape (k,): whether they were understood.
-    rows, line_of_row: shape (e,): the events that they gave, and the line of each as an index into `numbers`.
+    rows, line_of_row: shape (e,): the events that they gave, and the line of each as an index into
+        `numbers`.
     unlisted: how many more lines the file has, apart from blank ones.
     """
 
@@ -57,7 +61,8 @@ class Sources:
         self.trace = trace
         self.is_private = is_private
         self.is_skipped = {
-            path: any(note.startswith(f"skipped {path}: ") for note in trace.notes) for path in trace.files
+            path: any(note.startswith(f"skipped {path}: ") for note in trace.notes)
+            for path in trace.files
         }
         self._endings = Counter(ending for path in trace.files for ending in _list_endings(path))
         read = [path for path in trace.files if not self.is_skipped[path]]
@@ -65,7 +70,9 @@ class Sources:
 
     def name(self, path: Path) -> str:
         """The shortest ending of a path that no other file has."""
-        return next((ending for ending in _list_endings(path) if self._endings[ending] == 1), str(path))
+        return next(
+            (ending for ending in _list_endings(path) if self._endings[ending] == 1), str(path)
+        )
 
     def rows_of(self, path: Path) -> Int64:
         """The events that certainly come from a line of this file."""
@@ -83,11 +90,16 @@ class Sources:
         if not names or source is None or source.texts is None or line is None:
             return np.empty(0, np.int64)
         is_named = isin(source.values, [source.code(name) for name in names])
-        return np.flatnonzero(is_named & source.present & line.present & self._is_understood & ~self.is_private)
+        return np.flatnonzero(
+            is_named & source.present & line.present & self._is_understood & ~self.is_private
+        )
 
     @cached_property
     def _is_understood(self) -> Bool:
-        """Which events say something. A mapping may give an empty event for a line that it does not understand."""
+        """Which events say something.
+
+        A mapping may give an empty event for a line that it does not understand.
+        """
         trace = self.trace
         if not _has_unused_input(trace):
             return np.ones(len(trace), np.bool_)
@@ -102,7 +114,10 @@ def _list_endings(path: Path) -> list[str]:
 
 
 def list_files(files: LogFiles, sources: Sources, *, with_others: bool) -> Iterator[FileLines]:
-    """Yields the lines of each log that can still be read. with_others: also those that were not understood."""
+    """Yields the lines of each log that can still be read.
+
+    with_others: also those that were not understood.
+    """
     room = MAX_OTHER_LINES if with_others else 0
     for path in filter(files.has_lines, files.paths):
         has_events = len(sources.rows_of(path)) > 0
@@ -118,7 +133,10 @@ def list_files(files: LogFiles, sources: Sources, *, with_others: bool) -> Itera
 
 
 def _is_all_used(trace: Trace, listed: FileLines) -> bool:
-    """Whether the reader used every line that is not blank. An event names only the first line of a longer record."""
+    """Whether the reader used every line that is not blank.
+
+    An event names only the first line of a longer record.
+    """
     total = len(listed.numbers) + listed.unlisted
     for account in trace.accounts:
         # Templates match single lines, and their account covers all runs of a file.
@@ -132,7 +150,10 @@ def _has_unused_input(trace: Trace) -> bool:
 
 
 def _is_unused_log(trace: Trace, path: Path) -> bool:
-    """Whether a file that no event names is a log. A folder may also hold settings, keys and converted traces."""
+    """Whether a file that no event names is a log.
+
+    A folder may also hold settings, keys and converted traces.
+    """
     if ".log" in path.suffixes or f"skipped {path}: {SKIPPED}" in trace.notes:
         return True
     if any(account.source == path.name and account.used for account in trace.accounts):
@@ -144,7 +165,10 @@ def _is_unused_log(trace: Trace, path: Path) -> bool:
 
 
 def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
-    """Reads a file once. room: about how many lines without an event to list."""
+    """Reads a file once.
+
+    room: about how many lines without an event to list.
+    """
     rows = sources.rows_of(path)
     line = sources.trace.get("line")
     event_lines = np.empty(0, np.int64) if line is None else line.values[rows]

@@ -1,8 +1,8 @@
 """Merges the lines of several files in the order of a run's events.
 
-Each line gets an *anchor*, which is a position in `Numbering`. A line with events is anchored at the last of them. Any
-other line is anchored at the last event before it, or at -1. If nothing tells when a file's lines were written, their
-anchor is the number of events, so they come last.
+Each line gets an *anchor*, which is a position in `Numbering`. A line with events is anchored at
+the last of them. Any other line is anchored at the last event before it, or at -1. If nothing tells
+when a file's lines were written, their anchor is the number of events, so they come last.
 """
 
 from __future__ import annotations
@@ -33,7 +33,8 @@ class Merged:
 
     Attributes
     ----------
-    file, number, anchor, is_used: shape (k,): each line's file, line number, anchor, and whether it was understood.
+    file, number, anchor, is_used: shape (k,): each line's file, line number, anchor, and whether it
+        was understood.
     place_of_event: shape (n,): the place of the line of the event at each position, or -1.
     """
 
@@ -82,18 +83,28 @@ class _Clock:
     def __init__(self, execution: Execution, files: Sequence[FileLines]) -> None:
         self.times = times = execution.derive(Times)
         rows = execution.derive(Numbering).rows
-        self.reached = np.maximum.accumulate(np.where(times.present, times.values, times.origin)[rows])
-        self.offsets = {file.path: offset for file in files if (offset := self._measure_offset(file)) is not None}
+        self.reached = np.maximum.accumulate(
+            np.where(times.present, times.values, times.origin)[rows]
+        )
+        self.offsets = {
+            file.path: offset
+            for file in files
+            if (offset := self._measure_offset(file)) is not None
+        }
 
     def convert(self, file: FileLines) -> Int64:
-        """Returns the times of a file's lines on this clock, with `EARLIEST` for those that are not known."""
+        """Returns the times of a file's lines on this clock, with `EARLIEST` for those that are not
+        known.
+        """
         offset = self.offsets[file.path] if file.path in self.offsets else self._borrow_offset(file)
         if offset is None or abs(offset) > LATEST or self.times.unit != "ns":
             return np.full(len(file.times), EARLIEST)
         return np.where(file.times != 0, file.times + offset, EARLIEST)
 
     def _measure_offset(self, file: FileLines) -> int | None:
-        """Compares the times of a file's events with those in their lines, if the two advance together."""
+        """Compares the times of a file's events with those in their lines, if the two advance
+        together.
+        """
         written = file.times[file.line_of_row]
         has_both = (written != 0) & self.times.present[file.rows]
         offsets = np.sort((self.times.values[file.rows] - written)[has_both])
@@ -125,7 +136,10 @@ def _round_to(value: int, step: int) -> int:
 
 
 def _fill_times(times: Int64, has_event: Bool) -> Int64:
-    """Returns the times that order the lines of one anchor. They never decrease between two lines with events."""
+    """Returns the times that order the lines of one anchor.
+
+    They never decrease between two lines with events.
+    """
     times = np.where(has_event, EARLIEST, times)
     timed = np.flatnonzero(times != EARLIEST)
 
@@ -147,7 +161,10 @@ def _fill_times(times: Int64, has_event: Bool) -> Int64:
 
 
 def _find_anchors(own_event: Int64, times: Int64, clock: _Clock) -> Int64:
-    """Anchors the lines of one file. own_event: the position of each line's last event, or -1."""
+    """Anchors the lines of one file.
+
+    own_event: the position of each line's last event, or -1.
+    """
     events = len(clock.reached)
     has_event = own_event >= 0
     is_timed = times != EARLIEST

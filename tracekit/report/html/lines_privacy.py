@@ -1,6 +1,8 @@
-"""Keeps lines that were ignored or not understood out of a report, since people share it and they may hold secrets.
+"""Keeps lines that were ignored or not understood out of a report, since people share it and they
+may hold secrets.
 
-The exception is input that may have hidden an event. It is the reason for a verdict, so the page quotes examples.
+The exception is input that may have hidden an event. It is the reason for a verdict, so the page
+quotes examples.
 """
 
 from __future__ import annotations
@@ -25,13 +27,17 @@ def validate_choice(choice: str) -> str:
     """Returns the choice of lines. Raises TracekitError TK341 if it is not one of `CHOICES`."""
     if choice not in CHOICES:
         raise TracekitError(
-            "TK341", f"{choice!r} is not a choice of lines", at="lines", help="choose used, all or none"
+            "TK341",
+            f"{choice!r} is not a choice of lines",
+            at="lines",
+            help="choose used, all or none",
         )
     return choice
 
 
 def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -> Bool:
-    """Which events come from searched lines of which only a word was recognized, such as "restarted".
+    """Which events come from searched lines of which only a word was recognized, such as
+    "restarted".
 
     checked: how many rows the checks saw.
     quoted: the events of the findings, whose lines the page has anyway.
@@ -44,13 +50,19 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
 
 
 def withhold_examples(summary: TraceSummary, choice: str) -> TraceSummary:
-    """Removes the text of the lines that cannot matter to the verdict, unless the choice is ``all``."""
+    """Removes the text of the lines that cannot matter to the verdict, unless the choice is
+    ``all``.
+    """
     if choice == "all":
         return summary
     accounts = []
     for account in summary.accounts:
-        shapes = [shape if shape.fields else replace(shape, example=WITHHELD) for shape in account.shapes]
-        templates = [replace(use, understood="") if _ignores(use) else use for use in account.templates]
+        shapes = [
+            shape if shape.fields else replace(shape, example=WITHHELD) for shape in account.shapes
+        ]
+        templates = [
+            replace(use, understood="") if _ignores(use) else use for use in account.templates
+        ]
         accounts.append(replace(account, shapes=tuple(shapes), templates=tuple(templates)))
     skipped = [
         entry if skip_kind(entry["reason"]) is SkipKind.UNREADABLE else {**entry, "text": WITHHELD}

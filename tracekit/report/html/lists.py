@@ -1,4 +1,7 @@
-"""Writes the lists of a column as JSON for the page. A long list is cut short, and says how many entries it has."""
+"""Writes the lists of a column as JSON for the page.
+
+A long list is cut short, and says how many entries it has.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +17,16 @@ from tracekit.trace.columns import Column, ListColumn
 
 
 def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
-    """The JSON of the lists in some rows, as `plain` bounds them. Vector clocks and their like are written in bulk."""
+    """The JSON of the lists in some rows, as `plain` bounds them.
+
+    Vector clocks and their like are written in bulk.
+    """
     items = column.items
     if not isinstance(items, Column) or not _are_counts(items):
-        return [json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":")) for row in rows.tolist()]
+        return [
+            json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":"))
+            for row in rows.tolist()
+        ]
     begins = column.offsets[rows]
     lengths = column.offsets[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)
@@ -28,7 +37,9 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
     kernels("number_lists", members).write_lists(items.values, begins, shown, buffer, ends[1:])
     text = str(buffer[: ends[-1]].data, "ascii")
     return [
-        f'[{text[begin:end]},"… ({length:,} entries)"]' if length > MAX_LIST_LENGTH else f"[{text[begin:end]}]"
+        f'[{text[begin:end]},"… ({length:,} entries)"]'
+        if length > MAX_LIST_LENGTH
+        else f"[{text[begin:end]}]"
         for (begin, end), length in zip(pairwise(ends.tolist()), lengths.tolist(), strict=True)
     ]
 
@@ -37,4 +48,6 @@ def _are_counts(items: Column) -> bool:
     """Whether all members are integers that are not negative, and that JavaScript reads exactly."""
     if items.texts is not None or items.dtype.kind != "i" or not items.present.all():
         return False
-    return int(items.values.min(initial=0)) >= 0 and int(items.values.max(initial=0)) <= SAFE_INTEGER
+    return (
+        int(items.values.min(initial=0)) >= 0 and int(items.values.max(initial=0)) <= SAFE_INTEGER
+    )

@@ -1,4 +1,6 @@
-"""What the page says about the run as a whole: what holds, the ladder of consistency models, and what is open."""
+"""What the page says about the run as a whole: what holds, the ladder of consistency models, and
+what is open.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,10 @@ from tracekit.report.html.article import Article
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.accounts import DRAFTED
 
-DESCRIBE_LINES = "for a text log, say what the lines that matter mean: --line 'TEXT => VERB' (tracekit explain lines)"
+DESCRIBE_LINES = (
+    "for a text log, say what the lines that matter mean: --line 'TEXT => VERB' (tracekit explain "
+    "lines)"
+)
 LIST_FIELDS = "tracekit explain mapping, which lists the fields that checks need"
 
 
@@ -33,36 +38,58 @@ class Checked:
 
 
 def checked(held: Sequence[Article]) -> list[Checked]:
-    """Groups the checks that hold by family. Models that a stronger one implies are left to the ladder."""
+    """Groups the checks that hold by family.
+
+    Models that a stronger one implies are left to the ladder.
+    """
     weaker = frozenset[str]().union(*(implied(article.check.check) for article in held))
     groups: dict[tuple[bool, bool, str], list[Article]] = {}
     for article in held:
         name = article.check.check
         family = name.partition(".")[0]
         if name not in weaker:
-            key = family not in FAMILIES, family in BACKGROUND, name if family in FAMILIES else family
+            key = (
+                family not in FAMILIES,
+                family in BACKGROUND,
+                name if family in FAMILIES else family,
+            )
             groups.setdefault(key, []).append(article)
-    return [Checked(what_holds([a.check.check for a in groups[key]]), tuple(groups[key])) for key in sorted(groups)]
+    return [
+        Checked(what_holds([a.check.check for a in groups[key]]), tuple(groups[key]))
+        for key in sorted(groups)
+    ]
 
 
 def ladder(articles: Sequence[Article]) -> list[list[Article]]:
-    """The consistency models that were checked, in columns. No model implies one in its own or an earlier column."""
+    """The consistency models that were checked, in columns.
+
+    No model implies one in its own or an earlier column.
+    """
     columns: dict[int, list[Article]] = {}
     for article in articles:
-        if article.number == 1 and article.check.check in RELATED and article.check.verdict != Verdict.NOT_APPLICABLE:
+        if (
+            article.number == 1
+            and article.check.check in RELATED
+            and article.check.verdict != Verdict.NOT_APPLICABLE
+        ):
             columns.setdefault(_depth(article.check.check), []).append(article)
-    return [sorted(columns[depth], key=lambda article: article.check.check) for depth in sorted(columns)]
+    return [
+        sorted(columns[depth], key=lambda article: article.check.check) for depth in sorted(columns)
+    ]
 
 
 @cache
 def _depth(model: str) -> int:
     """The length of the longest chain of stronger models."""
-    return max((_depth(stronger) + 1 for stronger, weaker in IMPLIES.items() if model in weaker), default=0)
+    return max(
+        (_depth(stronger) + 1 for stronger, weaker in IMPLIES.items() if model in weaker), default=0
+    )
 
 
 @immutable_value
 class Advice:
-    """What an UNKNOWN run says on its first screen, besides the reasons of the check that it opens on.
+    """What an UNKNOWN run says on its first screen, besides the reasons of the check that it opens
+    on.
 
     Attributes
     ----------
@@ -77,7 +104,10 @@ class Advice:
 
 
 def advise(result: RunResult, unknown: Sequence[Article]) -> Advice | None:
-    """Collects the next steps that the terminal spreads over its output. Returns None unless the run is UNKNOWN."""
+    """Collects the next steps that the terminal spreads over its output.
+
+    Returns None unless the run is UNKNOWN.
+    """
     if result.verdict is not Verdict.UNKNOWN:
         return None
     accounts = result.trace.accounts

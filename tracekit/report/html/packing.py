@@ -1,7 +1,10 @@
-"""Packs columns of numbers and strings into a byte or two per value. ``static/packing.js`` unpacks them.
+"""Packs columns of numbers and strings into a byte or two per value.
 
-A column is stored as its minimum (``origin``) and the offsets from it. Either the offsets or their differences are
-kept, whichever compresses better. They are split into byte planes, lowest byte first, and compressed with gzip.
+``static/packing.js`` unpacks them.
+
+A column is stored as its minimum (``origin``) and the offsets from it. Either the offsets or their
+differences are kept, whichever compresses better. They are split into byte planes, lowest byte
+first, and compressed with gzip.
 """
 
 from __future__ import annotations
@@ -23,13 +26,17 @@ SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
 MAX_STRING_LENGTH = 2_000
 MAX_LIST_LENGTH = 200
-# How hard gzip tries. On vector clocks, the usual level takes three times as long and saves a tenth.
+# How hard gzip tries. On vector clocks, the usual level takes three times as long and saves a
+# tenth.
 LEVEL = 6
 LEVEL_FOR_LISTS = 4
 
 
 def numbers(values: NDArray[Any]) -> dict[str, Any]:
-    """Packs integers losslessly. ``top`` is the largest offset, from which the reader chooses an array type."""
+    """Packs integers losslessly.
+
+    ``top`` is the largest offset, from which the reader chooses an array type.
+    """
     if not len(values):
         return {"count": 0, "origin": 0, "top": 0, "width": 1, "steps": False, "data": ""}
     low = int(values.min())
@@ -40,7 +47,9 @@ def numbers(values: NDArray[Any]) -> dict[str, Any]:
     differences = np.diff(offsets, prepend=0)
     steps = (differences << 1) ^ (differences >> 63)  # Zigzag encoding: small for either sign.
     sample = slice(0, SAMPLE)
-    by_steps = len(zlib.compress(_planes(steps[sample])[1], 1)) < len(zlib.compress(_planes(offsets[sample])[1], 1))
+    by_steps = len(zlib.compress(_planes(steps[sample])[1], 1)) < len(
+        zlib.compress(_planes(offsets[sample])[1], 1)
+    )
     width, data = _planes(steps if by_steps else offsets)
     return {
         "count": len(values),
@@ -77,7 +86,11 @@ def compress(data: bytes, level: int = LEVEL) -> str:
 
 def size(value: Any) -> int:
     """The approximate size of a packed column, in characters."""
-    return sum(len(part) for part in value.values() if isinstance(part, str)) + 100 if isinstance(value, dict) else 0
+    return (
+        sum(len(part) for part in value.values() if isinstance(part, str)) + 100
+        if isinstance(value, dict)
+        else 0
+    )
 
 
 HIDDEN = re.compile(
@@ -97,7 +110,10 @@ def shorten(text: str, longest: int = MAX_STRING_LENGTH) -> str:
 
 
 def plain(value: Any, longest: int = MAX_LIST_LENGTH) -> Any:
-    """Converts a value to bounded JSON that JavaScript reads exactly. Huge and non-finite numbers become strings."""
+    """Converts a value to bounded JSON that JavaScript reads exactly.
+
+    Huge and non-finite numbers become strings.
+    """
     if isinstance(value, bool) or value is None:
         return value
     if isinstance(value, str):

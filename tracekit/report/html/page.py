@@ -1,4 +1,6 @@
-"""Assembles the self-contained page: findings as plain HTML, data as inert JSON, the style sheet and the script."""
+"""Assembles the self-contained page: findings as plain HTML, data as inert JSON, the style sheet
+and the script.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +38,8 @@ SCRIPT = "report.js"
 PLOTLY = "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
 DATA = "<!--data-->"
-"""A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot contain it."""
+"""A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot
+contain it."""
 LARGE_RUN = 20_000
 
 
@@ -53,13 +56,16 @@ def write_report(
 ) -> None:
     """Writes the report of one analysis or of several.
 
-    Call it as ``write_report(result, execution, path)`` or ``write_report([(result, execution), ...], path)``.
+    Call it as ``write_report(result, execution, path)`` or ``write_report([(result, execution),
+    ...], path)``.
 
     Parameters
     ----------
     size: the approximate size limit, in characters.
-    assets: a folder for the style sheet and the scripts, for servers whose policy forbids inline ones.
-    arguments: for each run, the arguments that read it again. The page uses them in the commands that it suggests.
+    assets: a folder for the style sheet and the scripts, for servers whose policy forbids inline
+        ones.
+    arguments: for each run, the arguments that read it again. The page uses them in the commands
+        that it suggests.
     lines: which original lines to list: ``used`` for those that gave events, ``all``, or ``none``.
 
     Raises
@@ -82,8 +88,14 @@ def write_report(
             Path(assets).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise unwritable("the report's assets", assets, error) from None
-        for name, content in ((STYLE, page_style()), (SCRIPT, page_script()), (PLOTLY, static(f"vendor/{PLOTLY}"))):
-            write_whole(Path(assets, name), methodcaller("write", content.encode()), "the report's assets")
+        for name, content in (
+            (STYLE, page_style()),
+            (SCRIPT, page_script()),
+            (PLOTLY, static(f"vendor/{PLOTLY}")),
+        ):
+            write_whole(
+                Path(assets, name), methodcaller("write", content.encode()), "the report's assets"
+            )
     write_whole(target, lambda file: file.write(text), "the report")
 
 
@@ -93,17 +105,26 @@ def render_report(result: RunResult, execution: Execution) -> str:
 
 
 def write_difference(divergence: Divergence, results: Sequence[RunResult], path: PathLike) -> None:
-    """Writes a report that compares two runs and opens where they diverge. Raises like `write_report`."""
-    reports = [Report(results[k], run, f"{k + 1}/", (divergence, k)) for k, run in enumerate(divergence.runs)]
+    """Writes a report that compares two runs and opens where they diverge.
+
+    Raises like `write_report`.
+    """
+    reports = [
+        Report(results[k], run, f"{k + 1}/", (divergence, k))
+        for k, run in enumerate(divergence.runs)
+    ]
     text = page(reports).encode()
     write_whole(path, lambda file: file.write(text), "the report")
 
 
-def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None, window: int = 0) -> str:
+def page(
+    reports: Sequence[Report], size: int = SIZE, assets: str | None = None, window: int = 0
+) -> str:
     """Renders the page as a string.
 
     assets: the folder of the style sheet and the scripts, or None to inline them.
-    window: how many consecutive events the page may request, if a server provides those that it lacks.
+    window: how many consecutive events the page may request, if a server provides those that it
+        lacks.
     """
     script = page_script()
     plotly = static(f"vendor/{PLOTLY}")
@@ -127,7 +148,12 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
         # One character beyond ASCII makes a browser decode the whole file slowly, and in one task.
         frame = frame.encode("ascii", "xmlcharrefreplace").decode()
     room = (size - len(frame)) // len(reports)
-    return frame.replace(DATA, inert({"window": window, "runs": [report.data(room) for report in reports]}), 1) + "\n"
+    return (
+        frame.replace(
+            DATA, inert({"window": window, "runs": [report.data(room) for report in reports]}), 1
+        )
+        + "\n"
+    )
 
 
 @cache
@@ -179,14 +205,21 @@ def _format_fact(value: Any, name: str = "") -> str:
     if isinstance(value, list | tuple):
         more = f" and {len(value) - 20} more" if len(value) > 20 else ""
         members = [
-            f"({_format_fact(one)})" if isinstance(one, list | tuple) else _format_fact(one, name) for one in value[:20]
+            f"({_format_fact(one)})" if isinstance(one, list | tuple) else _format_fact(one, name)
+            for one in value[:20]
         ]
         return ", ".join(members) + more
-    return value if isinstance(value, str) else json.dumps(value, default=str, ensure_ascii=False)[:2000]
+    return (
+        value
+        if isinstance(value, str)
+        else json.dumps(value, default=str, ensure_ascii=False)[:2000]
+    )
 
 
 def _without_finding(reason: str) -> str:
-    """A reason without the suspected violation that it quotes, which the article's heading already shows."""
+    """A reason without the suspected violation that it quotes, which the article's heading already
+    shows.
+    """
     return str(facts_of(reason).get("caveat", reason))
 
 
@@ -196,7 +229,8 @@ def _heading(name: str) -> str:
 
 
 def inert(value: Any) -> str:
-    """Serializes to JSON that an HTML parser cannot mistake for markup: ASCII without ``<``, ``>`` or ``&``.
+    """Serializes to JSON that an HTML parser cannot mistake for markup: ASCII without ``<``, ``>``
+    or ``&``.
 
     Invalid Unicode (lone surrogates) is preserved as an escape.
     """

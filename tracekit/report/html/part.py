@@ -1,11 +1,13 @@
 """Chooses the events to embed when a run is too large for the page.
 
-*Stretches* are complete: they hold every event between two positions of a causal order, and therefore every chain of
-messages between two of their events. Between the stretches there are only *landmarks*: faults, phase changes, and
-evenly spaced events of each process, whose numbers give the event density at any scale.
+*Stretches* are complete: they hold every event between two positions of a causal order, and
+therefore every chain of messages between two of their events. Between the stretches there are only
+*landmarks*: faults, phase changes, and evenly spaced events of each process, whose numbers give the
+event density at any scale.
 
-Stretches are not closed under their causal past, because the past of a late event is nearly the whole run. Relations
-within a stretch are exact. Between stretches, the page says that it cannot tell, and never "concurrent".
+Stretches are not closed under their causal past, because the past of a late event is nearly the
+whole run. Relations within a stretch are exact. Between stretches, the page says that it cannot
+tell, and never "concurrent".
 """
 
 from __future__ import annotations
@@ -23,7 +25,8 @@ from tracekit.report.html.bands import fault_rows, phase_changes
 from tracekit.report.times import Times
 
 MIN_STRETCH = 400
-"""Minimum events in a stretch around an election or a fault. If there are too many of those, only some get one."""
+"""Minimum events in a stretch around an election or a fault. If there are too many of those, only
+some get one."""
 
 
 @immutable
@@ -41,12 +44,18 @@ class Part:
 
 
 def part_of(
-    execution: Execution, most: int, named: Iterable[str], asked: Iterable[str] = (), *, kept: Iterable[int] = ()
+    execution: Execution,
+    most: int,
+    named: Iterable[str],
+    asked: Iterable[str] = (),
+    *,
+    kept: Iterable[int] = (),
 ) -> Part:
     """Chooses about `most` events. O(n).
 
     named: the events of the findings.
-    asked: the events that the user is viewing. They replace the stretches around elections and faults.
+    asked: the events that the user is viewing. They replace the stretches around elections and
+        faults.
     kept: the rows of further landmarks.
     """
     numbering = execution.derive(Numbering)
@@ -77,13 +86,19 @@ def _notable_positions(execution: Execution, room: int) -> Rows:
     position = execution.derive(Numbering).position
     changes = execution.derive(phase_changes)
     rows = [execution.derive(fault_rows), *([changes.rows[changes.leads]] if changes else [])]
-    centres: Rows = np.unique(np.concatenate([[0, len(position) - 1], position[np.concatenate(rows)]]))
-    cost = max(MIN_STRETCH, 4 * len(execution.trace.processes))  # A stretch also needs an event of each process.
+    centres: Rows = np.unique(
+        np.concatenate([[0, len(position) - 1], position[np.concatenate(rows)]])
+    )
+    # A stretch also needs an event of each process.
+    cost = max(MIN_STRETCH, 4 * len(execution.trace.processes))
     return centres[:: 1 + len(centres) * cost // room]
 
 
 def _last_events_before(execution: Execution, starts: Rows) -> Rows:
-    """Each process's last event before each of these positions. It has the state in which a stretch begins."""
+    """Each process's last event before each of these positions.
+
+    It has the state in which a stretch begins.
+    """
     rows = execution.program_order.rows
     stretch = np.searchsorted(starts, execution.derive(Numbering).position[rows], side="right")
     last: Rows = rows[:-1][np.diff(stretch) > 0]
@@ -109,7 +124,8 @@ def _landmarks(execution: Execution, samples: int) -> list[Rows]:
     return [
         program.rows[:: 1 + len(program.rows) // samples],
         program.rows[ends],
-        np.flatnonzero(times.present & (times.values == times.origin))[:1],  # The origin of the time axis.
+        # The origin of the time axis.
+        np.flatnonzero(times.present & (times.values == times.origin))[:1],
         execution.derive(fault_rows),
         *([changes.rows] if changes else []),
     ]

@@ -1,4 +1,6 @@
-"""Bundles the page's modules into one script, because a self-contained page cannot import other files."""
+"""Bundles the page's modules into one script, because a self-contained page cannot import other
+files.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,8 @@ IMPORT = re.compile(r'^import (\{[^}]*\}) from "(\.[\w./-]+)\.js";\n', re.MULTIL
 EXPORT = re.compile(r"^export (?=(?:async )?(?:function\*?|class|const) (\w+))", re.MULTILINE)
 STYLE = "style.css"
 FAMILIES = "families"
-"""The folder of the families' pictures. Each file exports ``draw(moment, data)`` and is discovered automatically."""
+"""The folder of the families' pictures. Each file exports ``draw(moment, data)`` and is discovered
+automatically."""
 
 
 @cache
@@ -24,13 +27,18 @@ def static(name: str) -> str:
 def page_style() -> str:
     """The complete style sheet: ``style.css``, then those of single components."""
     files = resources.files(__package__).joinpath("static").iterdir()
-    components = sorted(file.name for file in files if file.name.endswith(".css") and file.name != STYLE)
+    components = sorted(
+        file.name for file in files if file.name.endswith(".css") and file.name != STYLE
+    )
     return _escape("\n".join(map(static, (STYLE, *components))), r"\{:06x} ")
 
 
 @cache
 def page_script() -> str:
-    """The complete script. The call that starts the page comes last and is given the pictures by name."""
+    """The complete script.
+
+    The call that starts the page comes last and is given the pictures by name.
+    """
     pictures = sorted(
         file.name.removesuffix(".js")
         for file in resources.files(__package__).joinpath("static", FAMILIES).iterdir()
@@ -43,12 +51,18 @@ def page_script() -> str:
 
 
 def _escape(source: str, pattern: str) -> str:
-    """Writes source code in ASCII. HTML's own escapes have no effect in a script or a style sheet."""
+    """Writes source code in ASCII.
+
+    HTML's own escapes have no effect in a script or a style sheet.
+    """
     return re.sub(r"[\x80-\uffff]", lambda match: pattern.format(ord(match[0])), source)
 
 
 def bundle(*names: str) -> str:
-    """Bundles modules and their imports. Each module is wrapped in a function that returns its exports."""
+    """Bundles modules and their imports.
+
+    Each module is wrapped in a function that returns its exports.
+    """
     wrapped: dict[str, str] = {}
 
     def add(name: str) -> None:
@@ -59,9 +73,13 @@ def bundle(*names: str) -> str:
         needed = {path: normpath(join(dirname(name), path)) for _, path in IMPORT.findall(source)}
         for path in needed.values():
             add(path)
-        source = IMPORT.sub(lambda match: f'const {match[1]} = modules["{needed[match[2]]}"];\n', source)
+        source = IMPORT.sub(
+            lambda match: f'const {match[1]} = modules["{needed[match[2]]}"];\n', source
+        )
         exported = ", ".join(EXPORT.findall(source))
-        wrapped[name] = f"{variable} = (() => {{\n{EXPORT.sub('', source)}\nreturn {{ {exported} }};\n}})();"
+        wrapped[name] = (
+            f"{variable} = (() => {{\n{EXPORT.sub('', source)}\nreturn {{ {exported} }};\n}})();"
+        )
 
     for name in names:
         add(name)

@@ -1,4 +1,6 @@
-"""Serves the report of a run of any size on localhost. The page fetches the events that are in view.
+"""Serves the report of a run of any size on localhost.
+
+The page fetches the events that are in view.
 
 It listens only on 127.0.0.1, under a path that cannot be guessed.
 """
@@ -30,7 +32,8 @@ class ReportServer(ThreadingHTTPServer):
 
     Attributes
     ----------
-    url: the page's URL. Its path is unguessable, so neither other local users nor websites can read the run.
+    url: the page's URL. Its path is unguessable, so neither other local users nor websites can read
+        the run.
     """
 
     def __init__(self, report: Report, size: int = SIZE) -> None:
@@ -67,7 +70,9 @@ class _Handler(LocalHandler):
             self._respond("text/html", server.page)
         elif path == f"{server.root}events":
             with server.lock:  # An execution's cache of derived data is not thread-safe.
-                data = server.report.data(server.size, parse_qs(query).get("around", [])[:MAX_ASKED])
+                data = server.report.data(
+                    server.size, parse_qs(query).get("around", [])[:MAX_ASKED]
+                )
             self._respond("application/json", inert(data))
         elif path == f"{server.root}lines":
             with server.lock:

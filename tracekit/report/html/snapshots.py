@@ -1,4 +1,7 @@
-"""The snapshots that a page lists, each with its verdict, its ledger and its cut. See ``static/snapshots.html``."""
+"""The snapshots that a page lists, each with its verdict, its ledger and its cut.
+
+See ``static/snapshots.html``.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,8 @@ from tracekit.trace.guesses import PASS, guesses_among
 
 MAX_LISTED = 200
 MAX_ENTRIES = 10_000
-"""No further snapshot is listed once the ledgers have this many states, channels and messages between them."""
+"""No further snapshot is listed once the ledgers have this many states, channels and messages
+between them."""
 MAX_TERMS = 8
 """With more states than this, an equation gives only their sum."""
 MAX_EMBEDDED = 10
@@ -36,7 +40,8 @@ class Snapshot:
     Attributes
     ----------
     reason: why it is violated or unknown.
-    article: its anchor and its picture. The steps are its recorded states, and none of them is blamed.
+    article: its anchor and its picture. The steps are its recorded states, and none of them is
+        blamed.
     """
 
     name: str
@@ -53,13 +58,19 @@ class Snapshot:
             return _count_parts(ledger)
         equation = f"{_add_states(ledger)} + {_format_amount(ledger.in_flight)} in flight"
         if ledger.held is None:
-            return equation if ledger.total is None else f"{equation}; the total is {ledger.total:,}"
+            return (
+                equation if ledger.total is None else f"{equation}; the total is {ledger.total:,}"
+            )
         equation += f" = {ledger.held:,}"
-        return equation if ledger.total in (None, ledger.held) else f"{equation}, not {ledger.total:,}"
+        return (
+            equation if ledger.total in (None, ledger.held) else f"{equation}, not {ledger.total:,}"
+        )
 
 
 class SnapshotList:
-    """The snapshots of one run. If there are too many, violated ones are kept first, and then unknown ones.
+    """The snapshots of one run.
+
+    If there are too many, violated ones are kept first, and then unknown ones.
 
     Attributes
     ----------
@@ -68,7 +79,9 @@ class SnapshotList:
     by_article: the snapshot that each finding is about, by the id of its article.
     """
 
-    def __init__(self, result: RunResult, execution: Execution, articles: Sequence[Article], prefix: str) -> None:
+    def __init__(
+        self, result: RunResult, execution: Execution, articles: Sequence[Article], prefix: str
+    ) -> None:
         self.listed: list[Snapshot] = []
         self.counts: dict[Verdict, int] = {}
         self.by_article: dict[str, Snapshot] = {}
@@ -86,26 +99,39 @@ class SnapshotList:
             Verdict.UNKNOWN: np.flatnonzero(~verdicts.is_violated & ~verdicts.holds),
             Verdict.HOLDS: np.flatnonzero(verdicts.holds),
         }
-        subjects = {article.id: catalog.find(article.story) for article in findings if article.story}
+        subjects = {
+            article.id: catalog.find(article.story) for article in findings if article.story
+        }
         wanted = [number for number in subjects.values() if number is not None]
         wanted += np.concatenate(list(by_verdict.values()))[:MAX_LISTED].tolist()
         built = _build_snapshots(Ledgers(catalog, checks), verdicts, wanted, prefix)
         self.listed = [built[number] for number in sorted(built)]
-        self.counts = {verdict: len(numbers) for verdict, numbers in by_verdict.items() if len(numbers)}
+        self.counts = {
+            verdict: len(numbers) for verdict, numbers in by_verdict.items() if len(numbers)
+        }
         self.by_article = {id: built[number] for id, number in subjects.items() if number in built}
 
     @property
     def first_held(self) -> Snapshot | None:
         """The first snapshot that holds."""
-        return next((snapshot for snapshot in self.listed if snapshot.verdict is Verdict.HOLDS), None)
+        return next(
+            (snapshot for snapshot in self.listed if snapshot.verdict is Verdict.HOLDS), None
+        )
 
     @property
     def named_events(self) -> list[str]:
         """The events whose surroundings the page should hold."""
-        return [step.event for snapshot in self.listed[:MAX_EMBEDDED] for step, _ in snapshot.article.steps]
+        return [
+            step.event
+            for snapshot in self.listed[:MAX_EMBEDDED]
+            for step, _ in snapshot.article.steps
+        ]
 
     def find_cut_rows(self, execution: Execution) -> list[int]:
-        """Finds the events on both sides of each cut. Without them, the page would show the state at an earlier one."""
+        """Finds the events on both sides of each cut.
+
+        Without them, the page would show the state at an earlier one.
+        """
         program = execution.program_order
         starts = dict(zip(execution.trace.processes, program.starts.tolist(), strict=False))
         pictures = [snapshot.article.story for snapshot in self.listed]
@@ -114,14 +140,20 @@ class SnapshotList:
         return [int(row) for end in ends for row in program.rows[max(0, end - 1) : end + 1]]
 
     def with_cut(self, article: Article) -> Article:
-        """Gives a finding the cut of its snapshot, so that it is drawn the same way in both places."""
+        """Gives a finding the cut of its snapshot, so that it is drawn the same way in both
+        places.
+        """
         snapshot = self.by_article.get(article.id)
         if snapshot is None or snapshot.article.story is None or article.story is None:
             return article
-        return replace(article, violation=replace(article.story, moment=snapshot.article.story.moment))
+        return replace(
+            article, violation=replace(article.story, moment=snapshot.article.story.moment)
+        )
 
 
-def _build_snapshots(ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int], prefix: str) -> dict[int, Snapshot]:
+def _build_snapshots(
+    ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int], prefix: str
+) -> dict[int, Snapshot]:
     built: dict[int, Snapshot] = {}
     entries = 0
     for number in dict.fromkeys(wanted):
@@ -131,12 +163,18 @@ def _build_snapshots(ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int]
         ledger = ledgers.build(number, verdict is Verdict.VIOLATED)
         picture = snapshot_picture(ledgers, number)
         if picture.moment:
-            picture = replace(picture, moment={**picture.moment, "doubtful": verdict is not Verdict.VIOLATED})
-        article = Article(f"{prefix}snapshot/{number + 1}", CheckResult(applicable=False), None, picture)
+            picture = replace(
+                picture, moment={**picture.moment, "doubtful": verdict is not Verdict.VIOLATED}
+            )
+        article = Article(
+            f"{prefix}snapshot/{number + 1}", CheckResult(applicable=False), None, picture
+        )
         name = shorten(str(ledgers.catalog.names[number]), 40)
         built[number] = Snapshot(name, verdict, verdicts.explain(number), ledger, article)
         entries += len(ledger.states)
-        entries += sum(1 + len(channel.messages) + len(channel.flawed) for channel in ledger.channels)
+        entries += sum(
+            1 + len(channel.messages) + len(channel.flawed) for channel in ledger.channels
+        )
         entries += len(picture.moment["markers"]) if picture.moment else 0
     return built
 
@@ -147,7 +185,11 @@ def _is_input_doubted(result: RunResult, execution: Execution) -> bool:
         return True
     if execution.derive(Gaps).skipped(lambda field: True):
         return True
-    return any(PASS in other.reverses for guess in guesses_among(result.rests_on) for other in guess.alternatives)
+    return any(
+        PASS in other.reverses
+        for guess in guesses_among(result.rests_on)
+        for other in guess.alternatives
+    )
 
 
 def _format_amount(amount: int | None) -> str:

@@ -1,7 +1,7 @@
 """Packs the changes of the run's state for ``static/state.js``.
 
-An event is given by its *place*: its position in program order among the page's events. If the page lacks the event
-of a change, the change counts from the process's next event that the page has.
+An event is given by its *place*: its position in program order among the page's events. If the page
+lacks the event of a change, the change counts from the process's next event that the page has.
 """
 
 from __future__ import annotations
@@ -15,12 +15,21 @@ from tracekit.base.arrays import Int64, Rows, combine_codes, unique
 from tracekit.report.html.columns import Columns, pack_cells
 from tracekit.report.html.packing import SAFE_INTEGER, numbers, shorten
 from tracekit.report.state.caveats import describe_caveats
-from tracekit.report.state.model import ALL_KEYS, NEVER, Lifetimes, LogTree, Series, StateTable, Values
+from tracekit.report.state.model import (
+    ALL_KEYS,
+    NEVER,
+    Lifetimes,
+    LogTree,
+    Series,
+    StateTable,
+    Values,
+)
 from tracekit.report.state.tables import find_outages, state_tables
 from tracekit.report.state.variables import pair_neighbors
 
 MIN_ROOM = 100_000
-"""The state gets this many characters whatever the page's size limit, as the page has `MIN_EVENTS`."""
+"""The state gets this many characters whatever the page's size limit, as the page has
+`MIN_EVENTS`."""
 Packed = dict[str, Any]
 
 
@@ -46,7 +55,8 @@ class _Packer:
         program = columns.execution.program_order.rows
         on_page = columns.number[program] >= 0
         self.place = np.empty(len(program), np.int64)
-        self.place[program] = np.cumsum(on_page) - on_page  # The page has every process's last event.
+        # The page has every process's last event.
+        self.place[program] = np.cumsum(on_page) - on_page
 
     def pack_table(self, table: StateTable) -> Packed | None:
         keys = unique(np.concatenate([[ALL_KEYS], *(series.keys for series in table.assigned)]))[1:]
@@ -58,7 +68,12 @@ class _Packer:
         return {
             "title": table.title,
             "processes": table.processes.tolist(),
-            "keys": {"field": table.keys.field, "word": table.keys.word, "names": names, "shown": table.shown_keys},
+            "keys": {
+                "field": table.keys.field,
+                "word": table.keys.word,
+                "names": names,
+                "shown": table.shown_keys,
+            },
             "series": [one for one in series if one],
             "lifetimes": [one for one in lifetimes if one],
             "logs": table.logs and self._pack_logs(table.logs, keys),
@@ -66,18 +81,25 @@ class _Packer:
         }
 
     def pack_series(self, series: Series, keys: Int64) -> Packed | None:
-        """Packs a variable. Its keys become positions in `keys`, counted from 1, with 0 for all keys."""
+        """Packs a variable.
+
+        Its keys become positions in `keys`, counted from 1, with 0 for all keys.
+        """
         places = self.place[series.rows]
         kept = np.ones(len(places), np.bool_)
         if self.columns.part:
             overwritten, _ = pair_neighbors(combine_codes(places, series.keys))
             kept[overwritten] = False
-        values = self._pack_values(Values(series.values.column, series.values.index[kept]), places[kept])
+        values = self._pack_values(
+            Values(series.values.column, series.values.index[kept]), places[kept]
+        )
         return values and {
             "name": shorten(series.name, 60),
             "initially": series.initially,
             "places": numbers(places[kept]),
-            "keys": numbers(np.searchsorted(keys, series.keys[kept], side="right")) if series.is_keyed else None,
+            "keys": numbers(np.searchsorted(keys, series.keys[kept], side="right"))
+            if series.is_keyed
+            else None,
             "values": values,
         }
 
@@ -95,7 +117,9 @@ class _Packer:
         kept = begin != end
         label = []
         for phrase in lifetimes.label:
-            values = self._pack_values(Values(phrase.values.column, phrase.values.index[kept]), begin[kept])
+            values = self._pack_values(
+                Values(phrase.values.column, phrase.values.index[kept]), begin[kept]
+            )
             label.append({"before": phrase.before, "values": values, "after": phrase.after})
         return {
             "name": lifetimes.name,
@@ -120,18 +144,26 @@ class _Packer:
         }
         if not self._admit("log", tree):
             return None
-        return tree | {"command": self._admit("the entries' commands", self._pack_values(logs.command, None))}
+        return tree | {
+            "command": self._admit("the entries' commands", self._pack_values(logs.command, None))
+        }
 
     def _pack_values(self, values: Values, places: Rows | None) -> Packed | None:
-        """Packs values, or only names their field if they are those of the events at these places."""
+        """Packs values, or only names their field if they are those of the events at these
+        places.
+        """
         is_known = values.index >= 0
         known = values.index[is_known]
         absent = numbers(np.flatnonzero(~is_known))
-        fields = (name for name, column in self.columns.trace.columns.items() if column is values.column)
+        fields = (
+            name for name, column in self.columns.trace.columns.items() if column is values.column
+        )
         field = next(fields, None)
         # Rare changes are cheap, and stay on the page even if their field does not fit.
         is_frequent = 4 * len(values.index) > len(self.columns.rows)
-        is_on_page = places is not None and np.array_equal(self.columns.by_process[places[is_known]], known)
+        is_on_page = places is not None and np.array_equal(
+            self.columns.by_process[places[is_known]], known
+        )
         if field and is_frequent and is_on_page:
             return {"absent": absent, "field": field}
         cells = pack_cells(values.column, known)

@@ -10,7 +10,8 @@ from tracekit.execution import Execution
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Violation
 
-# How many violations of a check are listed, and how many are added for all checks of a run together.
+# How many violations of a check are listed, and how many are added for all checks of a run
+# together.
 LISTED = 100
 MAX_ADDED = 200
 MAX_EVENTS = 300_000
@@ -19,14 +20,22 @@ BUDGET_S = 2.0
 
 
 def list_violations(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
-    """Reruns checks to describe more of their violations, required checks first. A monitor is never run twice."""
+    """Reruns checks to describe more of their violations, required checks first.
+
+    A monitor is never run twice.
+    """
     trace = execution.trace
     options = execution.options
     if not options.listed or trace.outline is not None:
         return list(results)
     budget_s = min(options.budget_s, BUDGET_S)
-    again = Execution(trace, replace(options, listed=max(LISTED, options.listed), list_repeats=True, budget_s=budget_s))
-    cut_short = sorted(filter(_is_cut_short, results), key=lambda check: (not check.required, check.position))
+    again = Execution(
+        trace,
+        replace(options, listed=max(LISTED, options.listed), list_repeats=True, budget_s=budget_s),
+    )
+    cut_short = sorted(
+        filter(_is_cut_short, results), key=lambda check: (not check.required, check.position)
+    )
     longer = []
     room = MAX_ADDED
     for check in cut_short[: MAX_EVENTS // max(len(trace), 1)]:
@@ -39,7 +48,9 @@ def list_violations(results: Sequence[CheckResult], execution: Execution) -> lis
 
 
 def _is_cut_short(check: CheckResult) -> bool:
-    return 0 < len(check.violations) < min(check.violations_total, LISTED) and check.check in checks()
+    return (
+        0 < len(check.violations) < min(check.violations_total, LISTED) and check.check in checks()
+    )
 
 
 def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:

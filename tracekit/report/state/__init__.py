@@ -1,7 +1,9 @@
-"""The state of every process at any cut, for the report's state panel and for ``tracekit show --at``.
+"""The state of every process at any cut, for the report's state panel and for
+``tracekit show --at``.
 
-Vocabularies declare what is state (`tracekit.vocabulary.state`). This package finds the events that change it, once
-for the whole run. The state at a cut is then a binary search, which ``html/static/state.js`` does in the browser.
+Vocabularies declare what is state (`tracekit.vocabulary.state`). This package finds the events that
+change it, once for the whole run. The state at a cut is then a binary search, which
+``html/static/state.js`` does in the browser.
 
     model.py        the changes of a run's state
     tables.py       which tables a run has

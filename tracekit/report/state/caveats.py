@@ -16,10 +16,18 @@ def describe_caveats(execution: Execution) -> str:
 
 
 def _describe_order(execution: Execution) -> str:
-    """Says how far the other processes are taken to be at an event. Empty if the recording shows that exactly."""
+    """Says how far the other processes are taken to be at an event.
+
+    Empty if the recording shows that exactly.
+    """
     times = execution.derive(Times)
-    if len(execution.trace.processes) < 2 or (times.name in ("true_time_ns", "index") and times.present.all()):
+    if len(execution.trace.processes) < 2 or (
+        times.name in ("true_time_ns", "index") and times.present.all()
+    ):
         return ""
     if times.name == "time_ns":
         return "Processes are lined up by their own clocks."
-    return "No clock lines up the processes, so this is only one of the states that the run may have been in."
+    return (
+        "No clock lines up the processes, so this is only one of the states that the run may have "
+        "been in."
+    )

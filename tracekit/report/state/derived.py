@@ -33,7 +33,9 @@ def with_derived_fields(execution: Execution) -> Trace:
     if any(name.startswith("lock.") for name in trace.names):
         own_names = pa.array(trace.processes).take(trace.process)
         derived["lock.holder"] = _fill_absent(trace.get("lock.holder"), own_names)
-        derived["lock.name"] = _fill_absent(trace.get("lock.name"), pa.repeat("the lock", len(trace)))
+        derived["lock.name"] = _fill_absent(
+            trace.get("lock.name"), pa.repeat("the lock", len(trace))
+        )
         derived[LEASE_END] = _derive_lease_ends(execution)
     added = {name: column for name, column in derived.items() if column is not None}
     return replace(trace, columns={**trace.columns, **added}) if added else trace
@@ -67,7 +69,9 @@ def _derive_lease_ends(execution: Execution) -> Column | None:
 
 
 def _derive_balances(execution: Execution) -> Column | None:
-    """Each process's balance after every event, if the transfers explain all balances and states that are recorded."""
+    """Each process's balance after every event, if the transfers explain all balances and states
+    that are recorded.
+    """
     trace = execution.trace
     change = _find_transfers(execution)
     if change is None:
@@ -94,7 +98,9 @@ def _derive_balances(execution: Execution) -> Column | None:
 
 
 def _is_transfer(trace: Trace) -> Bool:
-    """Which events send or receive a message of the application, and not of the snapshot algorithm."""
+    """Which events send or receive a message of the application, and not of the snapshot
+    algorithm.
+    """
     is_control = trace.named(*(name for name in trace.names if name.startswith("snapshot.")))
     return trace.is_kind(Kind.SEND, Kind.RECEIVE) & ~is_control
 

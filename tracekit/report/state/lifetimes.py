@@ -1,4 +1,6 @@
-"""Finds what lasts from one event to another: the items of declared collections, calls, and messages in flight."""
+"""Finds what lasts from one event to another: the items of declared collections, calls, and
+messages in flight.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +21,10 @@ from tracekit.vocabulary.state import Collection
 
 
 def find_items(collection: Collection, trace: Trace, program: Rows) -> Lifetimes | None:
-    """The items of a collection, or None if it never has one. `program` has all rows in program order."""
+    """The items of a collection, or None if it never has one.
+
+    `program` has all rows in program order.
+    """
     if trace.names.isdisjoint(collection.added_at):
         return None
     adds = trace.named(*collection.added_at)
@@ -54,11 +59,20 @@ def find_calls(execution: Execution) -> Lifetimes | None:
     invoked = invoked[_sort_by_program(execution, operations.invoke[invoked])]
     begin = operations.invoke[invoked]
     label = _read_label(("{f}", "{key}", "{value}"), trace, begin)
-    return Lifetimes("in progress", trace.process[begin].astype(np.int64), begin, operations.completion[invoked], label)
+    return Lifetimes(
+        "in progress",
+        trace.process[begin].astype(np.int64),
+        begin,
+        operations.completion[invoked],
+        label,
+    )
 
 
 def find_messages(execution: Execution) -> Lifetimes | None:
-    """The messages on their way to each process. One that is never received stays in its channel."""
+    """The messages on their way to each process.
+
+    One that is never received stays in its channel.
+    """
     trace = execution.trace
     edges = execution.happens_before.edges()
     lost = execution.messages.undelivered

@@ -44,7 +44,10 @@ class Series:
 
 @immutable
 class Phrase:
-    """A part of each item's label: a value between two fixed texts. It is left out where there is no value."""
+    """A part of each item's label: a value between two fixed texts.
+
+    It is left out where there is no value.
+    """
 
     before: str
     values: Values
@@ -70,15 +73,19 @@ class Lifetimes:
 
 @immutable
 class LogTree:
-    """All of Raft's logs as one tree of entries. A log is the path from a root, which has index 0, to its last entry.
+    """All of Raft's logs as one tree of entries.
+
+    A log is the path from a root, which has index 0, to its last entry.
 
     Attributes
     ----------
-    parent, index, term, command: of each entry. The term is -1 if unknown, and the entry then may stand for several.
+    parent, index, term, command: of each entry. The term is -1 if unknown, and the entry then may
+        stand for several.
     previous_run: of each entry, the last one before it that has another term.
     last: each server's last entry.
     floor: the first index that is recorded of its log.
-    committed: the highest index that it has ever known to be committed. Unlike the commit index, it survives a crash.
+    committed: the highest index that it has ever known to be committed. Unlike the commit index, it
+        survives a crash.
     is_sure: 0 where the log may have changed without a record, else 1.
     """
 
@@ -117,7 +124,8 @@ class StateTable:
     Attributes
     ----------
     processes: those that have a row.
-    is_background: whether nearly every event changes it, so that stepping from change to change ignores it.
+    is_background: whether nearly every event changes it, so that stepping from change to change
+        ignores it.
     """
 
     title: str

@@ -89,7 +89,9 @@ def _rebuild(raft: Raft, rows: Rows) -> _Rebuilt:
     logs = raft.logs
     is_sure = logs.sure.astype(np.int64)
     committed = raft.running_max(raft.known_commit)
-    at = np.flatnonzero(logs.changed | (is_sure != raft.before(is_sure)) | (committed != raft.before(committed)))
+    at = np.flatnonzero(
+        logs.changed | (is_sure != raft.before(is_sure)) | (committed != raft.before(committed))
+    )
     columns = (column[at].astype(np.int64) for column in (logs.log, logs.floor, committed, is_sure))
     return _Rebuilt(logs.nodes.copy(), rows[at], *columns)
 
@@ -101,7 +103,10 @@ def _read_commands(execution: Execution, codes: Int64) -> Values:
 
 
 def _find_previous_runs(parent: Int64, term: Int64) -> Int64:
-    """For each entry, its nearest ancestor with another term, or else its root. O(n log n), by pointer jumping."""
+    """For each entry, its nearest ancestor with another term, or else its root.
+
+    O(n log n), by pointer jumping.
+    """
     first_of_run = np.where(term[parent] == term, parent, np.arange(len(parent)))
     while not np.array_equal(further := first_of_run[first_of_run], first_of_run):
         first_of_run = further

@@ -1,4 +1,6 @@
-"""Chooses the tables of a run's state: those of its domains, the calls, all other fields, and the clocks."""
+"""Chooses the tables of a run's state: those of its domains, the calls, all other fields, and the
+clocks.
+"""
 
 from __future__ import annotations
 
@@ -36,9 +38,15 @@ CLOCKS = State(
 
 
 def state_tables(execution: Execution) -> list[StateTable]:
-    """All tables that have a row, the most specific first. Get them through `execution.derive`. O(n log n)."""
+    """All tables that have a row, the most specific first.
+
+    Get them through `execution.derive`. O(n log n).
+    """
     trace = with_derived_fields(execution)
-    declared = {domain: _build_table(state, execution, trace) for domain, state in _find_declared_states(trace)}
+    declared = {
+        domain: _build_table(state, execution, trace)
+        for domain, state in _find_declared_states(trace)
+    }
     covered = [domain for domain, table in declared.items() if len(table.processes)]
     general = (CALLS, _declare_other_fields(execution.trace, covered), CLOCKS)
     tables = (*declared.values(), *(_build_table(state, execution, trace) for state in general))
@@ -51,7 +59,9 @@ def find_outages(execution: Execution) -> Series:
     program = execution.program_order.rows
     crashes = trace.is_kind(Kind.CRASH)
     rows = program[crashes[program] | np.roll(crashes[program], 1)]
-    return drop_repeats(Series("down", rows, np.full(len(rows), ALL_KEYS), Values(Column(crashes), rows), ""), trace)
+    return drop_repeats(
+        Series("down", rows, np.full(len(rows), ALL_KEYS), Values(Column(crashes), rows), ""), trace
+    )
 
 
 def _find_declared_states(trace: Trace) -> Iterator[tuple[str, State]]:
@@ -71,14 +81,20 @@ def _declare_other_fields(trace: Trace, covered: Container[str]) -> State:
         return field not in FIELD and domain not in NOT_STATE and domain not in covered
 
     fields = list(filter(is_other, trace.columns))
-    title = "Latest values" if len(fields) <= MAX_FIELDS else f"Latest values of {MAX_FIELDS} of {len(fields)} fields"
+    title = (
+        "Latest values"
+        if len(fields) <= MAX_FIELDS
+        else f"Latest values of {MAX_FIELDS} of {len(fields)} fields"
+    )
     return State(title, tuple(Variable(field, latest(field)) for field in fields[:MAX_FIELDS]))
 
 
 def _build_table(state: State, execution: Execution, trace: Trace) -> StateTable:
     program = execution.program_order.rows
     keys = find_keys(trace, state.key, state.key_word)
-    series = tuple(filter(None, (find_series(variable, trace, program, keys) for variable in state.variables)))
+    series = tuple(
+        filter(None, (find_series(variable, trace, program, keys) for variable in state.variables))
+    )
     if state is not CLOCKS:  # Clocks hardly ever repeat, and vectors are slow to compare.
         series = tuple(drop_repeats(one, trace) for one in series)
     items = [find_items(collection, trace, program) for collection in state.collections]
@@ -92,4 +108,6 @@ def _build_table(state: State, execution: Execution, trace: Trace) -> StateTable
     assigned = (*series, logs.last) if logs else series
     owners = [trace.process[one.rows[one.values.index >= 0]] for one in assigned]
     processes = unique(np.concatenate([program[:0], *owners, *(one.owner for one in lifetimes)]))
-    return StateTable(state.title, processes, keys, series, lifetimes, logs, is_background=state is CLOCKS)
+    return StateTable(
+        state.title, processes, keys, series, lifetimes, logs, is_background=state is CLOCKS
+    )

@@ -11,7 +11,15 @@ from tracekit.base.arrays import Int64, Rows, order_by
 from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
 from tracekit.mappings.lines.names import in_natural_order
-from tracekit.report.state.model import ALL_KEYS, NEVER, Lifetimes, LogTree, Series, StateTable, Values
+from tracekit.report.state.model import (
+    ALL_KEYS,
+    NEVER,
+    Lifetimes,
+    LogTree,
+    Series,
+    StateTable,
+    Values,
+)
 from tracekit.report.state.tables import find_outages, state_tables
 from tracekit.vocabulary.state import NOTHING, UNKNOWN
 
@@ -33,13 +41,19 @@ class GlobalState:
         self.position = position
         self.includes = position <= last
 
-    def read_columns(self, table: StateTable, keys: Sequence[int], process: int) -> Iterator[tuple[str, str]]:
+    def read_columns(
+        self, table: StateTable, keys: Sequence[int], process: int
+    ) -> Iterator[tuple[str, str]]:
         """One row of a table: the heading and the text of each cell."""
         for series in table.series:
             if not series.is_keyed:
                 yield series.name, self.read(series, process)
         for key in keys:
-            title = "" if key == ALL_KEYS else f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
+            title = (
+                ""
+                if key == ALL_KEYS
+                else f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
+            )
             for series in table.series:
                 if series.is_keyed:
                     yield title + series.name, self.read(series, process, key)
@@ -58,7 +72,9 @@ class GlobalState:
         return _format_value(series.values, assignments[-1]) or UNKNOWN
 
     def sort_by_recency(self, labels: Int64, rows: Rows) -> list[int]:
-        """The distinct labels of some events: first those that occurred last, and finally those still to come."""
+        """The distinct labels of some events: first those that occurred last, and finally those
+        still to come.
+        """
         position = self.position[rows]
         ordered = labels[order_by(np.where(self.includes[rows], -position, position))]
         _, first = np.unique(ordered, return_index=True)
@@ -66,7 +82,9 @@ class GlobalState:
 
     def _list_items(self, lifetimes: Lifetimes, process: int) -> str:
         has_ended = (lifetimes.end != NEVER) & self.includes[lifetimes.end]
-        items = np.flatnonzero((lifetimes.owner == process) & self.includes[lifetimes.begin] & ~has_ended)
+        items = np.flatnonzero(
+            (lifetimes.owner == process) & self.includes[lifetimes.begin] & ~has_ended
+        )
         labels = [_format_label(lifetimes, item) for item in items[-MAX_ITEMS:]]
         if len(items) > MAX_ITEMS:
             labels.append(f"and {len(items) - MAX_ITEMS:,} more")
@@ -90,7 +108,9 @@ class GlobalState:
         if end > 0:
             runs.append(f"{_format_range(1, end)} {UNKNOWN if end < floor else '…'}")
         text = ", ".join(reversed(runs)) or "empty"
-        return text if self.read(logs.is_sure, process, key) == "1" else f"{text} (may have changed)"
+        return (
+            text if self.read(logs.is_sure, process, key) == "1" else f"{text} (may have changed)"
+        )
 
 
 def format_state(execution: Execution, position: Rows, row: int, width: int) -> str:
@@ -98,7 +118,10 @@ def format_state(execution: Execution, position: Rows, row: int, width: int) -> 
     now = GlobalState(execution, position, position[row])
     before = GlobalState(execution, position, position[row] - 1)
     outages = find_outages(execution)
-    tables = [_format_table(table, now, before, outages, row, width) for table in execution.derive(state_tables)]
+    tables = [
+        _format_table(table, now, before, outages, row, width)
+        for table in execution.derive(state_tables)
+    ]
     if not tables:
         return "This run records no state of its processes."
     return "\n\n".join([*tables, LEGEND])
@@ -112,23 +135,35 @@ def _format_table(
     keys = [by_name[name] for name in in_natural_order(by_name)] or [ALL_KEYS]
     processes = _choose_processes(table, now)
 
-    lines = [[table.title, *(heading for heading, _ in now.read_columns(table, keys, processes[0]))]]
+    lines = [
+        [table.title, *(heading for heading, _ in now.read_columns(table, keys, processes[0]))]
+    ]
     for process in processes:
         name = now.trace.processes[process]
         cells = [f"{name} (down)" if now.read(outages, process) == "true" else name]
-        pairs = zip(now.read_columns(table, keys, process), before.read_columns(table, keys, process), strict=True)
+        pairs = zip(
+            now.read_columns(table, keys, process),
+            before.read_columns(table, keys, process),
+            strict=True,
+        )
         cells += [text if text == old else f"{text} *" for (_, text), (_, old) in pairs]
         lines.append(cells)
 
     text = _align([[clean(cell) for cell in cells] for cells in lines], width)
     hidden = {"process": len(table.processes) - len(processes), "key": len(all_keys) - len(keys)}
-    notes = [f"and {count(number, f'more {noun}')}; --browser has all" for noun, number in hidden.items() if number > 0]
+    notes = [
+        f"and {count(number, f'more {noun}')}; --browser has all"
+        for noun, number in hidden.items()
+        if number > 0
+    ]
     return "\n".join([text, *notes])
 
 
 def _rank_keys(table: StateTable, now: GlobalState, row: int) -> list[int]:
     """The keys that are ever assigned: the event's own, and then those that changed last."""
-    rows = np.concatenate([now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in table.assigned)])
+    rows = np.concatenate(
+        [now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in table.assigned)]
+    )
     keys = now.sort_by_recency(table.keys.of_row[rows], rows)
     return sorted(keys, key=lambda key: key != table.keys.of_row[row])
 
@@ -165,13 +200,20 @@ def _format_value(values: Values, at: int) -> str:
     value = values.column.at(index)
     if isinstance(value, float) and value.is_integer():  # As a browser prints it.
         value = int(value)
-    text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    text = (
+        value
+        if isinstance(value, str)
+        else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    )
     return shorten(text, MAX_VALUE_LENGTH) or "none"
 
 
 def _format_label(lifetimes: Lifetimes, item: int) -> str:
     phrases = ((phrase, _format_value(phrase.values, item)) for phrase in lifetimes.label)
-    return " ".join(phrase.before + value + phrase.after for phrase, value in phrases if value) or UNKNOWN
+    return (
+        " ".join(phrase.before + value + phrase.after for phrase, value in phrases if value)
+        or UNKNOWN
+    )
 
 
 def _format_range(first: int, last: int) -> str:

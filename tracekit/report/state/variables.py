@@ -29,7 +29,10 @@ def find_keys(trace: Trace, field: str, word: str = "") -> Keys:
 
 
 def find_series(variable: Variable, trace: Trace, program: Rows, keys: Keys) -> Series | None:
-    """The assignments of a variable, or None if it never has a value. `program` has all rows in program order."""
+    """The assignments of a variable, or None if it never has a value.
+
+    `program` has all rows in program order.
+    """
     assignments = [one for one in variable.assignments if _may_occur(one, trace)]
     choice = np.full(len(trace), NO_ASSIGNMENT, np.int8)
     for number, assignment in reversed(list(enumerate(assignments))):
@@ -117,9 +120,13 @@ def _is_lowest_so_far(choice: Int64, scope: Int64) -> Bool:
     return is_lowest
 
 
-def _gather_values(assignments: Sequence[Assignment], choice: Int64, trace: Trace, rows: Rows) -> Values | None:
+def _gather_values(
+    assignments: Sequence[Assignment], choice: Int64, trace: Trace, rows: Rows
+) -> Values | None:
     """What the chosen assignment gives at each row, or None if none gives a value."""
-    used = [(one, choice == number) for number, one in enumerate(assignments) if one.field or one.text]
+    used = [
+        (one, choice == number) for number, one in enumerate(assignments) if one.field or one.text
+    ]
     used = [(one, is_chosen) for one, is_chosen in used if is_chosen.any()]
     if not used:
         return None

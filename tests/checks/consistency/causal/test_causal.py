@@ -1,4 +1,6 @@
-"""Causal consistency against its axioms on small programs; the paper's figure; witnesses; what is left open."""
+"""Causal consistency against its axioms on small programs; the paper's figure; witnesses; what is
+left open.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +50,9 @@ def test_figure_2_of_the_paper(case: str) -> None:
     text, holding = FIGURE_2[case]
     trace = trace_of(program(text))
     assert {name for name in ORACLES if judge(trace, name).verdict is Verdict.HOLDS} == holding
-    assert {name for name in ORACLES if judge(trace, name).verdict is Verdict.VIOLATED} == set(ORACLES) - holding
+    assert {name for name in ORACLES if judge(trace, name).verdict is Verdict.VIOLATED} == set(
+        ORACLES
+    ) - holding
 
 
 @pytest.mark.parametrize(
@@ -148,11 +152,23 @@ def test_the_compiled_kernels_say_the_same(sessions: list[list[Op]]) -> None:
         clocks = np.zeros((chains.slots, k), np.int32)
         cursor = np.zeros(k, np.int32)
         waits = np.zeros(k, np.int32)
-        module.clocks(chains.starts[:-1], chains.starts[1:], chains.nodes, heads, linked, clocks, cursor, waits, ALL)
+        module.clocks(
+            chains.starts[:-1],
+            chains.starts[1:],
+            chains.nodes,
+            heads,
+            linked,
+            clocks,
+            cursor,
+            waits,
+            ALL,
+        )
         views = [saturate(chains, [c], c, chains.branches, Budget(60)) for c in chains.readers]
         everything = chains_with_clocks(chains.history, np.ones(len(chains.entry), np.bool_))
         everything.__dict__["kernels"] = module
-        whole = saturate(everything, everything.readers, ALL, everything.branches, Budget(60), total=True)
+        whole = saturate(
+            everything, everything.readers, ALL, everything.branches, Budget(60), total=True
+        )
         found.append(
             [clocks.tolist(), waits.tolist(), whole.cyclic, whole.rounds]
             + [(v.cyclic, v.missed, v.rounds, len(v.edges)) for v in views]
@@ -199,8 +215,13 @@ def test_a_failed_write_that_was_read_is_named() -> None:
 def test_unseen_writes_excuse_what_was_read() -> None:
     sessions = program("w(x1) w(x2) | r(x2) r(x1)")
     for end in ("start", "end"):
-        found = judge(trace_of(sessions, Run(coverage={"s0": {end: False}}, model="kv:initial=nil")), CC)
-        assert found.verdict is Verdict.UNKNOWN and "are not recorded, which may explain it" in found.reasons[0]
+        found = judge(
+            trace_of(sessions, Run(coverage={"s0": {end: False}}, model="kv:initial=nil")), CC
+        )
+        assert (
+            found.verdict is Verdict.UNKNOWN
+            and "are not recorded, which may explain it" in found.reasons[0]
+        )
     late = trace_of(program("w(x1) | r(x7) r(x1)"), Run(coverage={"s0": {"start": False}}))
     assert judge(late, CC).verdict is Verdict.HOLDS
 
@@ -213,7 +234,8 @@ def test_operations_at_once_make_sessions_not_applicable() -> None:
             builder.add({"process": "a", "kind": kind, "f": f, "value": 1, "op": number})
     found = judge(builder.build(), CC)
     assert (
-        found.verdict is Verdict.UNKNOWN and "started while the same client had another one pending" in found.reasons[0]
+        found.verdict is Verdict.UNKNOWN
+        and "started while the same client had another one pending" in found.reasons[0]
     )
 
 

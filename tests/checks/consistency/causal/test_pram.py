@@ -29,7 +29,9 @@ def test_patterns(text: str, anomaly: str) -> None:
 
 
 def test_what_others_read_orders_nothing() -> None:
-    """Figure 2 (e): not causal, since the write of x2 followed a read of what came after x1; PRAM does not mind."""
+    """Figure 2 (e): not causal, since the write of x2 followed a read of what came after x1; PRAM
+    does not mind.
+    """
     trace = trace_of(program(FIGURE_2["e"][0]))
     assert judge(trace, PRAM).verdict is Verdict.HOLDS
     assert judge(trace, "consistency.causal").verdict is Verdict.VIOLATED

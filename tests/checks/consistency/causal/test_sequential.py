@@ -1,4 +1,6 @@
-"""Sequential consistency against all interleavings; certificates; what only the search can tell; the budget."""
+"""Sequential consistency against all interleavings; certificates; what only the search can tell;
+the budget.
+"""
 
 from __future__ import annotations
 
@@ -27,9 +29,17 @@ SC = "consistency.sequential"
 
 
 def explains(sessions: Program, found: CheckResult) -> bool:
-    """Whether the certificate is legal, keeps sessions, and has every operation that was answered."""
-    place = {f"s{s}": [(s, i) for i in range(len(ops)) for _ in range(2)] for s, ops in enumerate(sessions)}
-    order = [place[event.rpartition(":")[0]][int(event.rpartition(":")[2])] for event in found.certificate["order"]]
+    """Whether the certificate is legal, keeps sessions, and has every operation that was
+    answered.
+    """
+    place = {
+        f"s{s}": [(s, i) for i in range(len(ops)) for _ in range(2)]
+        for s, ops in enumerate(sessions)
+    }
+    order = [
+        place[event.rpartition(":")[0]][int(event.rpartition(":")[2])]
+        for event in found.certificate["order"]
+    ]
     memory: dict[str, int | None] = {}
     for s, i in order:
         op = sessions[s][i]
@@ -95,10 +105,13 @@ def test_it_is_not_local() -> None:
 def test_an_order_is_excluded_by_the_search_alone() -> None:
     """Nothing is determined where every value was written twice; all orders are tried."""
     sessions = program(
-        "w(x1) w(y1) r(x2) r(y2) | w(x2) w(y2) r(x1) r(y1) | w(x1) w(y1) w(x2) w(y2) | r(y1) r(x1) r(x1)"
+        "w(x1) w(y1) r(x2) r(y2) | w(x2) w(y2) r(x1) r(y1) | w(x1) w(y1) w(x2) w(y2) | r(y1) r(x1) "
+        "r(x1)"
     )
     assert is_sequential(sessions) == (judge(trace_of(sessions), SC).verdict is Verdict.HOLDS)
-    [found] = judge(trace_of(program("w(x1) | w(x1) w(x2) | w(x2) | r(x1) r(x2) r(x1) r(x2) r(x1)")), SC).violations
+    [found] = judge(
+        trace_of(program("w(x1) | w(x1) w(x2) | w(x2) | r(x1) r(x2) r(x1) r(x2) r(x1)")), SC
+    ).violations
     assert found.anomaly == "no-sequential-order" and found.facts["states"] > 0
 
 
@@ -106,27 +119,39 @@ def repeated(seed: int, sessions: int = 4, operations: int = 400) -> list[list[O
     """Writes of few values, and reads that take them at random."""
     draw = random.Random(seed)
     return [
-        [Op(draw.choice("rw"), draw.choice("xyz"), draw.choice((1, 2))) for _ in range(operations // sessions)]
+        [
+            Op(draw.choice("rw"), draw.choice("xyz"), draw.choice((1, 2)))
+            for _ in range(operations // sessions)
+        ]
         for _ in range(sessions)
     ]
 
 
 def test_out_of_budget_it_is_unknown_and_says_where_it_stands() -> None:
-    writers = " | ".join(" ".join(f"w({k}{v})" for v in (1, 2, 1, 2, 1, 2) for k in "xyz") for _ in range(5))
+    writers = " | ".join(
+        " ".join(f"w({k}{v})" for v in (1, 2, 1, 2, 1, 2) for k in "xyz") for _ in range(5)
+    )
     sessions = program(writers + " | " + "r(x1) r(y2) r(x2) r(z1) " * 30)
     found = judge(trace_of(sessions), SC, budget_s=0.3)
     assert found.verdict is Verdict.UNKNOWN and found.facts["longest"] > 0
     [reason] = found.reasons
-    assert reason.startswith("the budget ran out after ") and "(210 operations, 6 clients and 3 keys)" in reason
+    assert (
+        reason.startswith("the budget ran out after ")
+        and "(210 operations, 6 clients and 3 keys)" in reason
+    )
     assert "none of these can come next: s" in reason
     assert {entry["key"] for entry in found.facts["stopped_at"]} <= set("xyz")
-    assert any("--budget" in way for way in found.tried) and any("unique values" in way for way in found.tried)
+    assert any("--budget" in way for way in found.tried) and any(
+        "unique values" in way for way in found.tried
+    )
 
 
 @examples(100)
 @given(st.integers(0, 2**60), st.booleans())
 def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> None:
-    """Until it is decided, or for a number of steps; whatever the number of steps between two looks at the budget."""
+    """Until it is decided, or for a number of steps; whatever the number of steps between two looks
+    at the budget.
+    """
     rng = random.Random(seed)
     execution = Execution(trace_of(program_of(draw(rng, 24, unique))))
     if "value" not in execution.trace:
@@ -148,7 +173,9 @@ def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> No
 
 
 def test_it_grows_with_what_it_must_remember() -> None:
-    """More states than the first table holds, and the same answer as without room to remember many."""
+    """More states than the first table holds, and the same answer as without room to remember
+    many.
+    """
     execution = Execution(trace_of(repeated(1)))
     history = session_history(execution)
     chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))

@@ -1,4 +1,6 @@
-"""What long histories use, against the definitions: the sweep for conflicts, single views and linearizations."""
+"""What long histories use, against the definitions: the sweep for conflicts, single views and
+linearizations.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,9 @@ from tracekit.trace.trace import Trace
 PRAM = "consistency.pram"
 
 
-def random_past(seed: int) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]], list[tuple[int, int, int]]]:
+def random_past(
+    seed: int,
+) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]], list[tuple[int, int, int]]]:
     """Transactions of six chains on two keys: their past, its closure, the writes and the reads."""
     random = Random(seed)
     n = 40
@@ -46,17 +50,26 @@ def random_past(seed: int) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]
             graph.add_edge(last[chain[node]], node)
         last[chain[node]] = node
         for key in random.choices((0, 1), k=random.randint(0, 2) * (chain[node] > seed % 4)):
-            source = random.choice([writer for writer, written in writes if written == key][-4:] or [-1])
+            source = random.choice(
+                [writer for writer, written in writes if written == key][-4:] or [-1]
+            )
             reads.append((node, key, source))
             graph.add_edges_from([(source, node)] if source >= 0 else [])
         writes += [(node, key) for key in (0, 1) if random.random() < 0.4]
     edges = tuple(np.array(graph.edges).T)
     columns = tuple(np.array(reads).T)
-    return CausalPast(np.array(name), edges, np.array(chain), columns), nx.transitive_closure(graph), writes, reads  # type: ignore[arg-type]
+    return (
+        CausalPast(np.array(name), edges, np.array(chain), columns),
+        nx.transitive_closure(graph),
+        writes,
+        reads,
+    )  # type: ignore[arg-type]
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("verbatim", "columns", "work"), [(10**6, 100, 0), (0, 100, 0), (0, 2, 0), (0, 4, 10**9)])
+@pytest.mark.parametrize(
+    ("verbatim", "columns", "work"), [(10**6, 100, 0), (0, 100, 0), (0, 2, 0), (0, 4, 10**9)]
+)
 def test_conflicts_imply_all_that_the_definition_has(
     verbatim: int, columns: int, work: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -66,9 +79,14 @@ def test_conflicts_imply_all_that_the_definition_has(
     for seed in range(20):
         causal, before, writes, reads = random_past(seed)
         pairs = np.indices((40, 40)).reshape(2, -1)
-        assert causal.precedes(*pairs).tolist() == [before.has_edge(*pair) for pair in pairs.T.tolist()]
+        assert causal.precedes(*pairs).tolist() == [
+            before.has_edge(*pair) for pair in pairs.T.tolist()
+        ]
         conflicts = causal.conflicts(*np.array(writes).T, 2, Budget(60))
-        ours = {(writes[write][0], reads[read][2]) for write, read in zip(conflicts.write, conflicts.read, strict=True)}
+        ours = {
+            (writes[write][0], reads[read][2])
+            for write, read in zip(conflicts.write, conflicts.read, strict=True)
+        }
         wanted = {
             (writer, source)
             for reader, key, source in reads
@@ -91,7 +109,9 @@ def test_a_sweep_says_why_it_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("shortcut", ["views", "one order", "omitted conflicts"])
-def test_short_histories_get_the_verdicts_of_the_definitions(shortcut: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_short_histories_get_the_verdicts_of_the_definitions(
+    shortcut: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     if shortcut == "omitted conflicts":
         monkeypatch.setattr(past, "VERBATIM", 0)
     else:
@@ -105,19 +125,30 @@ def test_short_histories_get_the_verdicts_of_the_definitions(shortcut: str, monk
 
 
 def replicated(random: Random, operations: int) -> list[list[Op]]:
-    """Four replicas that now and then take over all newer writes of another. The last writer wins."""
+    """Four replicas that now and then take over all newer writes of another.
+
+    The last writer wins.
+    """
     stores = [dict[str, int]() for _ in range(4)]
     sessions = [list[Op]() for _ in range(4)]
     for value in range(1, operations):
         at = random.randrange(4)
         key = random.choice("xyz")
         if random.random() < 0.3:
-            stores[at] |= {k: v for k, v in random.choice(stores).items() if v > stores[at].get(k, 0)}
+            stores[at] |= {
+                k: v for k, v in random.choice(stores).items() if v > stores[at].get(k, 0)
+            }
         if random.random() < 0.5:
             stores[at][key] = value
             sessions[at].append(Op("w", key, value))
         else:
-            sessions[at].append(Op("r", key, random.choice(stores if random.random() < 0.1 else [stores[at]]).get(key)))
+            sessions[at].append(
+                Op(
+                    "r",
+                    key,
+                    random.choice(stores if random.random() < 0.1 else [stores[at]]).get(key),
+                )
+            )
     return sessions
 
 
@@ -132,7 +163,9 @@ def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch)
         for shared in (False, True):
             each = Views(chains, chains.branches, shared)
             for chain in chains.readers:
-                saturated = saturate(chains, [chain], ALL if shared else chain, chains.branches, Budget(60))
+                saturated = saturate(
+                    chains, [chain], ALL if shared else chain, chains.branches, Budget(60)
+                )
                 assert each.fits(chain) == (not saturated.cyclic and not saturated.missed)
                 outcomes.add(None if each.fits(chain) else each.refute(chain).cyclic)
     assert outcomes == {None, True, False}
@@ -148,21 +181,44 @@ def test_the_proofs_of_views_hold_together(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def linearizable(random: Random, swapped: bool) -> Trace:
-    """Overlapping calls to a register. swapped: the last client reads two writes in the wrong order, by its numbers."""
+    """Overlapping calls to a register. swapped: the last client reads two writes in the wrong
+    order, by its numbers.
+    """
     events: list[tuple[float, dict[str, object]]] = []
     value = None
     for call in range(1200):
         writes = random.random() < 0.5
         value = call + 1 if writes else value
-        row = {"process": f"c{call % 7}", "f": "write" if writes else "read", "key": "x", "value": value}
-        events.append((call - 3 * random.random(), row | {"kind": "invoke", "value": value if writes else None}))
+        row = {
+            "process": f"c{call % 7}",
+            "f": "write" if writes else "read",
+            "key": "x",
+            "value": value,
+        }
+        events.append(
+            (
+                call - 3 * random.random(),
+                row | {"kind": "invoke", "value": value if writes else None},
+            )
+        )
         events.append((call + 3 * random.random(), row | {"kind": "ok"}))
     for call, (client, f, seen) in enumerate(
         [("w", "write", -1), ("r", "read", -1), ("w", "write", -2), ("r", "read", -2)]
     ):
         for step, kind in enumerate(("invoke", "ok")):
-            row = {"process": client, "kind": kind, "f": f, "key": "x", "value": seen if step or f == "write" else None}
-            events.append((2000 + 2 * call + step, row | {"seq": (call // 2 ^ (swapped and client == "r")) * 2 + step}))
+            row = {
+                "process": client,
+                "kind": kind,
+                "f": f,
+                "key": "x",
+                "value": seen if step or f == "write" else None,
+            }
+            events.append(
+                (
+                    2000 + 2 * call + step,
+                    row | {"seq": (call // 2 ^ (swapped and client == "r")) * 2 + step},
+                )
+            )
     builder = TraceBuilder()
     numbers = Counter[object]()
     for time, row in sorted(events, key=lambda event: event[0]):
@@ -176,7 +232,9 @@ def test_times_suggest_the_order_but_sessions_decide() -> None:
     assert has_one_order(execution)
     trace = linearizable(Random(3), swapped=True)
     assert not has_one_order(Execution(trace))
-    assert {result.verdict for result in analyze(trace, checks=[CC, CCV, CM, PRAM]).checks} == {Verdict.VIOLATED}
+    assert {result.verdict for result in analyze(trace, checks=[CC, CCV, CM, PRAM]).checks} == {
+        Verdict.VIOLATED
+    }
 
 
 def test_an_order_explains_exactly_if_its_replay_does() -> None:
@@ -193,7 +251,9 @@ def test_an_order_explains_exactly_if_its_replay_does() -> None:
             right = True
             for turn, entry in enumerate(order):
                 right &= all(
-                    other > entry for other in order[turn + 1 :] if sessions.session[other] == sessions.session[entry]
+                    other > entry
+                    for other in order[turn + 1 :]
+                    if sessions.session[other] == sessions.session[entry]
                 )
                 if sessions.write[entry]:
                     latest[sessions.key[entry]] = entry

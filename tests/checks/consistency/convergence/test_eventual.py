@@ -1,4 +1,6 @@
-"""Eventual and strong eventual consistency against their definitions; what a recording leaves open."""
+"""Eventual and strong eventual consistency against their definitions; what a recording leaves
+open.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +34,21 @@ def made(rows: list[Row], **run: Any) -> Trace:
 
 
 def deliver(process: str, update: Any) -> Row:
-    return {"process": process, "kind": "internal", "name": "replica.deliver", "replica.update": update}
+    return {
+        "process": process,
+        "kind": "internal",
+        "name": "replica.deliver",
+        "replica.update": update,
+    }
 
 
 def state(process: str, digest: Any) -> Row:
-    return {"process": process, "kind": "internal", "name": "replica.state", "replica.digest": digest}
+    return {
+        "process": process,
+        "kind": "internal",
+        "name": "replica.state",
+        "replica.digest": digest,
+    }
 
 
 def reset(process: str) -> Row:
@@ -47,7 +59,14 @@ def strong(rows: list[Row], **run: Any) -> CheckResult:
     return strong_eventual(Execution(made(rows, **run)), Options())
 
 
-SAME_SET = [deliver("a", "u"), deliver("a", "v"), state("a", 1), deliver("b", "v"), deliver("b", "u"), state("b", 2)]
+SAME_SET = [
+    deliver("a", "u"),
+    deliver("a", "v"),
+    state("a", 1),
+    deliver("b", "v"),
+    deliver("b", "u"),
+    state("b", 2),
+]
 
 
 def test_the_same_updates_and_another_state() -> None:
@@ -70,8 +89,12 @@ def test_states_of_other_sets_are_not_compared() -> None:
 
 
 def test_a_reset_forgets() -> None:
-    assert strong([deliver("a", 1), reset("a"), state("a", 0), state("b", 0)]).verdict is Verdict.HOLDS
-    assert strong([deliver("a", 1), reset("a"), state("a", 0), deliver("b", 1), state("b", 1)]).reasons
+    assert (
+        strong([deliver("a", 1), reset("a"), state("a", 0), state("b", 0)]).verdict is Verdict.HOLDS
+    )
+    assert strong(
+        [deliver("a", 1), reset("a"), state("a", 0), deliver("b", 1), state("b", 1)]
+    ).reasons
 
 
 def test_what_was_not_recorded_excuses() -> None:
@@ -84,7 +107,11 @@ def test_what_was_not_recorded_excuses() -> None:
 @examples(100)
 @given(
     st.lists(
-        st.tuples(st.sampled_from("abc"), st.sampled_from(("deliver", "deliver", "state", "reset")), st.integers(0, 2)),
+        st.tuples(
+            st.sampled_from("abc"),
+            st.sampled_from(("deliver", "deliver", "state", "reset")),
+            st.integers(0, 2),
+        ),
         max_size=14,
     ),
     st.sampled_from([1, "text", 2**40]),
@@ -101,14 +128,16 @@ def test_strong_by_definition(events: list[tuple[str, str, int]], scale: Any) ->
     rows += [deliver(process, "u9" if scale == "text" else 9) for process, _, _ in events]
     wanted = states_converge(rows)
     found = strong(rows)
-    assert found.verdict is (Verdict.UNKNOWN if wanted is None else Verdict.HOLDS if wanted else Verdict.VIOLATED), (
-        found
-    )
+    assert found.verdict is (
+        Verdict.UNKNOWN if wanted is None else Verdict.HOLDS if wanted else Verdict.VIOLATED
+    ), found
 
 
 @pytest.mark.parametrize("seed", range(3))
 def test_strong_on_a_replicated_counter(seed: int) -> None:
-    """Replicas apply the same updates in orders of their own; a last-writer-wins by arrival is caught, a sum is not."""
+    """Replicas apply the same updates in orders of their own; a last-writer-wins by arrival is
+    caught, a sum is not.
+    """
     draw = np.random.default_rng(seed)
     rows: dict[str, list[Row]] = {"sum": [], "last": []}
     for replica in "abcd":
@@ -134,7 +163,8 @@ def test_replicas_that_never_agree() -> None:
     violation = found.violations[0]
     assert violation.anomaly == "replicas-differ" and violation.facts["laggards"] == ["s0"]
     assert violation.summary == (
-        "After the last write to key x, the replicas still return different values: 1 (s0), 2 (s1, s2)."
+        "After the last write to key x, the replicas still return different values: 1 (s0), 2 (s1, "
+        "s2)."
     )
     names = {e.event for e in violation.events}
     assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
@@ -162,22 +192,36 @@ def test_without_a_mark_or_final_reads_it_is_unknown() -> None:
 
 def test_one_replica_that_was_read_says_nothing_of_the_others() -> None:
     alone = ended("w(x1) | r(x1) r(x1)")
-    assert alone.verdict is Verdict.UNKNOWN and "no final reads from two replicas" in alone.reasons[0]
+    assert (
+        alone.verdict is Verdict.UNKNOWN and "no final reads from two replicas" in alone.reasons[0]
+    )
     assert ended("w(x1) r(x1)").verdict is Verdict.HOLDS
     rows: list[Row] = []
-    for key, f, server in (("x", "write", "n1"), ("y", "write", "n2"), ("x", "read", "n1"), ("y", "read", "n1")):
+    for key, f, server in (
+        ("x", "write", "n1"),
+        ("y", "write", "n2"),
+        ("x", "read", "n1"),
+        ("y", "read", "n1"),
+    ):
         row = {"process": "c", "f": f, "key": key}
-        rows.append(row | {"kind": "invoke", "value": 1 if f == "write" else None, "index": len(rows)})
+        rows.append(
+            row | {"kind": "invoke", "value": 1 if f == "write" else None, "index": len(rows)}
+        )
         rows.append(row | {"kind": "ok", "value": 1, "index": len(rows), "replica.server": server})
     assert eventual(Execution(made(rows, quiescent=True)), Options()).verdict is Verdict.UNKNOWN
 
 
 def test_a_server_that_answered_is_the_replica() -> None:
     rows = []
-    for number, (f, value, server) in enumerate([("write", 1, "n1"), ("read", 1, "n1"), ("read", None, "n2")]):
+    for number, (f, value, server) in enumerate(
+        [("write", 1, "n1"), ("read", 1, "n1"), ("read", None, "n2")]
+    ):
         common = {"process": "c", "f": f, "index": 2 * number}
         rows.append(common | {"kind": "invoke", "value": value if f == "write" else None})
-        rows.append(common | {"kind": "ok", "value": value, "index": 2 * number + 1, "replica.server": server})
+        rows.append(
+            common
+            | {"kind": "ok", "value": value, "index": 2 * number + 1, "replica.server": server}
+        )
     trace = made(rows, quiescent=True)
     found = eventual(Execution(trace), Options())
     assert found.violations[0].facts["values"] == {"1": ["n1"], "nil": ["n2"]}
@@ -209,7 +253,9 @@ def test_a_settle_time_lets_every_later_read_count() -> None:
     }
     assert late.remark == "a write took up to 130 ns (3 operations) to become visible to a client"
     assert eventual(Execution(timed(reads, quiescent=True)), Options()).verdict is Verdict.HOLDS
-    short = eventual(Execution(timed(reads[:1] + reads[4:] + reads[1:2], bounds={"settle_ns": 100})), Options())
+    short = eventual(
+        Execution(timed(reads[:1] + reads[4:] + reads[1:2], bounds={"settle_ns": 100})), Options()
+    )
     assert short.verdict is Verdict.HOLDS
 
 
@@ -225,7 +271,9 @@ def test_convergence_by_definition(sessions: list[list[Op]], turns: list[int]) -
     trace = trace_of(sessions, QUIET, turns=turns)
     found = eventual(Execution(trace), Options())
     wanted = converged(history)
-    assert found.verdict is (Verdict.UNKNOWN if wanted is None else Verdict.HOLDS if wanted else Verdict.VIOLATED), (
+    assert found.verdict is (
+        Verdict.UNKNOWN if wanted is None else Verdict.HOLDS if wanted else Verdict.VIOLATED
+    ), (
         found.reasons,
         found.violations,
         history,
@@ -236,7 +284,9 @@ def objects(final: list[Any], f: str = "add", key: str = "k") -> CheckResult:
     """A register, and an object to which two clients add; then each reads."""
     rows: list[Row] = []
     calls = [("a", "write", "r", 7), ("a", f, key, 1), ("b", f, key, 2)]
-    calls += [(p, "read", "r", 7) for p in "ab"] + [(p, "read", key, v) for p, v in zip("ab", final, strict=True)]
+    calls += [(p, "read", "r", 7) for p in "ab"] + [
+        (p, "read", key, v) for p, v in zip("ab", final, strict=True)
+    ]
     for process, name, where, value in calls:
         common = {"process": process, "f": name, "key": where}
         rows.append(common | {"kind": "invoke", "value": None if name == "read" else str(value)})

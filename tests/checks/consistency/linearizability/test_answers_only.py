@@ -1,4 +1,6 @@
-"""Histories with one line after each call, against all the moments at which the calls may have begun."""
+"""Histories with one line after each call, against all the moments at which the calls may have
+begun.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +29,9 @@ model = "register:initial=0"
 
 
 def judged(folder: Path, rows: list[Row]) -> CheckResult:
-    (folder / "h.csv").write_text("client,call,value,second\n" + "".join(",".join(map(str, r)) + "\n" for r in rows))
+    (folder / "h.csv").write_text(
+        "client,call,value,second\n" + "".join(",".join(map(str, r)) + "\n" for r in rows)
+    )
     (folder / "h.toml").write_text(MAPPING)
     (trace,) = read_mapped(folder / "h.csv", folder / "h.toml")
     (result,) = analyze(trace, check="consistency.linearizable").required
@@ -36,11 +40,16 @@ def judged(folder: Path, rows: list[Row]) -> CheckResult:
 
 def by_definition(rows: list[Row]) -> str:
     starts = [
-        range(max((r[3] for r in rows[:k] if r[0] == row[0]), default=0) + 1, row[3] + 1) for k, row in enumerate(rows)
+        range(max((r[3] for r in rows[:k] if r[0] == row[0]), default=0) + 1, row[3] + 1)
+        for k, row in enumerate(rows)
     ]
     answers = {
         linearizable(
-            [Op(f, v, v, "ok", start, end) for (_, f, v, end), start in zip(rows, chosen, strict=True)], initial=0
+            [
+                Op(f, v, v, "ok", start, end)
+                for (_, f, v, end), start in zip(rows, chosen, strict=True)
+            ],
+            initial=0,
         )
         for chosen in product(*starts)
     }
@@ -57,7 +66,9 @@ def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search
     for _ in search.trials(60):
         writes = rng.sample(range(1, 6), 2)
         calls = [
-            ("write", k) if k in writes else ("read", rng.choice([0, *(w for w in writes if w < k + 2)]))
+            ("write", k)
+            if k in writes
+            else ("read", rng.choice([0, *(w for w in writes if w < k + 2)]))
             for k in range(1, 6)
         ]
         rows = [(rng.choice("abc"), f, value, end) for end, (f, value) in enumerate(calls, 1)]
@@ -68,5 +79,8 @@ def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search
 
 
 def test_a_call_may_begin_in_the_second_of_the_previous_answer(tmp_path: Path) -> None:
-    result = judged(tmp_path, [("a", "write", 1, 1), ("b", "read", 1, 5), ("a", "write", 2, 5), ("b", "read", 1, 6)])
+    result = judged(
+        tmp_path,
+        [("a", "write", 1, 1), ("b", "read", 1, 5), ("a", "write", 2, 5), ("b", "read", 1, 6)],
+    )
     assert result.verdict == "unknown" and "a slow call may explain it" in result.reasons[0]

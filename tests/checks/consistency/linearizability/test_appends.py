@@ -34,7 +34,9 @@ def judge(ops: list[Op], model: str) -> CheckResult:
 def appends(n: int) -> list[Op]:
     """Two at once, n times; the second of each pair comes first in what is read."""
     moments = [10 * (i // 2) for i in range(2 * n)]
-    return [Op("append", str(i), None, "ok", moment, moment + 5) for i, moment in enumerate(moments)]
+    return [
+        Op("append", str(i), None, "ok", moment, moment + 5) for i, moment in enumerate(moments)
+    ]
 
 
 @pytest.mark.sweep(quick=1)
@@ -44,7 +46,10 @@ def test_pairs_of_appends_leave_few_configurations(model: str, read: bool) -> No
     n = 60
     members = [str(i ^ 1) for i in range(2 * n)]
     whole = members if model == "log" else "".join(members)
-    ops = [*appends(n), Op("read", None, whole[:4] if not read else whole, "ok", 0 if not read else 10 * n, 20 * n)]
+    ops = [
+        *appends(n),
+        Op("read", None, whole[:4] if not read else whole, "ok", 0 if not read else 10 * n, 20 * n),
+    ]
     found = judge(ops, model)
     assert found.verdict is Verdict.HOLDS
     searched = exhaustive.decide(cells_of_ops(ops, model), Budget(20))
@@ -53,11 +58,17 @@ def test_pairs_of_appends_leave_few_configurations(model: str, read: bool) -> No
         wrong = [*members[:-2], members[-1], members[-2], "x"]
         bad = wrong if model == "log" else "".join(wrong)
         broken = judge([*appends(n), Op("read", None, bad, "ok", 10 * n, 20 * n)], model)
-        assert broken.verdict is Verdict.VIOLATED and broken.violations[0].anomaly == "no-linearization"
+        assert (
+            broken.verdict is Verdict.VIOLATED
+            and broken.violations[0].anomaly == "no-linearization"
+        )
 
 
 def store(rng: random.Random, size: int, pieces: str, spread: int) -> list[Op]:
-    """A linearizable history of one string. Some updates crash, and half of those take no effect."""
+    """A linearizable history of one string.
+
+    Some updates crash, and half of those take no effect.
+    """
     ops: list[Op] = []
     state = None
     for number in range(size):
@@ -69,7 +80,11 @@ def store(rng: random.Random, size: int, pieces: str, spread: int) -> list[Op]:
             ops.append(Op(f, None, state or rng.choice((state, "")), "ok", start, end))
             continue
         crashed = rng.random() < 2 / size
-        ops.append(Op(f, piece, None, "info", start, None) if crashed else Op(f, piece, None, "ok", start, end))
+        ops.append(
+            Op(f, piece, None, "info", start, None)
+            if crashed
+            else Op(f, piece, None, "ok", start, end)
+        )
         if not crashed or rng.random() < 0.5:
             state = piece if f == "write" else (state or "") + piece
     return ops
@@ -103,7 +118,9 @@ def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
             assert pieces in ("prefixes", "repeated") or not linearizable(ops, kv=True), ops
             continue
         history = subhistories.history
-        assert explains([ops[int(history.client(operation)[1:])] for operation in findings.orders[0]], kv=True), ops
+        assert explains(
+            [ops[int(history.client(operation)[1:])] for operation in findings.orders[0]], kv=True
+        ), ops
         decided += 1
     if search.is_full:
         assert decided > 40
@@ -131,7 +148,9 @@ def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: s
 
 @pytest.mark.slow
 @pytest.mark.parametrize("pieces", PIECES)
-def test_every_window_of_a_linearizable_key_is_linearizable(pieces: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_window_of_a_linearizable_key_is_linearizable(
+    pieces: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(chains, "BEFORE", 0)
     monkeypatch.setattr(chains, "AFTER", 3)
     rng = random.Random(pieces)
@@ -149,7 +168,9 @@ def test_a_stale_read_far_from_any_append_is_not_called_unwritten() -> None:
 
 
 @pytest.mark.parametrize("compiled", [False, True])
-def test_many_keys_and_clients_need_no_search(compiled: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_many_keys_and_clients_need_no_search(
+    compiled: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if compiled else 10**9)
     rng = random.Random(1)
     ops = [op for _ in range(3) for op in store(rng, 500, "distinct", 30)]

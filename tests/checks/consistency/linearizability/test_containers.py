@@ -1,4 +1,6 @@
-"""Containers into which no element goes twice, against the definition, against the search, and in words."""
+"""Containers into which no element goes twice, against the definition, against the search, and in
+words.
+"""
 
 from __future__ import annotations
 
@@ -36,10 +38,14 @@ CALLS = {
 MODELS = ("queue", "bag", "stack", "priority-queue", "priority-queue:order=max", "set")
 
 
-def unique_history(model: str, rng: random.Random, most: int = 8, crashes: bool = True, peeks: bool = True) -> list[Op]:
-    """Calls that happened in some order at some moments, each stretched over a while; then some things are changed.
+def unique_history(
+    model: str, rng: random.Random, most: int = 8, crashes: bool = True, peeks: bool = True
+) -> list[Op]:
+    """Calls that happened in some order at some moments, each stretched over a while; then some
+    things are changed.
 
-    Answers are those of the model, or, so that orders are wrong in many ways, of another kind of container.
+    Answers are those of the model, or, so that orders are wrong in many ways, of another kind of
+    container.
     """
     like = model if model == "set" else rng.choice((model, model, *CALLS))
     state, after = OBJECTS[like]
@@ -53,17 +59,37 @@ def unique_history(model: str, rng: random.Random, most: int = 8, crashes: bool 
     for moment in moments:
         f, argument = _call(model, rng, fresh, added, removed, peeks)
         done = CALLS[like.partition(":")[0]][0] if model != "set" and argument is not None else f
-        answers = [a for a in (None, True, False, *range(1, count + 1)) if after(state, done, argument, [a])]
-        answer: Any = rng.choice(answers) if f in ("contains", "dequeue", "pop", "poll", "peek") else None
+        answers = [
+            a
+            for a in (None, True, False, *range(1, count + 1))
+            if after(state, done, argument, [a])
+        ]
+        answer: Any = (
+            rng.choice(answers) if f in ("contains", "dequeue", "pop", "poll", "peek") else None
+        )
         state = after(state, done, argument, [answer])[0]
         wide = rng.choice((0, 1, 3, 6))
         outcome = "info" if crashes and rng.random() < 0.12 else "ok"
-        ops.append(Op(f, argument, answer, outcome, moment - rng.randint(0, wide), moment + rng.randint(0, wide)))
+        ops.append(
+            Op(
+                f,
+                argument,
+                answer,
+                outcome,
+                moment - rng.randint(0, wide),
+                moment + rng.randint(0, wide),
+            )
+        )
     return _changed(ops, rng)
 
 
 def _call(
-    model: str, rng: random.Random, fresh: list[int], added: set[int], removed: set[int], peeks: bool
+    model: str,
+    rng: random.Random,
+    fresh: list[int],
+    added: set[int],
+    removed: set[int],
+    peeks: bool,
 ) -> tuple[str, Any]:
     if model == "set":
         f = rng.choice(("add", "remove", "contains", "contains"))
@@ -105,7 +131,12 @@ def _changed(ops: list[Op], rng: random.Random) -> list[Op]:
         else:
             by = rng.randint(-4, 4)
             ops[i] = Op(
-                a.f, a.argument, a.answer, a.outcome, a.start + by, max(a.start, a.end - rng.randint(0, 3)) + by
+                a.f,
+                a.argument,
+                a.answer,
+                a.outcome,
+                a.start + by,
+                max(a.start, a.end - rng.randint(0, 3)) + by,
             )
     return ops
 
@@ -135,7 +166,10 @@ def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> 
     assert chosen.sum() > 40
     subhistories = of_keys(subhistories, chosen)
     interpreted, compiled = (distinct.decide(subhistories, scale) for scale in (1, 10**6))
-    assert interpreted.declined == compiled.declined and interpreted.broken.keys() == compiled.broken.keys()
+    assert (
+        interpreted.declined == compiled.declined
+        and interpreted.broken.keys() == compiled.broken.keys()
+    )
     for key, broken in interpreted.broken.items():
         assert broken.describe(Budget(60)) == compiled.broken[key].describe(Budget(60))
     searched = exhaustive.decide(subhistories, Budget(60))
@@ -153,7 +187,10 @@ def test_guessed_results_of_open_removals_agree_with_the_definition(
     rng = random.Random(6)
     several = [unique_history(model, rng, most=8, peeks=model != "stack") for _ in range(400)]
     several = [
-        [replace(op, outcome="info") if op.f == CALLS[model][1] and rng.random() < 0.3 else op for op in ops]
+        [
+            replace(op, outcome="info") if op.f == CALLS[model][1] and rng.random() < 0.3 else op
+            for op in ops
+        ]
         if rng.random() < 0.5
         else [*ops, Op(CALLS[model][1], None, None, "info", rng.randint(0, 10), None)]
         for ops in several
@@ -187,8 +224,18 @@ def op(f: str, value: int | None, start: int, end: int) -> Op:
 TOLD = [
     ("queue", [op("dequeue", 1, 0, 1)], "never-inserted", 1),
     ("queue", [op("dequeue", 1, 0, 1), op("enqueue", 1, 2, 3)], "removed-before-inserted", 2),
-    ("queue", [op("enqueue", 1, 0, 1), op("dequeue", 1, 2, 3), op("dequeue", 1, 4, 5)], "removed-twice", 3),
-    ("queue", [op("enqueue", 1, 0, 1), op("enqueue", 2, 2, 3), op("dequeue", 2, 4, 5)], "out-of-order", 3),
+    (
+        "queue",
+        [op("enqueue", 1, 0, 1), op("dequeue", 1, 2, 3), op("dequeue", 1, 4, 5)],
+        "removed-twice",
+        3,
+    ),
+    (
+        "queue",
+        [op("enqueue", 1, 0, 1), op("enqueue", 2, 2, 3), op("dequeue", 2, 4, 5)],
+        "out-of-order",
+        3,
+    ),
     ("queue", [op("enqueue", 1, 0, 1), op("dequeue", None, 2, 3)], "empty-while-occupied", 2),
     (
         "stack",
@@ -196,12 +243,21 @@ TOLD = [
         "out-of-order",
         4,
     ),
-    ("priority-queue", [op("insert", 1, 0, 1), op("insert", 2, 0, 1), op("poll", 2, 2, 3)], "priority-inversion", 3),
+    (
+        "priority-queue",
+        [op("insert", 1, 0, 1), op("insert", 2, 0, 1), op("poll", 2, 2, 3)],
+        "priority-inversion",
+        3,
+    ),
 ]
 
 
-@pytest.mark.parametrize(("model", "ops", "anomaly", "size"), TOLD, ids=lambda value: str(value)[:40])
-def test_each_mistake_has_its_name_and_few_events(model: str, ops: list[Op], anomaly: str, size: int) -> None:
+@pytest.mark.parametrize(
+    ("model", "ops", "anomaly", "size"), TOLD, ids=lambda value: str(value)[:40]
+)
+def test_each_mistake_has_its_name_and_few_events(
+    model: str, ops: list[Op], anomaly: str, size: int
+) -> None:
     found = judged(ops, model)
     assert found is not None
     [violation] = found.violations
@@ -222,7 +278,11 @@ def test_three_elements_of_a_queue_may_be_in_each_others_way_where_somebody_peek
 
 
 def test_a_removal_without_answer_may_have_taken_what_is_missing() -> None:
-    ops = [op("enqueue", 1, 0, 1), Op("dequeue", None, None, "info", 2, None), op("dequeue", None, 4, 5)]
+    ops = [
+        op("enqueue", 1, 0, 1),
+        Op("dequeue", None, None, "info", 2, None),
+        op("dequeue", None, 4, 5),
+    ]
     found = judged(ops, "queue")
     assert found is not None and str(found.verdict) == "holds" and found.method.startswith("search")
 
@@ -246,7 +306,10 @@ def growing(rng: random.Random) -> list[Op]:
 
 
 def powers(members: list[int]) -> list[tuple[int, ...]]:
-    return [tuple(m for place, m in enumerate(members) if bits >> place & 1) for bits in range(2 ** len(members))]
+    return [
+        tuple(m for place, m in enumerate(members) if bits >> place & 1)
+        for bits in range(2 ** len(members))
+    ]
 
 
 def test_sets_that_only_grow(search: Search) -> None:

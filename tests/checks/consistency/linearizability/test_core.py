@@ -1,4 +1,6 @@
-"""The cores of violations: they break under relaxing, and no operation of them can be spared; by the definition."""
+"""The cores of violations: they break under relaxing, and no operation of them can be spared; by
+the definition.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,9 @@ def loosened(ops: list[Op], core: set[int], since: int = -1) -> list[Op]:
 
 
 def cut_off(ops: list[Op], doomed: Op) -> list[Op]:
-    """The history up to the moment at which it broke: what began later is not there, what ended later is open."""
+    """The history up to the moment at which it broke: what began later is not there, what ended
+    later is open.
+    """
     assert doomed.end is not None
     return [
         replace(op, outcome="fail")
@@ -50,15 +54,24 @@ def cut_off(ops: list[Op], doomed: Op) -> list[Op]:
 def judge_core(ops: list[Op], model: str, holds: Any) -> bool:
     """Whether there was a core to judge."""
     found = judged(ops, model)
-    if found is None or found.verdict is not Verdict.VIOLATED or "core" not in found.violations[0].facts:
+    if (
+        found is None
+        or found.verdict is not Verdict.VIOLATED
+        or "core" not in found.violations[0].facts
+    ):
         return False
     facts = found.violations[0].facts
     assert facts["minimal"] and facts["completed_before"] == 0
     core = {int(event.partition(":")[0][1:]) for event in facts["core"]}
     doomed = ops[int(found.violations[0].events[-1].event.partition(":")[0][1:])]
     until = cut_off(ops, doomed)
-    same_moment = [i for i in core if until[i].outcome == "ok" and until[i].end == doomed.end and ops[i] is not doomed]
-    if same_moment:  # which of several completions of one moment came first is not seen from outside
+    same_moment = [
+        i
+        for i in core
+        if until[i].outcome == "ok" and until[i].end == doomed.end and ops[i] is not doomed
+    ]
+    # which of several completions of one moment came first is not seen from outside
+    if same_moment:
         return False
     assert not holds(loosened(until, core))
     for spared in core:
@@ -75,22 +88,29 @@ def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
         ops = object_history(model, rng, most=6)
         seen += judge_core(ops, model, lambda ops: linearizable_object(ops, start, after))
     if search.is_full:
-        assert seen > 5  # containers of values that go in once are judged by another method, which has its own
+        # containers of values that go in once are judged by another method, which has its own
+        assert seen > 5
 
 
-@pytest.mark.parametrize("family", [f for f in FAMILIES if not f.unique and "asserts" not in f.model], ids=str)
+@pytest.mark.parametrize(
+    "family", [f for f in FAMILIES if not f.unique and "asserts" not in f.model], ids=str
+)
 def test_cores_of_cells_are_minimal(family: Any, search: Search) -> None:
     rng = random.Random(8)
     seen = 0
     for _ in search.trials(150):
         ops = [op for op in draw(family, rng) if op.start is not None]
-        seen += bool(ops) and judge_core(ops, family.model, lambda ops: linearizable(ops, **family.oracle))
+        seen += bool(ops) and judge_core(
+            ops, family.model, lambda ops: linearizable(ops, **family.oracle)
+        )
     if search.is_full:
         assert seen > 10
 
 
 def reachable(states: set[Any], ops: list[Op], certain: set[int]) -> set[Any]:
-    """Every state after some of the operations in an order that keeps real time, all certain ones among them."""
+    """Every state after some of the operations in an order that keeps real time, all certain ones
+    among them.
+    """
     found: set[Any] = set()
 
     def extend(state: Any, left: frozenset[int]) -> None:
@@ -118,7 +138,10 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search)
         if not ops or not any(op.outcome == "ok" for op in ops):
             continue
         subhistories = cells_of_ops(ops, "cas-register")
-        of = [int(subhistories.history.client(o)[1:]) for o in range(len(subhistories.history.operations))]
+        of = [
+            int(subhistories.history.client(o)[1:])
+            for o in range(len(subhistories.history.operations))
+        ]
         sweep = Sweep.of_one_key(subhistories, MEMORY)
         for _, stuck in sweep.run(EXACT, Budget(60), 1):
             assert isinstance(stuck, Stuck)
@@ -128,16 +151,24 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search)
             cuts += core.completed > 0
             text = subhistories.actions.values.text
             states = {None if s == 0 else int(text(s)) for s in core.states}
-            place = {int(e): of[int(subhistories.actions.operation[e])] for e in range(len(subhistories.key))}
+            place = {
+                int(e): of[int(subhistories.actions.operation[e])]
+                for e in range(len(subhistories.key))
+            }
             kept = [ops[place[e]] for e in core.entries]
             doomed = kept[-1]
             assert doomed.end is not None and doomed.start is not None
             moment = doomed.end
             began = doomed.start
-            loose = [replace(ops[place[e]], outcome="info", start=None, end=None) for e in core.relaxed]
+            loose = [
+                replace(ops[place[e]], outcome="info", start=None, end=None) for e in core.relaxed
+            ]
             loose = [op for op in loose if op.f != "read"]
             kept = [
-                op if op.end is not None and op.end <= moment else replace(op, outcome="info", end=None) for op in kept
+                op
+                if op.end is not None and op.end <= moment
+                else replace(op, outcome="info", end=None)
+                for op in kept
             ]
             together = kept + loose
             certain = {i for i, op in enumerate(together) if op.outcome == "ok"}

@@ -1,4 +1,6 @@
-"""What consistency.linearizable says: witnesses, reasons for unknown, clocks, partial traces, corpora."""
+"""What consistency.linearizable says: witnesses, reasons for unknown, clocks, partial traces,
+corpora.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +44,9 @@ def test_a_stale_read_is_told_with_the_operations_that_matter() -> None:
     found = judge(trace_of(STALE, run=Run(clocks={"c0": "x", "c1": "x", "c2": "x"})), "register")
     [violation] = found.violations
     assert found.violations_total == 1 and violation.anomaly == "stale-read"
-    assert violation.summary == "c2 read 1 from the register, but c1 had already replaced it with 2."
+    assert (
+        violation.summary == "c2 read 1 from the register, but c1 had already replaced it with 2."
+    )
     assert [(e.event, e.text) for e in violation.events] == [
         ("c0:1", "writes 1 to the register"),
         ("c1:1", "writes 2 to the register"),
@@ -59,12 +63,19 @@ def test_a_stale_read_is_told_with_the_operations_that_matter() -> None:
 
 def test_assumed_clocks_say_what_skew_would_excuse() -> None:
     [violation] = judge(trace_of(STALE), "register").violations
-    assert violation.unless.endswith("If the clients' clocks differ by 10 ns or more, this may not be a violation.")
+    assert violation.unless.endswith(
+        "If the clients' clocks differ by 10 ns or more, this may not be a violation."
+    )
     assert judge(trace_of(STALE), "register", skew_ns=9).verdict is Verdict.VIOLATED
     excused = judge(trace_of(STALE), "register", skew_ns=10)
     assert excused.verdict is Verdict.HOLDS and excused.facts["linearizable_by_skew"] == [None]
-    assert "checked with a skew of 10 ns" in excused.rests_on[0] and violation.facts["linearizable_from_skew_ns"] == 10
-    assert judge(trace_of(STALE, clock="index"), "register", skew_ns=10**6).verdict is Verdict.VIOLATED
+    assert (
+        "checked with a skew of 10 ns" in excused.rests_on[0]
+        and violation.facts["linearizable_from_skew_ns"] == 10
+    )
+    assert (
+        judge(trace_of(STALE, clock="index"), "register", skew_ns=10**6).verdict is Verdict.VIOLATED
+    )
 
 
 @pytest.mark.parametrize("ops", [STALE, STALE[:2]], ids=["stale", "fine"])
@@ -86,13 +97,21 @@ def test_clocks_without_a_bound_decide_nothing(ops: list[Op]) -> None:
             "read-before-write",
             "c0 read 1 from the register, but c1 did not write it until later",
         ),
-        ([write(1, 0, 1), read(None, 2, 3)], "stale-read", "c1 read nil from the register, but c0 had already written"),
+        (
+            [write(1, 0, 1), read(None, 2, 3)],
+            "stale-read",
+            "c1 read nil from the register, but c0 had already written",
+        ),
         (
             [write(1, 0, 9), write(2, 0, 9), read(1, 10, 11), read(2, 12, 13), read(1, 14, 15)],
             "stale-read",
             "c3 read 2 from the register, but c0 had already replaced it with 1",
         ),
-        ([write(1, 0, 1), write(1, 2, 3), read(2, 4, 5)], "unwritten-value", "no recorded operation wrote it"),
+        (
+            [write(1, 0, 1), write(1, 2, 3), read(2, 4, 5)],
+            "unwritten-value",
+            "no recorded operation wrote it",
+        ),
         (
             [write(1, 0, 1), Op("cas", [1, 2], None, "ok", 2, 3), read(1, 4, 5)],
             "no-linearization",
@@ -117,7 +136,13 @@ def test_each_mistake_has_its_name(ops: list[Op], anomaly: str, says: str) -> No
 
 @examples(120)
 @given(histories(unique=True, most=8, outcomes=("ok", "ok", "info")))
-@example([Op("write", 100, None, "ok", 4, 8), Op("read", None, 100, "ok", 3, 5), Op("read", None, None, "ok", 8, 8)])
+@example(
+    [
+        Op("write", 100, None, "ok", 4, 8),
+        Op("read", None, 100, "ok", 3, 5),
+        Op("read", None, None, "ok", 8, 8),
+    ]
+)
 def test_edges_of_witnesses_go_forward(ops: list[Op]) -> None:
     if relevant(ops):
         for violation in judge(trace_of(ops, clock="index"), "register:initial=nil").violations:
@@ -134,14 +159,23 @@ def test_all_are_counted_and_twenty_listed() -> None:
 
 
 @examples(120)
-@given(st.lists(histories(("read", "write", "cas"), values=(1, 2), most=4), min_size=1, max_size=3), st.randoms())
+@given(
+    st.lists(histories(("read", "write", "cas"), values=(1, 2), most=4), min_size=1, max_size=3),
+    st.randoms(),
+)
 def test_keys_are_judged_one_by_one(subhistories: list[list[Op]], random: Any) -> None:
-    alone = [judge(trace_of(ops), "cas-register:initial=nil").verdict for ops in subhistories if relevant(ops)]
+    alone = [
+        judge(trace_of(ops), "cas-register:initial=nil").verdict
+        for ops in subhistories
+        if relevant(ops)
+    ]
     tagged = [(op, key) for key, ops in enumerate(subhistories) if relevant(ops) for op in ops]
     random.shuffle(tagged)  # other processes, other rows: the same history
     if not alone:
         return
-    together = judge(trace_of([op for op, _ in tagged], [key for _, key in tagged]), "cas-register:initial=nil")
+    together = judge(
+        trace_of([op for op, _ in tagged], [key for _, key in tagged]), "cas-register:initial=nil"
+    )
     assert (together.verdict is Verdict.VIOLATED) == (Verdict.VIOLATED in alone)
     assert together.examined == {"operations": len(tagged), "keys": len(alone)}
 
@@ -151,8 +185,8 @@ def test_a_write_of_unknown_value_excuses_its_key_only() -> None:
     both = judge(trace_of(ops, ["x"] * 4 + ["y"] * 3), "kv")
     assert both.verdict is Verdict.VIOLATED and both.facts["violated_keys"] == ["y"]
     assert (
-        "key x: not linearizable as recorded, but 1 operation whose invocation and value are not recorded"
-        in both.reasons[0]
+        "key x: not linearizable as recorded, but 1 operation whose invocation and value are not "
+        "recorded" in both.reasons[0]
     )
     one = judge(trace_of(ops[:4], ["x"] * 4), "kv")
     assert one.verdict is Verdict.UNKNOWN
@@ -169,8 +203,13 @@ def test_an_operation_of_no_model_leaves_its_key_undecided() -> None:
 @pytest.mark.parametrize("coverage", [{"start": False, "end": True}, {"start": True, "end": False}])
 def test_what_was_not_recorded_may_excuse(coverage: dict[str, bool]) -> None:
     found = judge(trace_of(STALE, run=Run(coverage={"c1": coverage})), "register")
-    assert found.verdict is Verdict.UNKNOWN and "are not recorded, which may explain it" in found.reasons[0]
-    holds = judge(trace_of([*STALE[:2], read(2, 90, 91)], run=Run(coverage={"c1": coverage})), "register")
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "are not recorded, which may explain it" in found.reasons[0]
+    )
+    holds = judge(
+        trace_of([*STALE[:2], read(2, 90, 91)], run=Run(coverage={"c1": coverage})), "register"
+    )
     assert holds.verdict is Verdict.HOLDS
     elsewhere = judge(trace_of(STALE, run=Run(coverage={"server": coverage})), "register")
     assert elsewhere.verdict is Verdict.VIOLATED
@@ -178,7 +217,10 @@ def test_what_was_not_recorded_may_excuse(coverage: dict[str, bool]) -> None:
 
 def test_a_late_start_leaves_the_initial_value_open() -> None:
     run = Run(coverage={"c0": {"start": False, "end": True}})
-    assert judge(trace_of([read(9, 0, 1), write(1, 2, 3), read(1, 4, 5)], run=run), "register").verdict is Verdict.HOLDS
+    assert (
+        judge(trace_of([read(9, 0, 1), write(1, 2, 3), read(1, 4, 5)], run=run), "register").verdict
+        is Verdict.HOLDS
+    )
 
 
 @pytest.mark.parametrize(
@@ -197,7 +239,9 @@ def test_what_was_set_aside_spoils_what_it_could_change(entry: SetAside, verdict
 
 
 def test_an_exhausted_budget_is_unknown_and_says_where() -> None:
-    found = judge(trace_of([write(1, 0, 9), write(1, 0, 9), read(1, 5, 6)]), "register", budget_s=-1.0)
+    found = judge(
+        trace_of([write(1, 0, 9), write(1, 0, 9), read(1, 5, 6)]), "register", budget_s=-1.0
+    )
     assert found.verdict is Verdict.UNKNOWN or found.examined
     hard = (
         [write(n % 3, 0, 100 + n) for n in range(40)]
@@ -216,7 +260,9 @@ def test_calls_of_no_model_decide_only_where_there_is_nothing_else() -> None:
     builder.add({"process": "a", "kind": "internal"})
     assert not check.applies(_execution(builder.build()))
     builder.add({"process": "a", "kind": "invoke", "f": "scan", "value": 1})
-    assert check.applies(_execution(builder.build())) and not check.declared(_execution(builder.build()))
+    assert check.applies(_execution(builder.build())) and not check.declared(
+        _execution(builder.build())
+    )
     for f in ("scan", "read"):
         builder = TraceBuilder()
         builder.add({"process": "a", "kind": "invoke", "f": f})
@@ -240,13 +286,19 @@ def test_the_page_is_complete() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("entry", [e for e in manifest() if e["format"] == "jepsen-log"], ids=lambda e: e["path"])
+@pytest.mark.parametrize(
+    "entry", [e for e in manifest() if e["format"] == "jepsen-log"], ids=lambda e: e["path"]
+)
 def test_recorded_runs_of_etcd_get_the_expected_verdict(entry: dict[str, str]) -> None:
     [trace] = formats()["jepsen-log"].read(corpus(entry["path"]))
     assert judge(trace).verdict == entry["expected"]
 
 
-EDN = [e for e in manifest() if e["format"] == "jepsen-edn" and e.get("check") == "consistency.linearizable"]
+EDN = [
+    e
+    for e in manifest()
+    if e["format"] == "jepsen-edn" and e.get("check") == "consistency.linearizable"
+]
 
 
 @pytest.mark.slow
@@ -259,7 +311,10 @@ def test_histories_of_knossos_and_porcupine_get_the_expected_verdict(entry: dict
 
 def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPatch) -> None:
     calls = [("write", 1, 0, 1), ("write", 2, 2, 3), ("write", 1, 4, 5), ("read", 2, 6, 7)]
-    ops = [Op(f, v if f == "write" else None, v if f == "read" else None, "ok", s, e) for f, v, s, e in calls]
+    ops = [
+        Op(f, v if f == "write" else None, v if f == "read" else None, "ok", s, e)
+        for f, v, s, e in calls
+    ]
     advance = sweep.Sweep._advance
     keys = iter(range(2))
 
@@ -269,10 +324,16 @@ def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPat
         return advance(sweep, *arguments)
 
     monkeypatch.setattr(sweep.Sweep, "_advance", interrupted)
-    monkeypatch.setattr("tracekit.checks.consistency.linearizability.search.exhaustive.core_of", lambda *_: None)
-    monkeypatch.setattr("tracekit.checks.consistency.linearizability.check.operations_around", lambda *arguments: None)
+    monkeypatch.setattr(
+        "tracekit.checks.consistency.linearizability.search.exhaustive.core_of", lambda *_: None
+    )
+    monkeypatch.setattr(
+        "tracekit.checks.consistency.linearizability.check.operations_around",
+        lambda *arguments: None,
+    )
     result = analyze(
-        trace_of([*ops, *ops, ops[0]], ["a"] * 4 + ["b"] * 5, clock="true_time_ns"), check=["consistency.linearizable"]
+        trace_of([*ops, *ops, ops[0]], ["a"] * 4 + ["b"] * 5, clock="true_time_ns"),
+        check=["consistency.linearizable"],
     )
     [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
     assert found.verdict is Verdict.VIOLATED and found.facts["violated_keys"] == ["a"]
@@ -284,7 +345,10 @@ def test_a_slow_machine_finds_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
     """Work is counted, not timed: hours may pass between two steps."""
     rng = random.Random(4)
     pairs = [[rng.randrange(4), rng.randrange(4)] for _ in range(12)]
-    ops = [write(0, 0, 1), *(Op("cas", pair, None, "ok", 2 + n // 3, 9 + n // 3) for n, pair in enumerate(pairs))]
+    ops = [
+        write(0, 0, 1),
+        *(Op("cas", pair, None, "ok", 2 + n // 3, 9 + n // 3) for n, pair in enumerate(pairs)),
+    ]
     quick = judge(trace_of(ops, clock="index"), "cas-register", budget_s=1.0)
     hours = itertools.count(step=3600.0)
     monkeypatch.setattr(time, "monotonic", lambda: next(hours))

@@ -44,14 +44,23 @@ def outcome(model: str | None, *calls: Call, **more: Any) -> str:
 def test_a_long_fork_is_two_reads_of_which_neither_saw_all_that_the_other_saw() -> None:
     writes = [(key, "write", [["w", key, 1]], [["w", key, 1]]) for key in (0, 1)]
     for one, other in product([set(), {0}, {1}, {0, 1}], repeat=2):
-        reads = [(2, "read", None, [["r", k, 1 if k in seen else None] for k in (0, 1)]) for seen in (one, other)]
-        assert outcome("long-fork", *writes, *reads) == ("holds" if one <= other or other <= one else "G-nonadjacent")
+        reads = [
+            (2, "read", None, [["r", k, 1 if k in seen else None] for k in (0, 1)])
+            for seen in (one, other)
+        ]
+        assert outcome("long-fork", *writes, *reads) == (
+            "holds" if one <= other or other <= one else "G-nonadjacent"
+        )
 
 
-@pytest.mark.parametrize("line", ["{{:process 0 :type :{} :f :{} :value {}}}\n", "0\t:{}\t:{}\t{}\n"])
+@pytest.mark.parametrize(
+    "line", ["{{:process 0 :type :{} :f :{} :value {}}}\n", "0\t:{}\t:{}\t{}\n"]
+)
 def test_reads_and_writes_of_micro_operations_are_transactions_without_a_model(line: str) -> None:
     calls = [("write", "[[:w 0 1]]"), ("read", "[[:r 0 1] [:r 1 nil]]")]
-    Path("history").write_text("".join(line.format(kind, *call) for call in calls for kind in ("invoke", "ok")))
+    Path("history").write_text(
+        "".join(line.format(kind, *call) for call in calls for kind in ("invoke", "ok"))
+    )
     (found,) = analyze("history").required
     assert (found.check, str(found.verdict)) == ("isolation.strict-serializable", "holds")
 
@@ -80,7 +89,9 @@ def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
     for seen in product((0, 1, 2), repeat=2):
         reads = [(2, "read", {3: None, 4: None}, {3: value, 4: -1}) for value in seen]
         found = judged("monotonic", (0, "inc", 3, {3: 0}), (1, "inc", 3, answer, end), *reads)
-        assert str(found.verdict) == ("holds" if set(seen) <= possible and seen[0] <= seen[1] else "violated"), seen
+        assert str(found.verdict) == (
+            "holds" if set(seen) <= possible and seen[0] <= seen[1] else "violated"
+        ), seen
 
 
 @pytest.mark.sweep(quick=1)
@@ -89,14 +100,25 @@ def test_increments_without_an_answer_explain_one_value_each_after_they_began(in
     for one, other in product(range(4), repeat=2):
         first, second = ((2, "read", None, {3: initial + seen}) for seen in (one, other))
         found = judged(
-            f"monotonic:initial={initial}", (0, "inc", 3, 3, "info"), first, (1, "inc", 3, 3, "info"), second
+            f"monotonic:initial={initial}",
+            (0, "inc", 3, 3, "info"),
+            first,
+            (1, "inc", 3, 3, "info"),
+            second,
         )
-        assert str(found.verdict) == ("holds" if one <= 1 and one <= other <= 2 else "violated"), (one, other)
+        assert str(found.verdict) == ("holds" if one <= 1 and one <= other <= 2 else "violated"), (
+            one,
+            other,
+        )
 
 
 def test_the_earliest_increment_need_not_be_the_one_that_its_client_saw() -> None:
     calls = [(0, "read", None, {3: 0}), (0, "inc", 3, 3, "info"), (1, "inc", 3, 3, "info")]
-    assert outcome("monotonic", *calls, expect="strong-session-serializable") == "holds" != outcome("monotonic", *calls)
+    assert (
+        outcome("monotonic", *calls, expect="strong-session-serializable")
+        == "holds"
+        != outcome("monotonic", *calls)
+    )
 
 
 def test_two_increments_with_one_result_are_a_lost_update() -> None:
@@ -108,9 +130,20 @@ def test_two_increments_with_one_result_are_a_lost_update() -> None:
 def test_sequential_reads_miss_no_subkey_after_they_have_seen_one(end: str) -> None:
     for there in product((False, True), repeat=3):
         subkeys = [f"7_{2 - n}" if seen else None for n, seen in enumerate(there)]
-        found = judged("sequential", (0, "write", 7, 7, end), (1, "read", 7, [7, subkeys]), (2, "read", 7, 7, "info"))
-        assert str(found.verdict) == ("holds" if list(there) == sorted(there) else "violated"), there
-        assert all(event.source in ("history.json:2", "history.json:4") for v in found.violations for event in v.events)
+        found = judged(
+            "sequential",
+            (0, "write", 7, 7, end),
+            (1, "read", 7, [7, subkeys]),
+            (2, "read", 7, 7, "info"),
+        )
+        assert str(found.verdict) == ("holds" if list(there) == sorted(there) else "violated"), (
+            there
+        )
+        assert all(
+            event.source in ("history.json:2", "history.json:4")
+            for v in found.violations
+            for event in v.events
+        )
 
 
 @pytest.mark.parametrize("model", ["long-fork", "dirty-reads", "monotonic", "sequential"])
@@ -133,9 +166,19 @@ DRAINED = (1, "drain", None, [2])
     ("calls", "expected"),
     [
         ([(1, "drain", None, [2, 1])], "holds"),
-        ([(1, "dequeue", None, None), (1, "dequeue", None, 2), (1, "drain", None, [2, 1, 1])], "holds"),
+        (
+            [(1, "dequeue", None, None), (1, "dequeue", None, 2), (1, "drain", None, [2, 1, 1])],
+            "holds",
+        ),
         ([DRAINED, (2, "drain", None, [1])], "holds"),
-        ([(2, "enqueue", 3, 3, "info"), (3, "enqueue", 4, 4, "info"), (1, "drain", None, [1, 2, 3])], "holds"),
+        (
+            [
+                (2, "enqueue", 3, 3, "info"),
+                (3, "enqueue", 4, 4, "info"),
+                (1, "drain", None, [1, 2, 3]),
+            ],
+            "holds",
+        ),
         ([DRAINED], "lost-elements"),
         ([(0, "enqueue", 1, 1), (1, "drain", None, [1, 2])], "lost-elements"),
         ([(2, "dequeue", None, None, "info"), (1, "drain", None, [])], "lost-elements"),
@@ -161,7 +204,12 @@ def test_a_full_set_may_be_stale_but_loses_nothing() -> None:
 
 @pytest.mark.parametrize(
     ("options", "says"),
-    [("", ""), (":initial=10", ""), (":initial=100", "a total of 100, not 10"), (":overdraft=forbidden", "account b")],
+    [
+        ("", ""),
+        (":initial=10", ""),
+        (":initial=100", "a total of 100, not 10"),
+        (":overdraft=forbidden", "account b"),
+    ],
 )
 def test_a_bank_may_have_a_known_total_and_no_overdraft(options: str, says: str) -> None:
     found = judged(f"bank{options}", (0, "read", None, {"a": 12, "b": -2}))

@@ -1,4 +1,6 @@
-"""consistency.linearizable against its definition, on small random histories; interpreted and compiled."""
+"""consistency.linearizable against its definition, on small random histories; interpreted and
+compiled.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from benchmarks.workloads.objects import compare_and_set
-from tests.checks.consistency.histories import by_definition, cells_of_ops, empty, histories, trace_of
+from tests.checks.consistency.histories import (
+    by_definition,
+    cells_of_ops,
+    empty,
+    histories,
+    trace_of,
+)
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
@@ -29,7 +37,9 @@ MANY = examples(250)
 
 
 def judge(trace: Trace, model: str | None = None, **options: Any) -> CheckResult:
-    result = analyze(trace, check=["consistency.linearizable"], options=Options(model=model, **options))
+    result = analyze(
+        trace, check=["consistency.linearizable"], options=Options(model=model, **options)
+    )
     [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
     return found
 
@@ -39,8 +49,9 @@ def verdict_of(holds: bool) -> Verdict:
 
 
 def relevant(ops: list[Op]) -> bool:
-    """Whether the check can decide: without an invocation it does not apply, without any value it knows nothing, and
-    where nobody was answered it judges nothing."""
+    """Whether the check can decide: without an invocation it does not apply, without any value it
+    knows nothing, and where nobody was answered it judges nothing.
+    """
     answered = any(op.outcome != "info" and op.end is not None for op in ops)
     return answered and any(op.start is not None for op in ops) and "value" in trace_of(ops)
 
@@ -49,7 +60,10 @@ def compare(ops: list[Op], model: str, **oracle: Any) -> None:
     if not relevant(ops):
         return
     found = judge(trace_of(ops), empty(model))
-    assert by_definition(found) == verdict_of(linearizable(ops, **oracle)), (found.reasons, found.violations)
+    assert by_definition(found) == verdict_of(linearizable(ops, **oracle)), (
+        found.reasons,
+        found.violations,
+    )
     if found.verdict is Verdict.HOLDS and found.certificate:
         certified(ops, found, **oracle)
 
@@ -96,7 +110,9 @@ def test_a_read_of_nil_may_constrain_nothing(ops: list[Op]) -> None:
 
 
 @MANY
-@given(histories(("read", "write", "cas", "append", "append"), values=("", "a", "ab", "b"), lost=False))
+@given(
+    histories(("read", "write", "cas", "append", "append"), values=("", "a", "ab", "b"), lost=False)
+)
 def test_key_value_with_append(ops: list[Op]) -> None:
     compare(ops, "kv", kv=True)
 
@@ -126,14 +142,21 @@ def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
 @examples(100)
 @given(histories(("read", "write", "cas"), values=(1, 2, 3), most=8))
 def test_configurations_are_bounded_by_what_is_open_at_once(ops: list[Op]) -> None:
-    """One value, k operations open at once: 2^k frontiers, and at each the value of one of k last writes, or none."""
+    """One value, k operations open at once: 2^k frontiers, and at each the value of one of k last
+    writes, or none.
+    """
     subhistories = cells_of_ops(ops, "cas-register")
     widest = int(open_at_once(subhistories).max())
-    assert exhaustive.decide(subhistories, Budget(60)).facts.get("configurations", 1) <= 2**widest * (widest + 1)
+    assert exhaustive.decide(subhistories, Budget(60)).facts.get(
+        "configurations", 1
+    ) <= 2**widest * (widest + 1)
 
 
 @MANY
-@given(histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False), st.sampled_from((1, 2, 9)))
+@given(
+    histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False),
+    st.sampled_from((1, 2, 9)),
+)
 def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
     """Also where nearly all are left out at first: what then fails is not believed."""
     subhistories = cells_of_ops(ops, "cas-register")
@@ -146,7 +169,9 @@ def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every
         found = refinement.decide_key(alone, [0], Budget(60), 1)
     assert (found is None) == linearizable(ops) and not isinstance(found, Undecided)
     for _, order in alone.orders() if found is None else ():
-        assert explains([ops[int(subhistories.history.event(i).partition(":")[0][1:])] for i in order.tolist()])
+        assert explains(
+            [ops[int(subhistories.history.event(i).partition(":")[0][1:])] for i in order.tolist()]
+        )
 
 
 def test_a_hundred_clients_of_one_register_are_decided(tmp_path: Path) -> None:

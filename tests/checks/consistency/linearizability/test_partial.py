@@ -1,4 +1,6 @@
-"""Of a search that runs out of time: the linearization of what it got through, against the definition."""
+"""Of a search that runs out of time: the linearization of what it got through, against the
+definition.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +76,16 @@ def crowded(rng: random.Random) -> list[Op]:
         start = rng.randint(0, 8)
         argument = {"read": None, "write": value, "cas": [rng.choice((1, 2)), value]}[f]
         outcome = rng.choice(("ok", "ok", "ok", "info"))
-        ops.append(Op(f, argument, value if f == "read" else None, outcome, start, start + rng.randint(0, 6)))
+        ops.append(
+            Op(
+                f,
+                argument,
+                value if f == "read" else None,
+                outcome,
+                start,
+                start + rng.randint(0, 6),
+            )
+        )
     return ops
 
 
@@ -93,10 +104,16 @@ def test_what_was_got_through_has_that_linearization(model: str, search: Search)
             order = [a.operation.tolist().index(operation) for operation in left.order]
             assert {e >> 1 for e in events if e & 1} <= set(order) <= {e >> 1 for e in events}
             assert len(set(order)) == len(order)
-            assert not any(a.end[later] < a.start[first] for k, first in enumerate(order) for later in order[k + 1 :])
+            assert not any(
+                a.end[later] < a.start[first]
+                for k, first in enumerate(order)
+                for later in order[k + 1 :]
+            )
             states = {0}
             for entry in order:
-                states = {after for state in states for after in follows(subhistories, state, entry)}
+                states = {
+                    after for state in states for after in follows(subhistories, state, entry)
+                }
             assert states, (ops, order)
     if search.is_full:
         assert seen > 50
@@ -113,5 +130,8 @@ def test_it_is_told() -> None:
         builder.add({"process": process, "kind": kind, "f": f, "value": text(value)})
     found = judge(builder.build(), "cas-register", budget_s=0.05)
     assert found.verdict is Verdict.UNKNOWN
-    assert "earlier events are linearizable" in found.reasons[0] and "0.05 s budget ran out" in found.reasons[0]
+    assert (
+        "earlier events are linearizable" in found.reasons[0]
+        and "0.05 s budget ran out" in found.reasons[0]
+    )
     assert found.facts["undecided"][0]["linearization"][0] == "a:0"

@@ -1,4 +1,6 @@
-"""Queues and stacks into which values go twice: the sweep, and the graph of frontiers, against the definition."""
+"""Queues and stacks into which values go twice: the sweep, and the graph of frontiers, against the
+definition.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,8 @@ def test_they_are_judged_as_they_are_defined(
     start, after = OBJECTS[model]
     for _ in search.trials(histories):
         ops = object_history(model, rng, most=most)
-        if rng.random() < 0.5:  # without peeks and operations that found nothing, more histories hold
+        # without peeks and operations that found nothing, more histories hold
+        if rng.random() < 0.5:
             ops = [op for op in ops if op.f != "peek"]
         if not ops or "value" not in trace_of(ops):
             continue
@@ -43,15 +46,21 @@ def test_they_are_judged_as_they_are_defined(
 
 
 def pairs(n: int, *, wrong: bool) -> list[Op]:
-    """Two pushes at once, again and again, and then all members taken out: any of 2^n stacks may have stood there."""
+    """Two pushes at once, again and again, and then all members taken out: any of 2^n stacks may
+    have stood there.
+    """
     ops = []
     for i in range(n):
-        ops += [Op("push", 1 + i % 3, None, "ok", 10 * i, 10 * i + 5), Op("push", 4, None, "ok", 10 * i, 10 * i + 5)]
+        ops += [
+            Op("push", 1 + i % 3, None, "ok", 10 * i, 10 * i + 5),
+            Op("push", 4, None, "ok", 10 * i, 10 * i + 5),
+        ]
     for i in reversed(range(n)):
         moment = 10 * n + 40 * (n - i)
         answers = (4, 1 + i % 3) if i % 2 else (1 + i % 3, 4)
         ops += [
-            Op("pop", None, answer, "ok", moment + 10 * at, moment + 10 * at + 5) for at, answer in enumerate(answers)
+            Op("pop", None, answer, "ok", moment + 10 * at, moment + 10 * at + 5)
+            for at, answer in enumerate(answers)
         ]
     if wrong:
         ops[-1] = replace(ops[-1], answer=7 - (ops[-1].answer or 0))
@@ -78,7 +87,10 @@ def test_pushes_without_an_answer_leave_a_stack_decidable() -> None:
 
 def many_values(model: str, clients: int) -> list[Op]:
     """Calls at once on a container of five values, each taking effect in its middle."""
-    draw, put, take = random.Random(1), *{"queue": ("enqueue", "dequeue"), "stack": ("push", "pop")}[model]
+    draw, put, take = (
+        random.Random(1),
+        *{"queue": ("enqueue", "dequeue"), "stack": ("push", "pop")}[model],
+    )
     free = [0] * clients
     ops: list[Op] = []
     members: list[int] = []

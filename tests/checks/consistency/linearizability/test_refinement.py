@@ -1,4 +1,6 @@
-"""Beams and refutations err only in their own direction, and together they decide histories with many timeouts."""
+"""Beams and refutations err only in their own direction, and together they decide histories with
+many timeouts.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,14 @@ from tests.checks.consistency.many import FAMILIES, draw
 from tests.oracle.linearizability import Op, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tracekit.checks.consistency.linearizability.search import exhaustive, refinement
-from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, MERGED, Precision, Stuck, Sweep
+from tracekit.checks.consistency.linearizability.search.sweep import (
+    EXACT,
+    MEMORY,
+    MERGED,
+    Precision,
+    Stuck,
+    Sweep,
+)
 from tracekit.execution import Budget, counting_budgets
 from tracekit.history.operations import NEVER
 from tracekit.inputs.reading import read_trace
@@ -34,7 +43,16 @@ def ops_of(test):
     for call in test.simulate():
         argument = {"read": None, "write": call.new, "cas": [call.old, call.new]}[call.function]
         answer = call.new if call.function == "read" else None
-        ops.append(Op(call.function, argument, answer, call.outcome, int(call.start * 1e6), int(call.end * 1e6)))
+        ops.append(
+            Op(
+                call.function,
+                argument,
+                answer,
+                call.outcome,
+                int(call.start * 1e6),
+                int(call.end * 1e6),
+            )
+        )
     return ops
 
 
@@ -54,7 +72,9 @@ def small_test(rng):
 def sweep_from_start(subhistories, precision, end=None):
     sweep = Sweep.of_one_key(subhistories, MEMORY)
     sweep.restore(sweep.beginning([int(subhistories.initial[0])]))
-    status = sweep.advance_to(len(sweep.events) if end is None else end, precision, Budget(600), COMPILED)
+    status = sweep.advance_to(
+        len(sweep.events) if end is None else end, precision, Budget(600), COMPILED
+    )
     return sweep, status
 
 
@@ -79,13 +99,17 @@ def assert_linearization(subhistories, order):
     assert states
 
 
-@pytest.mark.parametrize("family", FAMILIES, ids=lambda family: f"{family.model}{len(family.values)}")
+@pytest.mark.parametrize(
+    "family", FAMILIES, ids=lambda family: f"{family.model}{len(family.values)}"
+)
 def test_a_beam_accepts_too_little_and_merging_too_much_for_registers(family, search):
     rng = random.Random(1)
     for _ in search.trials(150):
         ops = [op for op in draw(family, rng) if op.start is not None]
         if any(op.f != "read" for op in ops):
-            assert_bounds(cells_of_ops(ops, empty(family.model)), linearizable(ops, **family.oracle))
+            assert_bounds(
+                cells_of_ops(ops, empty(family.model)), linearizable(ops, **family.oracle)
+            )
 
 
 @pytest.mark.parametrize("model", OBJECT_CALLS)
@@ -119,7 +143,12 @@ def test_no_refutation_gets_stuck_before_the_exact_sweep(program_order, search):
 
 
 def test_refinement_agrees_with_the_exact_sweep_however_little_it_starts_with(monkeypatch, search):
-    for name, value in {"NARROW": SINGLE, "FIRST_STEPS": 150, "NEAREST": 1, "CHECKPOINT_EVERY": 2}.items():
+    for name, value in {
+        "NARROW": SINGLE,
+        "FIRST_STEPS": 150,
+        "NEAREST": 1,
+        "CHECKPOINT_EVERY": 2,
+    }.items():
         monkeypatch.setattr(refinement, name, value)
     monkeypatch.setattr(refinement, "MAX_CHECKPOINTS", 8)
     rng = random.Random(4)
@@ -158,7 +187,10 @@ def test_jepsens_register_test_is_decided_in_few_steps(seed, tmp_path: Path):
 def test_a_read_that_nothing_explains_is_found_after_hundreds_of_timeouts(values):
     ops = ops_of(RegisterTest(calls=1500, clients=30, timeouts=0.2, values=values))
     end = max(op.end for op in ops)
-    ops += [Op("write", 0, None, "ok", end + 1, end + 2), Op("read", None, None, "ok", end + 3, end + 4)]
+    ops += [
+        Op("write", 0, None, "ok", end + 1, end + 2),
+        Op("read", None, None, "ok", end + 3, end + 4),
+    ]
     findings = exhaustive.decide(cells_of_ops(ops, empty("cas-register")), Budget(5))
     violation = findings.broken[0].describe(Budget(3))
     assert [step.event for step in violation.events][-2:] == ["c1500:1", "c1501:1"]

@@ -1,4 +1,6 @@
-"""The store's own order of changes: as a hint it changes no verdict, asserted it is part of the definition."""
+"""The store's own order of changes: as a hint it changes no verdict, asserted it is part of the
+definition.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,9 @@ class Numbered(Op):
 
 
 def in_order(first: Op, second: Op) -> bool:
-    """Real time, and revisions: changes by theirs, everything else behind the last change that it saw."""
+    """Real time, and revisions: changes by theirs, everything else behind the last change that it
+    saw.
+    """
     if precedes(first, second):
         return True
     a = getattr(first, "revision", None)
@@ -37,7 +41,9 @@ def in_order(first: Op, second: Op) -> bool:
 
 
 def history(rng: random.Random) -> list[Numbered]:
-    """Operations that happened one after the other, stretched; then some answers, moments or revisions are changed."""
+    """Operations that happened one after the other, stretched; then some answers, moments or
+    revisions are changed.
+    """
     state = None
     revision = 0
     ops: list[Numbered] = []
@@ -79,12 +85,23 @@ def judge(ops: list[Numbered], model: str) -> CheckResult:
     for number, op in enumerate(ops):
         row: dict[str, Any] = {"process": f"c{number}", "f": op.f, "key": "k"}
         assert op.start is not None and op.end is not None
-        rows.append((op.start, 0, row | {"kind": "invoke", "value": text(op.argument), "true_time_ns": op.start}))
+        rows.append(
+            (
+                op.start,
+                0,
+                row | {"kind": "invoke", "value": text(op.argument), "true_time_ns": op.start},
+            )
+        )
         if op.outcome == "ok":
             answer = text(op.answer if op.f == "read" else op.argument)
         else:
             answer = None
-        told = {"kind": op.outcome, "value": answer, "true_time_ns": op.end, "history.revision": op.revision}
+        told = {
+            "kind": op.outcome,
+            "value": answer,
+            "true_time_ns": op.end,
+            "history.revision": op.revision,
+        }
         rows.append((op.end, 1, row | told))
     builder = TraceBuilder()
     for _, _, row in sorted(rows, key=lambda entry: entry[:2]):
@@ -95,7 +112,9 @@ def judge(ops: list[Numbered], model: str) -> CheckResult:
 
 def wanted(ops: list[Numbered]) -> bool:
     answered = [op for op in ops if op.outcome == "ok"]
-    return bool(answered) and any(op.argument is not None for op in ops) | any(bool(op.answer) for op in answered)
+    return bool(answered) and any(op.argument is not None for op in ops) | any(
+        bool(op.answer) for op in answered
+    )
 
 
 def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Search) -> None:
@@ -109,7 +128,10 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Searc
             continue
         found = judge(ops, "cas-register")
         expected = linearizable_object(ops, None, register)
-        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (ops, found)
+        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (
+            ops,
+            found,
+        )
         seen[by_definition(found)] += 1
         used += found.facts["keys_by_revisions"]
         against += "against_revisions" in found.facts
@@ -154,5 +176,7 @@ def test_what_contradicts_the_revisions_is_named() -> None:
 
 @pytest.mark.parametrize("model", ["register:revision=asserts", "cas-register:revision=asserts"])
 def test_without_revisions_nothing_is_asserted(model: str) -> None:
-    found = judge([Numbered("write", 1, None, "ok", 0, 1), Numbered("read", None, 1, "ok", 2, 3)], model)
+    found = judge(
+        [Numbered("write", 1, None, "ok", 0, 1), Numbered("read", None, 1, "ok", 2, 3)], model
+    )
     assert found.verdict is Verdict.UNKNOWN

@@ -1,4 +1,6 @@
-"""--skew by its definition: one client's calls in their order, others if more than the skew lies between."""
+"""--skew by its definition: one client's calls in their order, others if more than the skew lies
+between.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +51,9 @@ def precedes(skew: int) -> Any:
     return order
 
 
-def history(rng: random.Random, unique: bool, functions: tuple[str, ...], values: tuple[int, ...]) -> list[Call]:
+def history(
+    rng: random.Random, unique: bool, functions: tuple[str, ...], values: tuple[int, ...]
+) -> list[Call]:
     calls = []
     for client in range(rng.randint(2, 3)):
         moment = rng.randint(0, 6)
@@ -87,14 +91,23 @@ def judge(calls: list[Call], model: str, skew: int) -> CheckResult:
     rows: list[tuple[int, int, dict[str, Any]]] = []
     for call in calls:
         row: dict[str, Any] = {"process": f"c{call.client}", "f": call.f}
-        rows.append((call.start, 1, row | {"kind": "invoke", "value": text(call.argument), "time_ns": call.start}))
+        rows.append(
+            (
+                call.start,
+                1,
+                row | {"kind": "invoke", "value": text(call.argument), "time_ns": call.start},
+            )
+        )
         if call.outcome == "ok":
             answer = text(call.answer if call.f in ANSWERED else call.argument)
         else:
             answer = None
-        rows.append((call.end, 0, row | {"kind": call.outcome, "value": answer, "time_ns": call.end}))
+        rows.append(
+            (call.end, 0, row | {"kind": call.outcome, "value": answer, "time_ns": call.end})
+        )
     builder = TraceBuilder()
-    by_client = sorted(rows, key=lambda entry: str(entry[2]["process"]))  # stable: each client's rows in its own order
+    # stable: each client's rows in its own order
+    by_client = sorted(rows, key=lambda entry: str(entry[2]["process"]))
     for _, _, row in by_client:
         builder.add(row)
     trace = builder.build()
@@ -109,9 +122,16 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize(("model", "unique", "functions", "values", "definition"), CASES, ids=lambda c: str(c)[:12])
+@pytest.mark.parametrize(
+    ("model", "unique", "functions", "values", "definition"), CASES, ids=lambda c: str(c)[:12]
+)
 def test_the_verdict_under_a_skew_is_that_of_the_definition(
-    model: str, unique: bool, functions: tuple[str, ...], values: tuple[int, ...], definition: Any, search: Search
+    model: str,
+    unique: bool,
+    functions: tuple[str, ...],
+    values: tuple[int, ...],
+    definition: Any,
+    search: Search,
 ) -> None:
     rng = random.Random(11)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}
@@ -132,7 +152,11 @@ def test_the_verdict_under_a_skew_is_that_of_the_definition(
                 and "before an earlier one of the same client finished" in found.reasons[0]
             )
             continue
-        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (calls, skew, found)
+        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (
+            calls,
+            skew,
+            found,
+        )
         seen[by_definition(found)] += 1
         excused += "linearizable_by_skew" in found.facts
         for violation in found.violations:
@@ -156,7 +180,9 @@ def test_program_order_is_exact_however_large_the_skew() -> None:
     found = judge(calls, "register", 10**9)
     assert found.verdict is Verdict.VIOLATED
     [violation] = found.violations
-    assert violation.anomaly == "stale-read" and violation.facts["linearizable_from_skew_ns"] is None
+    assert (
+        violation.anomaly == "stale-read" and violation.facts["linearizable_from_skew_ns"] is None
+    )
     assert violation.unless.endswith("Clock skew cannot explain it.")
     assert {edge.reason for edge in violation.edges} == {"same process", "read-from"}
     other = judge([*calls[:2], replace(calls[2], client=1)], "register", 10**9)
@@ -171,21 +197,42 @@ def test_the_smallest_skew_that_excuses_is_told() -> None:
     ]
     for model, skew in (("register", 0), ("register", 14)):
         [violation] = judge(calls, model, skew).violations
-        assert "If the clients' clocks differ by 15 ns or more, this may not be a violation." in violation.unless
+        assert (
+            "If the clients' clocks differ by 15 ns or more, this may not be a violation."
+            in violation.unless
+        )
     assert judge(calls, "register", 15).verdict is Verdict.HOLDS
-    again = [*calls[:2], Call("write", 1, None, "ok", 32, 34, 1, 0), replace(calls[2], answer=2, turn=1)]
+    again = [
+        *calls[:2],
+        Call("write", 1, None, "ok", 32, 34, 1, 0),
+        replace(calls[2], answer=2, turn=1),
+    ]
     [violation] = judge(again, "register", 0).violations
     assert violation.facts["linearizable_from_skew_ns"] is not None
-    assert f"differ by {violation.facts['linearizable_from_skew_ns']} ns or more" in violation.unless
+    assert (
+        f"differ by {violation.facts['linearizable_from_skew_ns']} ns or more" in violation.unless
+    )
 
 
 def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
-    """The witness spans two clients; but the reader's own calls, whose order no clock touches, are wrong as well."""
+    """The witness spans two clients; but the reader's own calls, whose order no clock touches, are
+    wrong as well.
+    """
     builder = TraceBuilder()
-    for process, f, value, start in (("a", "write", 1, 0), ("b", "read", 1, 20), ("b", "read", None, 40)):
+    for process, f, value, start in (
+        ("a", "write", 1, 0),
+        ("b", "read", 1, 20),
+        ("b", "read", None, 40),
+    ):
         argument = value if f == "write" else None
-        builder.add({"process": process, "kind": "invoke", "f": f, "value": argument, "time_ns": start})
-        builder.add({"process": process, "kind": "ok", "f": f, "value": value, "time_ns": start + 10})
+        builder.add(
+            {"process": process, "kind": "invoke", "f": f, "value": argument, "time_ns": start}
+        )
+        builder.add(
+            {"process": process, "kind": "ok", "f": f, "value": value, "time_ns": start + 10}
+        )
     trace = builder.build()
-    [violation] = check(Execution(trace, Options(model="register")), Options(model="register")).violations
+    [violation] = check(
+        Execution(trace, Options(model="register")), Options(model="register")
+    ).violations
     assert violation.unless.endswith("Clock skew cannot explain it.")

@@ -13,7 +13,8 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 
 Call = tuple[Any, ...]
-"""Client, call, argument, answer; a fifth is the kind of the completion, a sixth says that the read is final."""
+"""Client, call, argument, answer; a fifth is the kind of the completion, a sixth says that the read
+is final."""
 
 
 def judged(
@@ -24,11 +25,15 @@ def judged(
     together = more.pop("together", False)
     rows: tuple[list[dict[str, Any]], list[dict[str, Any]]] = ([], [])
     for number, (client, f, argument, answer, *others) in enumerate(calls):
-        common = {"process": client, "f": f, "op": number} | ({"final?": "true"} if others[1:] else {})
+        common = {"process": client, "f": f, "op": number} | (
+            {"final?": "true"} if others[1:] else {}
+        )
         said, told = (None if value is None else str(value) for value in (argument, answer))
         rows[0].append(common | {"kind": "invoke", "value": said})
         rows[1].append(common | {"kind": others[0] if others else "ok", "value": told})
-    ordered = rows[0] + rows[1] if together else [row for pair in zip(*rows, strict=True) for row in pair]
+    ordered = (
+        rows[0] + rows[1] if together else [row for pair in zip(*rows, strict=True) for row in pair]
+    )
     for row in ordered:
         builder.add({name: value for name, value in row.items() if value is not None})
     result = analyze(builder.build(), options=Options(model=model), **more)
@@ -45,13 +50,43 @@ PUT = [("a", "enqueue", n, None) for n in (1, 2, 3)]
         ([*PUT, ("b", "dequeue", None, 3), ("c", "drain", None, "[2]")], False),
         ([*PUT, ("b", "dequeue", None, 3), ("c", "dequeue", None, 3)], False),
         ([*PUT, ("b", "dequeue", None, 3), ("c", "dequeue", None, 3), ("c", "ack", 3, None)], True),
-        ([*PUT, ("b", "dequeue", None, 3), ("b", "ack", 3, None), ("c", "dequeue", None, 3)], False),
-        ([*PUT[:1], ("b", "dequeue", None, 1), ("c", "dequeue", None, None), ("b", "ack", 1, None)], True),
-        ([*PUT[:2], ("b", "dequeue", None, 1), ("c", "dequeue", None, None), ("b", "ack", 1, None)], False),
-        ([*PUT[:1], *PUT[:1], ("b", "dequeue", None, 1), ("b", "nack", 1, None), ("c", "drain", None, "[1,1]")], True),
+        (
+            [*PUT, ("b", "dequeue", None, 3), ("b", "ack", 3, None), ("c", "dequeue", None, 3)],
+            False,
+        ),
+        (
+            [
+                *PUT[:1],
+                ("b", "dequeue", None, 1),
+                ("c", "dequeue", None, None),
+                ("b", "ack", 1, None),
+            ],
+            True,
+        ),
+        (
+            [
+                *PUT[:2],
+                ("b", "dequeue", None, 1),
+                ("c", "dequeue", None, None),
+                ("b", "ack", 1, None),
+            ],
+            False,
+        ),
+        (
+            [
+                *PUT[:1],
+                *PUT[:1],
+                ("b", "dequeue", None, 1),
+                ("b", "nack", 1, None),
+                ("c", "drain", None, "[1,1]"),
+            ],
+            True,
+        ),
     ],
 )
-def test_a_bag_loses_nothing_and_gives_each_element_until_it_is_acknowledged(calls: list[Call], holds: bool) -> None:
+def test_a_bag_loses_nothing_and_gives_each_element_until_it_is_acknowledged(
+    calls: list[Call], holds: bool
+) -> None:
     found = judged(calls, "bag")
     assert found.verdict is (Verdict.HOLDS if holds else Verdict.VIOLATED), found
     assert not found.reasons
@@ -61,7 +96,10 @@ def test_several_may_drain_a_bag_at_once() -> None:
     drains = [("b", "drain", None, "[1,3]"), ("c", "drain", None, "[2]")]
     assert judged([*PUT, *drains], "bag", together=True).verdict is Verdict.HOLDS
     lost = judged([*PUT, ("b", "drain", None, "[]")], "bag").violations[0].summary
-    assert lost == "b found the bag empty, but 3 elements had been inserted and never removed: 1, 2 and 3."
+    assert (
+        lost
+        == "b found the bag empty, but 3 elements had been inserted and never removed: 1, 2 and 3."
+    )
 
 
 def test_a_failed_dequeue_may_say_that_nothing_was_there() -> None:
@@ -76,7 +114,10 @@ def test_several_consumers_may_have_a_bag_unless_somebody_calls_it_a_queue() -> 
     calls = [*PUT[:2], ("b", "dequeue", None, 2), ("c", "dequeue", None, 1)]
     silent = judged(calls)
     assert silent.verdict is Verdict.UNKNOWN and "--model bag or --model queue" in silent.reasons[0]
-    assert judged(calls, "queue").verdict is Verdict.VIOLATED and judged(calls, "bag").verdict is Verdict.HOLDS
+    assert (
+        judged(calls, "queue").verdict is Verdict.VIOLATED
+        and judged(calls, "bag").verdict is Verdict.HOLDS
+    )
     assert judged([*calls, ("c", "dequeue", None, 1)]).verdict is Verdict.VIOLATED
 
 
@@ -89,15 +130,24 @@ def test_ids_are_given_once() -> None:
 
 def test_accounts_hold_the_same_together() -> None:
     transfer = ("a", "transfer", '{"from":"x","to":"y","amount":5}', None)
-    reads = [("b", "read", None, balances) for balances in ('{"x":10,"y":10}', '{"x":5,"y":15}', '{"x":5,"y":10}')]
+    reads = [
+        ("b", "read", None, balances)
+        for balances in ('{"x":10,"y":10}', '{"x":5,"y":15}', '{"x":5,"y":10}')
+    ]
     assert judged([reads[0], transfer, reads[1]]).verdict is Verdict.HOLDS
     broken = judged([reads[0], transfer, reads[2]])
     assert "the accounts held a total of 20, not 15" in broken.violations[0].summary
 
 
 def test_answers_tell_a_set_from_a_counter() -> None:
-    assert "model: set (inferred)" in judged([("a", "add", 1, None), ("a", "read", None, "[1]")]).rests_on
-    assert "model: counter (inferred)" in judged([("a", "add", 1, None), ("a", "read", None, 1)]).rests_on
+    assert (
+        "model: set (inferred)"
+        in judged([("a", "add", 1, None), ("a", "read", None, "[1]")]).rests_on
+    )
+    assert (
+        "model: counter (inferred)"
+        in judged([("a", "add", 1, None), ("a", "read", None, 1)]).rests_on
+    )
 
 
 DURABLE = "consistency.durability"
@@ -109,7 +159,9 @@ def test_what_was_broadcast_arrives_late_but_arrives() -> None:
     assert judged(late, name=DURABLE).verdict is Verdict.HOLDS
     assert not judged(late).required and judged(late).verdict is Verdict.VIOLATED
     never = judged([*late, ("b", "read", None, "[2]")], name=DURABLE)
-    assert never.required and "without 1, which had been acknowledged" in never.violations[0].summary
+    assert (
+        never.required and "without 1, which had been acknowledged" in never.violations[0].summary
+    )
     unanswered = [("a", "broadcast", 1, None, "info"), ("b", "broadcast", 2, None)]
     assert judged([*unanswered, ("b", "read", None, "[2]")], name=DURABLE).verdict is Verdict.HOLDS
     vanished = [*unanswered, ("b", "read", None, "[1,2]"), ("b", "read", None, "[2]")]
@@ -117,8 +169,14 @@ def test_what_was_broadcast_arrives_late_but_arrives() -> None:
 
 
 def test_of_reads_that_are_called_final_each_counts() -> None:
-    added = [("a", "add", 1, None), ("b", "read", None, "[]"), ("b", "read", None, "[]", "ok", True)]
-    assert judged([*added, ("a", "read", None, "[1]", "ok", True)], name=DURABLE).violations_total == 1
+    added = [
+        ("a", "add", 1, None),
+        ("b", "read", None, "[]"),
+        ("b", "read", None, "[]", "ok", True),
+    ]
+    assert (
+        judged([*added, ("a", "read", None, "[1]", "ok", True)], name=DURABLE).violations_total == 1
+    )
     counter = [("a", "add", 3, None), ("b", "add", 4, None, "info"), ("b", "read", None, 0)]
     for value, holds in ((2, False), (3, True), (5, False), (7, True), (8, False)):
         found = judged([*counter, ("c", "read", None, value, "ok", True)], name=DURABLE)
@@ -150,7 +208,10 @@ def test_a_compare_and_set_reads_and_writes_for_causal_checks() -> None:
     for _ in range(30):
         calls = swaps(rng)
         for name in ("consistency.causal", "session.monotonic-reads"):
-            assert judged(calls, "cas-register:initial=0", name).verdict is Verdict.HOLDS, (name, calls)
+            assert judged(calls, "cas-register:initial=0", name).verdict is Verdict.HOLDS, (
+                name,
+                calls,
+            )
     old = [("a", "write", 1, None), ("a", "cas", "[1,2]", None), ("a", "read", None, 1)]
     [violation] = judged(old, name="consistency.causal", expect="causal").violations
     assert violation.summary == "a read 1 from the register, but it had already replaced it with 2."
@@ -161,9 +222,14 @@ def test_calls_of_one_moment_keep_the_order_of_their_client() -> None:
         builder = TraceBuilder()
         for process, f, value in (("a", "inc", 1), (client, "read", 0)):
             for kind in ("invoke", "ok"):
-                builder.add({"process": process, "kind": kind, "f": f, "value": value, "time_ns": 7})
+                builder.add(
+                    {"process": process, "kind": kind, "f": f, "value": value, "time_ns": 7}
+                )
         result = analyze(builder.build(), options=Options(model="counter"))
-        assert next(c for c in result.checks if c.check == "consistency.linearizable").verdict is verdict, client
+        assert (
+            next(c for c in result.checks if c.check == "consistency.linearizable").verdict
+            is verdict
+        ), client
 
 
 def test_answers_alone_stand_in_the_order_of_calls() -> None:
@@ -171,16 +237,27 @@ def test_answers_alone_stand_in_the_order_of_calls() -> None:
     for f, value in (("write", 1), ("write", 2), ("read", 1)):
         builder.add({"process": "a", "kind": "ok", "f": f, "value": value})
     result = analyze(builder.build(), expect="causal")
-    assert next(c for c in result.checks if c.check == "consistency.causal").verdict is Verdict.VIOLATED
+    assert (
+        next(c for c in result.checks if c.check == "consistency.causal").verdict
+        is Verdict.VIOLATED
+    )
 
 
 @pytest.mark.parametrize(
     ("calls", "says"),
     [
         ([("a", "teleport", 1, None)], "no model supports `teleport`"),
-        ([("a", "inc", 1, None), ("a", "push", 1, None)], "no model supports all of `inc` and `push`"),
+        (
+            [("a", "inc", 1, None), ("a", "push", 1, None)],
+            "no model supports all of `inc` and `push`",
+        ),
     ],
 )
 def test_calls_without_a_model_are_named_with_the_next_step(calls: list[Call], says: str) -> None:
     found = judged(calls)
-    assert found.required and found.verdict is Verdict.UNKNOWN and says in found.reasons[0] and found.tried
+    assert (
+        found.required
+        and found.verdict is Verdict.UNKNOWN
+        and says in found.reasons[0]
+        and found.tried
+    )

@@ -1,4 +1,6 @@
-"""The session guarantees against their definitions on small programs; witnesses; kernels; what is left open."""
+"""The session guarantees against their definitions on small programs; witnesses; kernels; what is
+left open.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +33,12 @@ CHECKS = {
     monotonic_writes: frozenset({MR, MW}),
     writes_follow_reads: frozenset({WFR}),
 }
-NAMES = {read_your_writes: "ryw", monotonic_reads: "mr", monotonic_writes: "mw", writes_follow_reads: "wfr"}
+NAMES = {
+    read_your_writes: "ryw",
+    monotonic_reads: "mr",
+    monotonic_writes: "mw",
+    writes_follow_reads: "wfr",
+}
 
 
 def judged(trace: Trace) -> dict[str, CheckResult]:
@@ -80,13 +87,18 @@ def test_what_holds_only_apart_is_said() -> None:
     answer = judged(trace_of(program("w(x1) | r(x1) w(x2) | r(x2) r(x1)")))["wfr"]
     assert (
         answer.verdict is Verdict.HOLDS
-        and answer.remark == "writes-follow-reads holds alone, but not together with monotonic-reads"
+        and answer.remark
+        == "writes-follow-reads holds alone, but not together with monotonic-reads"
     )
-    assert judged(trace_of(program("w(x1) r(x1)")))["ryw"].facts["holds_with_monotonic_writes"] is True
+    assert (
+        judged(trace_of(program("w(x1) r(x1)")))["ryw"].facts["holds_with_monotonic_writes"] is True
+    )
 
 
 def test_the_witness_of_two_sessions_that_disagree() -> None:
-    violation = judged(trace_of(program("w(x1) | w(x2) | r(x1) r(x2) | r(x2) r(x1)")))["mr"].violations[0]
+    violation = judged(trace_of(program("w(x1) | w(x2) | r(x1) r(x2) | r(x2) r(x1)")))[
+        "mr"
+    ].violations[0]
     assert violation.anomaly == "write-order-cycle"
     assert len(violation.events) == 6 and violation.facts["writes"] == 2
     assert "s2 read 1 and later 2 from x" in violation.summary
@@ -101,7 +113,12 @@ def compare(sessions: Program) -> None:
     for check, guarantees in CHECKS.items():
         found = check(execution, Options())
         wanted = Verdict.HOLDS if satisfiable(sessions, guarantees) else Verdict.VIOLATED
-        assert by_definition(found) == wanted, (NAMES[check], sessions, found.reasons, found.violations)
+        assert by_definition(found) == wanted, (
+            NAMES[check],
+            sessions,
+            found.reasons,
+            found.violations,
+        )
         for violation in found.violations:
             names = {e.event for e in violation.events}
             assert len(names) == len(violation.events)
@@ -137,12 +154,16 @@ def test_values_written_twice_hold_if_one_choice_of_writes_explains_them() -> No
     found = judged(trace_of(program("w(x1) w(x1) r(x1) r(x1) w(x2)")))
     assert all(result.verdict is Verdict.HOLDS for result in found.values())
     method = "2 reads of repeated values each matched to the latest earlier write"
-    assert all(method in result.method and result.certificate["reads_from"] for result in found.values())
+    assert all(
+        method in result.method and result.certificate["reads_from"] for result in found.values()
+    )
 
 
 def test_values_written_twice_leave_it_open_if_the_guess_does_not_fit() -> None:
     """The reader saw the first 1; the one recorded last comes after 2."""
-    found = judged(trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1]))["mw"]
+    found = judged(trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1]))[
+        "mw"
+    ]
     assert found.verdict is Verdict.UNKNOWN and "written to x twice" in found.reasons[0]
     assert "NP-hard" in found.reasons[0] and any("unique values" in way for way in found.tried)
 
@@ -158,7 +179,10 @@ def test_operations_open_at_once_have_no_order() -> None:
         for number in (1, 2):
             builder.add({"process": "a", "kind": kind, "f": "write", "value": number, "op": number})
     found = judged(builder.build())
-    assert all(r.verdict is Verdict.NOT_APPLICABLE and "another one pending" in r.remark for r in found.values())
+    assert all(
+        r.verdict is Verdict.NOT_APPLICABLE and "another one pending" in r.remark
+        for r in found.values()
+    )
 
 
 @examples(80)
@@ -180,7 +204,9 @@ def test_components_and_cycles_by_networkx(edges: list[tuple[int, int]]) -> None
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(5))
 def test_many_random_operations_compiled(seed: int) -> None:
-    """A single store answers, so all four hold; then one read goes back to a value replaced long ago."""
+    """A single store answers, so all four hold; then one read goes back to a value replaced long
+    ago.
+    """
     draw = np.random.default_rng(seed)
     store: dict[str, int | None] = {}
     sessions: list[list[Op]] = [[] for _ in range(5)]

@@ -27,7 +27,9 @@ from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 
-def trace_of(ops: Sequence[Timed], run: Run | None = None, clock: str = "true_time_ns", keys: str = "") -> Trace:
+def trace_of(
+    ops: Sequence[Timed], run: Run | None = None, clock: str = "true_time_ns", keys: str = ""
+) -> Trace:
     """A process an operation; rows in order of time."""
     rows: list[tuple[int, int, dict[str, Any]]] = []
     for number, op in enumerate(ops):
@@ -58,14 +60,23 @@ def r(value: int | None, start: int, end: int) -> Timed:
 
 
 MS = 1_000_000
-LAGGING = [w(1, 0, MS), w(2, 2 * MS, 3 * MS), w(3, 4 * MS, 5 * MS), r(1, 10 * MS, 11 * MS), r(3, 12 * MS, 13 * MS)]
+LAGGING = [
+    w(1, 0, MS),
+    w(2, 2 * MS, 3 * MS),
+    w(3, 4 * MS, 5 * MS),
+    r(1, 10 * MS, 11 * MS),
+    r(3, 12 * MS, 13 * MS),
+]
 
 
 def test_without_a_bound_it_is_measured() -> None:
     found = judged(trace_of(LAGGING))
     assert found.verdict is Verdict.NOT_APPLICABLE
     assert found.remark == "1 stale read (lag: 7 ms, 2 versions)"
-    assert found.facts["versions_behind"] == {"0": 1, "2": 1} and found.facts["k"] == {"at_least": 3, "at_most": 3}
+    assert found.facts["versions_behind"] == {"0": 1, "2": 1} and found.facts["k"] == {
+        "at_least": 3,
+        "at_most": 3,
+    }
     assert found.facts["most_time_behind_ns"] == 7 * MS
     assert found.facts["time_behind_ns_quantiles"]["0.5"] == 0
     json.dumps(found.to_json())
@@ -83,7 +94,9 @@ def test_a_declared_bound_decides() -> None:
         found = next(c for c in result.checks if c.check == "consistency.bounded-staleness")
         assert found.required and found.verdict is verdict, bounds
         for violation in found.violations:
-            assert "2 versions old, since c1 had written 2 at least 7 ms earlier" in violation.summary
+            assert (
+                "2 versions old, since c1 had written 2 at least 7 ms earlier" in violation.summary
+            )
             names = {e.event for e in violation.events}
             assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
 
@@ -148,7 +161,8 @@ def test_versions_and_time_by_definition(ops: list[Timed], skew: int) -> None:
     early = [
         op
         for op in ops
-        if op.f == "r" and any(o.f == "w" and o.value == op.value and op.end + skew < o.start for o in ops)
+        if op.f == "r"
+        and any(o.f == "w" and o.value == op.value and op.end + skew < o.start for o in ops)
     ]
     assert len(found.early) == len(early)
     kept = [op for op in ops if op not in early]
@@ -191,14 +205,23 @@ def test_keys_do_not_touch_each_other(ops: list[Timed], keys: str) -> None:
     for at, number in enumerate(reads):
         same = [ops[n] for n in range(len(ops)) if keys[n] == keys[number]]
         early = [
-            o for o in same if o.f == "r" and any(p.f == "w" and p.value == o.value and o.end < p.start for p in same)
+            o
+            for o in same
+            if o.f == "r"
+            and any(p.f == "w" and p.value == o.value and o.end < p.start for p in same)
         ]
         assert found.versions[at] == behind([o for o in same if o not in early], ops[number])[0]
 
 
 @examples(80)
-@given(st.lists(st.tuples(st.integers(0, 20), st.integers(0, 20)), max_size=12), st.integers(0, 12), st.data())
-def test_the_kernel_by_counting(writes: list[tuple[int, int]], queries: int, data: st.DataObject) -> None:
+@given(
+    st.lists(st.tuples(st.integers(0, 20), st.integers(0, 20)), max_size=12),
+    st.integers(0, 12),
+    st.data(),
+)
+def test_the_kernel_by_counting(
+    writes: list[tuple[int, int]], queries: int, data: st.DataObject
+) -> None:
     done = np.array([d for d, _ in writes], np.int64)
     order = np.argsort(done, kind="stable")
     n = len(writes)
@@ -207,12 +230,18 @@ def test_the_kernel_by_counting(writes: list[tuple[int, int]], queries: int, dat
     last = np.array([data.draw(st.integers(int(f), n)) for f in first], np.int64)
     for work in (0, 10**9):
         count = np.zeros(queries, np.int64)
-        kernels("staleness", work=work).versions_between(done[order], order, moments, first, last, count, n)
-        assert count.tolist() == [int((done[f:t] < m).sum()) for f, t, m in zip(first, last, moments, strict=True)]
+        kernels("staleness", work=work).versions_between(
+            done[order], order, moments, first, last, count, n
+        )
+        assert count.tolist() == [
+            int((done[f:t] < m).sum()) for f, t, m in zip(first, last, moments, strict=True)
+        ]
 
 
 @examples(80)
-@given(st.lists(st.tuples(st.integers(0, 3), st.integers(0, 9)), max_size=12), st.booleans(), st.data())
+@given(
+    st.lists(st.tuples(st.integers(0, 3), st.integers(0, 9)), max_size=12), st.booleans(), st.data()
+)
 def test_the_first_place_after_a_moment_by_looking(
     places: list[tuple[int, int]], strictly: bool, data: st.DataObject
 ) -> None:
@@ -227,7 +256,12 @@ def test_the_first_place_after_a_moment_by_looking(
         kernels("staleness", work=work).first_after(begins, moment, wanted, when, strictly, out)
         assert out.tolist() == [
             next(
-                (i for i, (h, m) in enumerate(places) if h == g and (m > w or (m == w and not strictly))), begins[g + 1]
+                (
+                    i
+                    for i, (h, m) in enumerate(places)
+                    if h == g and (m > w or (m == w and not strictly))
+                ),
+                begins[g + 1],
             )
             for g, w in queries
         ]
@@ -263,7 +297,13 @@ def test_a_search_that_takes_too_long_leaves_the_bounds() -> None:
 
 @pytest.mark.parametrize(
     ("ns", "text"),
-    [(19, "19 ns"), (4_200, "4.2 µs"), (340_000_000, "340 ms"), (12_345_000_000, "12.35 s"), (10**13, "10,000 s")],
+    [
+        (19, "19 ns"),
+        (4_200, "4.2 µs"),
+        (340_000_000, "340 ms"),
+        (12_345_000_000, "12.35 s"),
+        (10**13, "10,000 s"),
+    ],
 )
 def test_times_are_shown_as_people_read_them(ns: int, text: str) -> None:
     assert duration(ns) == text

@@ -22,11 +22,15 @@ def _fits(sample: Execution) -> bool:
 
 def _rows(piece: Trace) -> Bool:
     """A lost message without a name may be about any transaction."""
-    return of_domain("commit")(piece) | (piece.is_kind(Kind.SEND, Kind.RECEIVE) & ~having(piece, "name"))
+    return of_domain("commit")(piece) | (
+        piece.is_kind(Kind.SEND, Kind.RECEIVE) & ~having(piece, "name")
+    )
 
 
 def _shared(piece: Trace) -> Bool:
-    failures = stops(piece) | piece.is_kind(Kind.FAULT) | piece.named("commit.crash", "commit.restart")
+    failures = (
+        stops(piece) | piece.is_kind(Kind.FAULT) | piece.named("commit.crash", "commit.restart")
+    )
     return failures | ~having(piece, "commit.txn")
 
 

@@ -16,16 +16,34 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace, having
 
 Rows = Callable[[Trace], Bool]
-COMMON = ("name", "message", "peer", "index", "true_time_ns", "time_ns", "source", "line", MAY_BE_TORN, VALUE_SPELLING)
+COMMON = (
+    "name",
+    "message",
+    "peer",
+    "index",
+    "true_time_ns",
+    "time_ns",
+    "source",
+    "line",
+    MAY_BE_TORN,
+    VALUE_SPELLING,
+)
 """The columns that name, order and locate events."""
 
 
 def columns(*globs: str) -> Callable[[Trace], Collection[str]]:
-    """Chooses the common columns and those that match. Vector clocks stay if no message ids can take their place."""
+    """Chooses the common columns and those that match.
+
+    Vector clocks stay if no message ids can take their place.
+    """
 
     def choose(sample: Trace) -> Collection[str]:
         order = () if has_ids(sample) else ("vclock",)
-        return {name for name in sample.columns if any(fnmatchcase(name, glob) for glob in (*COMMON, *globs, *order))}
+        return {
+            name
+            for name in sample.columns
+            if any(fnmatchcase(name, glob) for glob in (*COMMON, *globs, *order))
+        }
 
     return choose
 
@@ -36,7 +54,10 @@ def has_ids(sample: Trace) -> bool:
 
 
 def keeps_order(sample: Trace) -> bool:
-    """Whether some rows show no order that the run does not have. Matching messages without ids takes all of them."""
+    """Whether some rows show no order that the run does not have.
+
+    Matching messages without ids takes all of them.
+    """
     by_position = sample.run.channels.get("fifo") and sample.run.channels.get("reliable")
     return has_ids(sample) or not ("vclock" in sample or by_position)
 
@@ -47,7 +68,9 @@ def stops(piece: Trace) -> Bool:
 
 
 def of_domain(domain: str) -> Rows:
-    """Chooses the events that have a name or a field of a domain, and crashes, restarts and faults."""
+    """Chooses the events that have a name or a field of a domain, and crashes, restarts and
+    faults.
+    """
 
     def choose(piece: Trace) -> Bool:
         chosen = having(piece, *(name for name in piece.columns if name.startswith(f"{domain}.")))
@@ -61,8 +84,13 @@ def of_domain(domain: str) -> Rows:
 
 
 def by(column: str, shared: Rows) -> Callable[[Trace, bool], Labels]:
-    """Labels rows by a column. shared: the rows that every part needs. Other rows without a value are left out."""
-    return lambda piece, final: Labels(np.where(shared(piece), SHARED, labels_of(piece, column, UNREAD)))
+    """Labels rows by a column. shared: the rows that every part needs.
+
+    Other rows without a value are left out.
+    """
+    return lambda piece, final: Labels(
+        np.where(shared(piece), SHARED, labels_of(piece, column, UNREAD))
+    )
 
 
 def by_process(piece: Trace, final: bool) -> Labels:
@@ -73,11 +101,16 @@ def by_process(piece: Trace, final: bool) -> Labels:
 def unlabelled(piece: Trace, rows: Bool, column: str) -> tuple[Statement, ...]:
     """A doubt if one of these rows lacks the column that says which part it belongs to."""
     lacking = np.flatnonzero(rows & ~having(piece, column))[:1].tolist()
-    return tuple(Statement(Why.FIELD_MISSING, f"{column} is missing at {piece.event(row)}") for row in lacking)
+    return tuple(
+        Statement(Why.FIELD_MISSING, f"{column} is missing at {piece.event(row)}")
+        for row in lacking
+    )
 
 
 def all_or_none(sample: Trace, rows: Bool, *names: str) -> bool:
-    """Whether each of these columns has a value in all of the rows or in none, so that every part is like the run."""
+    """Whether each of these columns has a value in all of the rows or in none, so that every part
+    is like the run.
+    """
     return all(len(np.unique(having(sample, name)[rows])) < 2 for name in names)
 
 

@@ -1,7 +1,8 @@
 """Cuts for the checks of clients' operations.
 
-Linearizability is local: a history is linearizable if that of each object is (Herlihy & Wing, 1990). The weaker models
-and the isolation levels have one order across all keys, so they stay in one part, unless the ladder decides them.
+Linearizability is local: a history is linearizable if that of each object is (Herlihy & Wing,
+1990). The weaker models and the isolation levels have one order across all keys, so they stay in
+one part, unless the ladder decides them.
 """
 
 from __future__ import annotations
@@ -50,12 +51,18 @@ def history_columns(sample: Trace) -> Collection[str]:
 
 
 def _ignores_messages(sample: Execution) -> bool:
-    """Messages between clients may order their operations: if the user says so, or if their clocks do not."""
-    return sample.options.causality == "sessions" and sample.operations.real_time.skew_ns is not None
+    """Messages between clients may order their operations: if the user says so, or if their clocks
+    do not.
+    """
+    return (
+        sample.options.causality == "sessions" and sample.operations.real_time.skew_ns is not None
+    )
 
 
 def has_separate_objects(sample: Execution) -> bool:
-    """Whether each operation is about the one object that its key names, and all are ordered by the same clock."""
+    """Whether each operation is about the one object that its key names, and all are ordered by the
+    same clock.
+    """
     history = sample.derive(history_of)
     trace = sample.trace
     calls = client_rows(trace)
@@ -63,7 +70,8 @@ def has_separate_objects(sample: Execution) -> bool:
     is_timed = all(
         (column is clock and column.present[calls].all()) or not column.present[calls].any()
         for name in ("index", "true_time_ns")
-        if (column := trace.get(name)) is not None and (clock is not trace.get("index") or name == "index")
+        if (column := trace.get(name)) is not None
+        and (clock is not trace.get("index") or name == "index")
     )
     return (
         history.choice is not None
@@ -77,15 +85,24 @@ def has_separate_objects(sample: Execution) -> bool:
 
 
 def _keeps_program_order(sample: Execution) -> bool:
-    """Whether no client's clock goes back between two calls. That shows only if all its keys are seen together."""
+    """Whether no client's clock goes back between two calls.
+
+    That shows only if all its keys are seen together.
+    """
     outline = sample.trace.outline
     real_time = sample.operations.real_time
-    return outline is None or outline.overlap.get(real_time.column or "", 0) <= (real_time.skew_ns or 0)
+    return outline is None or outline.overlap.get(real_time.column or "", 0) <= (
+        real_time.skew_ns or 0
+    )
 
 
 def _has_keys(sample: Execution) -> bool:
     key = sample.trace.get("key")
-    return key is not None and len(unique(key.values[key.present])) > 1 and has_separate_objects(sample)
+    return (
+        key is not None
+        and len(unique(key.values[key.present])) > 1
+        and has_separate_objects(sample)
+    )
 
 
 def _has_registers(sample: Execution) -> bool:
@@ -94,9 +111,12 @@ def _has_registers(sample: Execution) -> bool:
 
 
 def _label_by_key(piece: Trace, final: bool) -> Labels:
-    """Gives both rows of an operation the label of its key. A response may lack the key, or name a wrong one.
+    """Gives both rows of an operation the label of its key.
 
-    Calls that may belong to another piece wait, and with them each client's first one, which shows how they fit.
+    A response may lack the key, or name a wrong one.
+
+    Calls that may belong to another piece wait, and with them each client's first one, which shows
+    how they fit.
     """
     calls = client_rows(piece)
     labels = labels_of(piece, "key", absent=SHARED)
@@ -119,8 +139,15 @@ def _label_by_key(piece: Trace, final: bool) -> Labels:
     unclear = doubtful | (headless & ~numbered & (not final)) | ((key < 0) & ~waits)
     return Labels(
         values,
-        doubts=_about(piece, start[unclear], Why.AMBIGUOUS, "the key or the response of {} is unclear"),
-        excuses=_about(piece, start[headless & ~waits], Why.EVENTS_MISSING, "the invocation of {} is not recorded"),
+        doubts=_about(
+            piece, start[unclear], Why.AMBIGUOUS, "the key or the response of {} is unclear"
+        ),
+        excuses=_about(
+            piece,
+            start[headless & ~waits],
+            Why.EVENTS_MISSING,
+            "the invocation of {} is not recorded",
+        ),
     )
 
 
@@ -129,7 +156,11 @@ def _about(piece: Trace, rows: Int64, code: Why, sentence: str) -> tuple[Stateme
 
 
 def _count(kept: Execution) -> dict[str, int]:
-    return {"operations": len(kept.operations), "keys": len(kept.operations.keys[1])} if len(kept.operations) else {}
+    return (
+        {"operations": len(kept.operations), "keys": len(kept.operations.keys[1])}
+        if len(kept.operations)
+        else {}
+    )
 
 
 AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)
@@ -137,7 +168,12 @@ AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)
 CUTS = (
     ByColumn(
         "by key",
-        (LINEARIZABLE, "consistency.eventual", "consistency.durability", "consistency.bounded-staleness"),
+        (
+            LINEARIZABLE,
+            "consistency.eventual",
+            "consistency.durability",
+            "consistency.bounded-staleness",
+        ),
         calls_and_faults,
         history_columns,
         _has_keys,

@@ -18,7 +18,9 @@ from tracekit.trace.trace import Trace, having
 
 FIELDS = columns("dht.*")
 OF_KEYS = ("dht.put", "dht.delete", "dht.store", "dht.drop")
-CLOCKS_DIFFER = Statement(Why.ORDER_UNKNOWN, "the clocks differ, and the messages that order hosts are in other parts")
+CLOCKS_DIFFER = Statement(
+    Why.ORDER_UNKNOWN, "the clocks differ, and the messages that order hosts are in other parts"
+)
 
 
 def _is_timed(sample: Execution) -> bool:
@@ -30,7 +32,9 @@ def _is_timed(sample: Execution) -> bool:
 
 
 def _has_ends(sample: Execution) -> bool:
-    """Unless a host is declared recorded to its end, that follows only from the last change of any key."""
+    """Unless a host is declared recorded to its end, that follows only from the last change of any
+    key.
+    """
     ring = sample.derive(Ring)
     return _is_timed(sample) and bool(ring.declared_to_end[ring.states.process].all())
 
@@ -41,7 +45,11 @@ def _of_ring(piece: Trace) -> Bool:
 
 
 def _if_timed(labels: Labels, piece: Trace) -> Labels:
-    return replace(labels, doubts=(CLOCKS_DIFFER,)) if piece.outline and piece.outline.clocks_differ else labels
+    return (
+        replace(labels, doubts=(CLOCKS_DIFFER,))
+        if piece.outline and piece.outline.clocks_differ
+        else labels
+    )
 
 
 def _label_by_key(piece: Trace, final: bool) -> Labels:
@@ -50,10 +58,16 @@ def _label_by_key(piece: Trace, final: bool) -> Labels:
 
 
 def _label_by_call(piece: Trace, final: bool) -> Labels:
-    """A lookup may begin at its host's first event, and a node stays away until its host's last one."""
-    labels = np.where(piece.named("dht.lookup", "dht.found"), labels_of(piece, "dht.call", 0), UNREAD)
+    """A lookup may begin at its host's first event, and a node stays away until its host's last
+    one.
+    """
+    labels = np.where(
+        piece.named("dht.lookup", "dht.found"), labels_of(piece, "dht.call", 0), UNREAD
+    )
     program = ProgramOrder.of(piece)
-    ends = np.append(program.starts[:-1], program.starts[1:] - 1)[np.tile(np.diff(program.starts) > 0, 2)]
+    ends = np.append(program.starts[:-1], program.starts[1:] - 1)[
+        np.tile(np.diff(program.starts) > 0, 2)
+    ]
     labels[program.rows[ends]] = SHARED
     return _if_timed(Labels(np.where(_of_ring(piece), SHARED, labels)), piece)
 
@@ -76,6 +90,13 @@ CUTS = (
         needs_all_sends=True,
         label=_label_by_call,
     ),
-    Cut("in one part, using only the ring", ("dht.ring",), _of_ring, FIELDS, _has_ends, needs_all_sends=True),
+    Cut(
+        "in one part, using only the ring",
+        ("dht.ring",),
+        _of_ring,
+        FIELDS,
+        _has_ends,
+        needs_all_sends=True,
+    ),
     Cut("in one part, using only the ring, keys and messages", ("dht.*",), columns=FIELDS),
 )

@@ -25,7 +25,8 @@ EVENTS = (*DECIDED, *HELD, "lock.accept")
 def _fits(sample: Execution) -> bool:
     """Services must record their grants, and all locks must be recorded alike.
 
-    Holders that repeat their state or fall silent are judged by all their events, whatever lock those are about.
+    Holders that repeat their state or fall silent are judged by all their events, whatever lock
+    those are about.
     """
     trace = sample.trace
     locks = sample.derive(Locks)
@@ -41,7 +42,11 @@ def _fits(sample: Execution) -> bool:
         and not (locks.mode == UNCLEAR).any()
         and all_or_none(trace, events, "lock.name")
         and evenly_timed(sample, events)
-        and all_or_none(trace, trace.named("lock.grant", "lock.acquire") | having(trace, "lock.mode"), "lock.mode")
+        and all_or_none(
+            trace,
+            trace.named("lock.grant", "lock.acquire") | having(trace, "lock.mode"),
+            "lock.mode",
+        )
         and all_or_none(trace, grants, "lock.timestamp")
         and all_or_none(trace, trace.named("lock.accept"), "lock.token")
         and not (stops(trace) & events).any()
@@ -58,8 +63,12 @@ def _label(piece: Trace, final: bool) -> Labels:
 
 
 CUTS = (
-    ByColumn("by lock", ("lock.*",), _rows, columns("lock.*"), _fits, needs_all_sends=True, label=_label),
+    ByColumn(
+        "by lock", ("lock.*",), _rows, columns("lock.*"), _fits, needs_all_sends=True, label=_label
+    ),
     Cut(
-        "in one part, using only locks and messages", ("lock.*",), columns=columns("lock.*", "op", "f", "key", "value")
+        "in one part, using only locks and messages",
+        ("lock.*",),
+        columns=columns("lock.*", "op", "f", "key", "value"),
     ),
 )

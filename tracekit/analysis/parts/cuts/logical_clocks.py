@@ -1,7 +1,9 @@
-"""Cuts for the checks of logical clocks. A timestamp is compared only with its process's previous one and its send's.
+"""Cuts for the checks of logical clocks.
 
-The gaps between kept rows stay open, because they tell the checks that clocks may have advanced there. Each window
-infers which events tick. If the windows disagree, the result is unknown.
+A timestamp is compared only with its process's previous one and its send's.
+
+The gaps between kept rows stay open, because they tell the checks that clocks may have advanced
+there. Each window infers which events tick. If the windows disagree, the result is unknown.
 """
 
 from __future__ import annotations
@@ -10,7 +12,15 @@ import numpy as np
 
 from tracekit.analysis.parts.cut import Carry, Cut, Forgotten, InTime, Window, last_of_each
 from tracekit.analysis.parts.cuts.choosing import has_ids, stops
-from tracekit.analysis.parts.cuts.messages import SEND, STAMPS, beyond, in_flight, mask, with_messages, without_send
+from tracekit.analysis.parts.cuts.messages import (
+    SEND,
+    STAMPS,
+    beyond,
+    in_flight,
+    mask,
+    with_messages,
+    without_send,
+)
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed
 from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
@@ -22,13 +32,23 @@ from tracekit.checks.clock.timed import zeros_between
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.order.swapped import may_be_swapped
 
-CHECKS = {"clock.lamport": LamportClocks, "clock.vector": VectorClocks, "clock.hybrid": HybridClocks}
+CHECKS = {
+    "clock.lamport": LamportClocks,
+    "clock.vector": VectorClocks,
+    "clock.hybrid": HybridClocks,
+}
 FIELDS = {LamportClocks: ("lamport",), VectorClocks: ("vclock",), HybridClocks: COLUMNS}
 # Each kind of clock has its own columns, and no check reads those of another.
 TIMESTAMPS = {
-    "clock.lamport": Forgotten("the other Lamport timestamps", exempt=("clock.vector", "clock.hybrid")),
-    "clock.vector": Forgotten("the other vector timestamps", exempt=("clock.lamport", "clock.hybrid")),
-    "clock.hybrid": Forgotten("the other hybrid timestamps", exempt=("clock.lamport", "clock.vector")),
+    "clock.lamport": Forgotten(
+        "the other Lamport timestamps", exempt=("clock.vector", "clock.hybrid")
+    ),
+    "clock.vector": Forgotten(
+        "the other vector timestamps", exempt=("clock.lamport", "clock.hybrid")
+    ),
+    "clock.hybrid": Forgotten(
+        "the other hybrid timestamps", exempt=("clock.lamport", "clock.vector")
+    ),
 }
 
 
@@ -37,7 +57,9 @@ def _carry(window: Window) -> Carry:
     trace = window.execution.trace
     touches = {SEND: without_send(window)}
     keep = window.recent | in_flight(window) | last_of_each(stops(trace), trace.process)
-    keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(window, execution.messages.sends[-1:])
+    keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(
+        window, execution.messages.sends[-1:]
+    )
     for name, view in CHECKS.items():
         if any(map(execution.unusable, FIELDS[view])):
             continue
@@ -51,10 +73,15 @@ def _carry(window: Window) -> Carry:
         if clocks.zero.any():
             keep |= _last(window, clocks.timed.present & ~clocks.zero)
             doubtful |= _near_unclear_zeros(clocks)
-        if isinstance(clocks, VectorClocks):  # These are compared with the events that they know of.
+        # These are compared with the events that they know of.
+        if isinstance(clocks, VectorClocks):
             doubtful |= clocks.learned & clocks.timed.present
         if isinstance(clocks, HybridClocks):
-            exact = clocks.readable & (clocks.physical == clocks.reading) & (clocks.reading % COARSE != 0)
+            exact = (
+                clocks.readable
+                & (clocks.physical == clocks.reading)
+                & (clocks.reading % COARSE != 0)
+            )
             keep |= mask(window, np.flatnonzero(exact)[-1:])
             doubtful |= _excused_readings(clocks) & exact.any()
         touches[TIMESTAMPS[name]] = beyond(window, doubtful)
@@ -63,7 +90,10 @@ def _carry(window: Window) -> Carry:
 
 
 def _last_multicast(window: Window, clocks: LogicalClocks) -> Bool:
-    """The sends that have their process's last timestamp. A further one must have another addressee."""
+    """The sends that have their process's last timestamp.
+
+    A further one must have another addressee.
+    """
     trace = clocks.trace
     if not len(clocks.copies):
         return mask(window, clocks.copies)
@@ -81,13 +111,19 @@ def _last_fresh_starts(window: Window, clocks: CountingClocks) -> Bool:
 
 
 def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
-    """The rows that may begin a new run or only print the clock. That depends on how all logs begin and end."""
+    """The rows that may begin a new run or only print the clock.
+
+    That depends on how all logs begin and end.
+    """
     at_shutdown = clocks.printed[~clocks.zero[clocks.printed]]
     doubtful = mask(window, at_shutdown)
     starts = fresh_starts(clocks)
     if len(starts) and may_begin_runs(clocks, starts, window.final):
         doubtful[starts] = True
-    if len(clocks.still) and (idle := may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)).any():
+    if (
+        len(clocks.still)
+        and (idle := may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)).any()
+    ):
         doubtful |= idle & mask(window, clocks.judge().at)
     return doubtful
 
@@ -103,7 +139,9 @@ def _last(window: Window, chosen: Bool) -> Bool:
 
 
 def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
-    """The rows whose verdict depends on whether a zero means "no timestamp". Only the whole run shows that.
+    """The rows whose verdict depends on whether a zero means "no timestamp".
+
+    Only the whole run shows that.
 
     A clock may start at zero. One that starts again from zero went back, whatever the zero means.
     """
@@ -121,9 +159,13 @@ def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
 
 
 def _excused_readings(clocks: HybridClocks) -> Bool:
-    """The rows whose l is not judged by their reading here, although the whole run may show that it must be."""
+    """The rows whose l is not judged by their reading here, although the whole run may show that it
+    must be.
+    """
     expected = np.maximum(clocks.reading, clocks.physical[clocks.cause])
-    excused: Bool = clocks.bound & clocks.readable & ~clocks.by_reading & (clocks.physical != expected)
+    excused: Bool = (
+        clocks.bound & clocks.readable & ~clocks.by_reading & (clocks.physical != expected)
+    )
     return excused
 
 
@@ -139,5 +181,10 @@ CUTS = (
         carry=_carry,
         forgets_messages=True,
     ),
-    Cut("in one part, using only timestamps and messages", tuple(CHECKS), columns=STAMPS, closes_gaps=False),
+    Cut(
+        "in one part, using only timestamps and messages",
+        tuple(CHECKS),
+        columns=STAMPS,
+        closes_gaps=False,
+    ),
 )

@@ -26,7 +26,11 @@ def _steps(piece: Trace) -> Bool:
 def _fits(sample: Execution) -> bool:
     """If there are several machines, every event with an index must name its own."""
     trace = sample.trace
-    unnamed = having(trace, "smr.index") & ~having(trace, "smr.machine") & having(trace, "smr.machine").any()
+    unnamed = (
+        having(trace, "smr.index")
+        & ~having(trace, "smr.machine")
+        & having(trace, "smr.machine").any()
+    )
     return not unnamed.any() and not sample.derive(Machines).unreadable()
 
 
@@ -35,10 +39,17 @@ def _without_index(piece: Trace) -> Bool:
 
 
 def _label_by_request(piece: Trace, final: bool) -> Labels:
-    """Every part needs the events that reset a state. The first command after a restart shows where it resumed."""
+    """Every part needs the events that reset a state.
+
+    The first command after a restart shows where it resumed.
+    """
     applies = having(piece, "smr.command") & having(piece, "smr.index")
     rows = ProgramOrder.of(piece).rows
-    groups = piece.process[rows], np.cumsum(_stops(piece)[rows]), labels_of(piece, "smr.machine")[rows]
+    groups = (
+        piece.process[rows],
+        np.cumsum(_stops(piece)[rows]),
+        labels_of(piece, "smr.machine")[rows],
+    )
     shared = ~applies | _stops(piece)
     shared[rows[first_of_each(applies[rows], *groups)]] = True
     return Labels(np.where(shared, SHARED, labels_of(piece, "smr.request")))
@@ -54,13 +65,30 @@ _of_machines = partial(ByColumn, rows=_steps, columns=SMR, fits=_fits, needs_all
 _of_logs = partial(ByColumn, rows=_logged, columns=ZAB, needs_all_sends=True)
 
 CUTS = (
-    _of_machines("by index", ("smr.slot-agreement", "smr.state"), label=by("smr.index", _without_index)),
+    _of_machines(
+        "by index", ("smr.slot-agreement", "smr.state"), label=by("smr.index", _without_index)
+    ),
     _of_machines("by request", ("smr.exactly-once",), label=_label_by_request),
     _of_machines("by replica", ("smr.prefix", "smr.exactly-once"), label=by_process),
-    Cut("in one part, using only the machines' events", ("smr.*",), _steps, SMR, needs_all_sends=True),
-    _of_logs("by zxid", ("zab.same-transaction",), label=by("zab.zxid", lambda piece: ~having(piece, "zab.zxid"))),
+    Cut(
+        "in one part, using only the machines' events",
+        ("smr.*",),
+        _steps,
+        SMR,
+        needs_all_sends=True,
+    ),
+    _of_logs(
+        "by zxid",
+        ("zab.same-transaction",),
+        label=by("zab.zxid", lambda piece: ~having(piece, "zab.zxid")),
+    ),
     _of_logs("by server", ("zab.log-order",), label=by_process),
-    Cut("in one part, using only Zab's leaders", ("zab.one-leader",), lambda piece: piece.named("zab.lead"), ZAB),
+    Cut(
+        "in one part, using only Zab's leaders",
+        ("zab.one-leader",),
+        lambda piece: piece.named("zab.lead"),
+        ZAB,
+    ),
     # Neighbors in one log are compared with those in another, so no column keeps both together.
     Cut(
         "in one part, using only Zab's logs",

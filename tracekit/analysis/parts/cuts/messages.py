@@ -1,21 +1,33 @@
 """Cuts for the checks of messages: channels, delays and physical clocks.
 
-Windows keep whole messages, with all their sends and receives. They forget delivered messages after the horizon, and
-all but the newest undelivered ones. A receive whose send is forgotten makes the checks unknown.
+Windows keep whole messages, with all their sends and receives. They forget delivered messages after
+the horizon, and all but the newest undelivered ones. A receive whose send is forgotten makes the
+checks unknown.
 """
 
 from __future__ import annotations
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import ByColumn, Carry, Cut, Forgotten, InTime, Labels, Window, labels_of, last_of_each
+from tracekit.analysis.parts.cut import (
+    ByColumn,
+    Carry,
+    Cut,
+    Forgotten,
+    InTime,
+    Labels,
+    Window,
+    labels_of,
+    last_of_each,
+)
 from tracekit.analysis.parts.cuts.choosing import columns, has_ids
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.checks.channel import Channels
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-# How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not grow for ever.
+# How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not
+# grow for ever.
 IN_FLIGHT_PER_HORIZON = 2
 MIN_IN_FLIGHT = 1000
 SEND = Forgotten("the send of its message")
@@ -44,12 +56,17 @@ def in_flight(window: Window) -> Bool:
 
 
 def beyond(window: Window, rows: Bool) -> Bool:
-    """These rows, unless the window is the whole run, so that they cannot refer to anything outside it."""
+    """These rows, unless the window is the whole run, so that they cannot refer to anything outside
+    it.
+    """
     return rows & (window.forgot or not window.final)
 
 
 def without_send(window: Window) -> Bool:
-    """The receives whose send may be in another window. Every cycle of messages that spans windows has one."""
+    """The receives whose send may be in another window.
+
+    Every cycle of messages that spans windows has one.
+    """
     return beyond(window, mask(window, window.execution.messages.orphans))
 
 
@@ -68,12 +85,17 @@ def _carry(window: Window) -> Carry:
 
 
 def _newest_received(window: Window) -> Bool:
-    """On each channel, the receipt of the message that was sent last. Any older one that still arrives is overtaken."""
+    """On each channel, the receipt of the message that was sent last.
+
+    Any older one that still arrives is overtaken.
+    """
     execution = window.execution
     process = window.execution.trace.process
     receipts = execution.derive(Channels).first_receipts()
     receipts = receipts[order_by(execution.program_order.index[receipts.send])]
-    newest = last_of_each(np.ones(len(receipts), np.bool_), process[receipts.send], process[receipts.at])
+    newest = last_of_each(
+        np.ones(len(receipts), np.bool_), process[receipts.send], process[receipts.at]
+    )
     return mask(window, receipts.at[newest])
 
 
@@ -110,7 +132,17 @@ CUTS = (
         lambda piece: _sends_and_receives(piece) | piece.is_kind(Kind.FAULT),
         CONTENTS,
     ),
-    Cut("in one part, using only timestamps and messages", ("channel.causal-order",), columns=STAMPS),
-    Cut("in one part, using only times and messages", ("clock.physical", "timing.synchrony"), columns=CONTENTS),
-    Cut("in one part, using only times, messages and faults", ("theory.system-model",), columns=columns("fault.*")),
+    Cut(
+        "in one part, using only timestamps and messages", ("channel.causal-order",), columns=STAMPS
+    ),
+    Cut(
+        "in one part, using only times and messages",
+        ("clock.physical", "timing.synchrony"),
+        columns=CONTENTS,
+    ),
+    Cut(
+        "in one part, using only times, messages and faults",
+        ("theory.system-model",),
+        columns=columns("fault.*"),
+    ),
 )

@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 from tracekit.analysis.parts.cut import ByColumn, Cut
-from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, keeps_order, of_domain, stops
+from tracekit.analysis.parts.cuts.choosing import (
+    by,
+    columns,
+    evenly_timed,
+    keeps_order,
+    of_domain,
+    stops,
+)
 from tracekit.base.arrays import Bool
 from tracekit.execution import Execution
 from tracekit.trace.trace import Trace, having
@@ -17,8 +24,15 @@ def _shared(piece: Trace) -> Bool:
     offsets = piece.get("partition.offset")
     has_offset = having(piece, "partition.offset") & (offsets is not None and offsets.texts is None)
     has_offset &= offsets is None or offsets.values >= 0
-    nameless = piece.named(*RECORDS, "partition.assign", "partition.revoke") & ~having(piece, "partition.name")
-    return stops(piece) | piece.named("partition.miss") | nameless | (piece.named(*RECORDS) & ~has_offset)
+    nameless = piece.named(*RECORDS, "partition.assign", "partition.revoke") & ~having(
+        piece, "partition.name"
+    )
+    return (
+        stops(piece)
+        | piece.named("partition.miss")
+        | nameless
+        | (piece.named(*RECORDS) & ~has_offset)
+    )
 
 
 def _fits(sample: Execution) -> bool:

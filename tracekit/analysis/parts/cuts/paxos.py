@@ -1,4 +1,7 @@
-"""Cuts for the rules of Paxos. Instances are independent, apart from the steps that are taken for all of them."""
+"""Cuts for the rules of Paxos.
+
+Instances are independent, apart from the steps that are taken for all of them.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,9 @@ FIELDS = columns("paxos.*")
 
 
 def _fits(sample: Execution) -> bool:
-    """A step that lacks a field, or a promise from an unknown sender, casts doubt on the steps of all instances."""
+    """A step that lacks a field, or a promise from an unknown sender, casts doubt on the steps of
+    all instances.
+    """
     trace = sample.trace
     paxos = sample.derive(Paxos)
     instance = having(trace, "paxos.instance")
@@ -28,16 +33,26 @@ def _fits(sample: Execution) -> bool:
 
 
 def _for_all_instances(piece: Trace, names: tuple[str, ...] = STEPS) -> Bool:
-    relevant = piece.named(*names) | having(piece, "paxos.promised", "paxos.acceptors") | stops(piece)
+    relevant = (
+        piece.named(*names) | having(piece, "paxos.promised", "paxos.acceptors") | stops(piece)
+    )
     return relevant & ~having(piece, "paxos.instance")
 
 
-_by_instance = partial(ByColumn, rows=of_domain("paxos"), columns=FIELDS, fits=_fits, needs_all_sends=True)
+_by_instance = partial(
+    ByColumn, rows=of_domain("paxos"), columns=FIELDS, fits=_fits, needs_all_sends=True
+)
 
 CUTS = (
     _by_instance(
         "by instance",
-        ("paxos.agreement", "paxos.promise-monotonic", "paxos.value-choice", "paxos.quorum", "paxos.unique-ballot"),
+        (
+            "paxos.agreement",
+            "paxos.promise-monotonic",
+            "paxos.value-choice",
+            "paxos.quorum",
+            "paxos.unique-ballot",
+        ),
         label=by("paxos.instance", _for_all_instances),
     ),
     # A value that is submitted for any instance goes to every part, and only this rule needs it.

@@ -1,4 +1,7 @@
-"""Cuts for the rules of PBFT. A request has no sequence number yet, so the rules that read requests go by digest."""
+"""Cuts for the rules of PBFT.
+
+A request has no sequence number yet, so the rules that read requests go by digest.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,9 @@ FIELDS = columns("pbft.*")
 
 
 def _fits(sample: Execution) -> bool:
-    """A message that lacks a field casts doubt on what its process received for every sequence number."""
+    """A message that lacks a field casts doubt on what its process received for every sequence
+    number.
+    """
     pbft = sample.derive(Pbft)
     return not (pbft.unreadable() or pbft.incomplete(*VOTES, *OF_REQUESTS, "pbft.checkpoint"))
 
@@ -32,7 +37,9 @@ def _shared(column: str, piece: Trace) -> Bool:
 
 def _cut(name: str, checks: tuple[str, ...], names: tuple[str, ...], column: str) -> ByColumn:
     label = by(column, partial(_shared, column))
-    return ByColumn(name, checks, partial(_rows, names), FIELDS, _fits, needs_all_sends=True, label=label)
+    return ByColumn(
+        name, checks, partial(_rows, names), FIELDS, _fits, needs_all_sends=True, label=label
+    )
 
 
 CUTS = (
@@ -43,5 +50,11 @@ CUTS = (
         "pbft.sequence",
     ),
     _cut("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
-    Cut("in one part, using only PBFT's events", ("pbft.*",), of_domain("pbft"), FIELDS, needs_all_sends=True),
+    Cut(
+        "in one part, using only PBFT's events",
+        ("pbft.*",),
+        of_domain("pbft"),
+        FIELDS,
+        needs_all_sends=True,
+    ),
 )

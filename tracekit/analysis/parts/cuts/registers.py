@@ -1,16 +1,19 @@
-"""What the history of a register may forget, so that one busy key or a growing log can be judged in windows.
+"""What the history of a register may forget, so that one busy key or a growing log can be judged in
+windows.
 
-A *fence* is a write that has finished before anything that is still open or yet to come. It hides the past::
+A *fence* is a write that has finished before anything that is still open or yet to come. It hides
+the past::
 
     w(1) ----  r(1) ----            fence w(3) ----              r(?) ----
          w(2) ------                                  r(3) ----
 
-With distinct values, a value is forgotten once all its operations ended before the fence began (Gibbons & Korach, 1997,
-compare values pair by pair, and whatever conflicts with it later also conflicts with the fence). With repeated values
-or compare-and-set, the fence must overlap no other operation, and everything before it is forgotten.
+With distinct values, a value is forgotten once all its operations ended before the fence began
+(Gibbons & Korach, 1997, compare values pair by pair, and whatever conflicts with it later also
+conflicts with the fence). With repeated values or compare-and-set, the fence must overlap no other
+operation, and everything before it is forgotten.
 
-An update whose outcome is unknown may take effect at any later time, but only once. It stays as it is if nothing that
-is forgotten can have needed it, and is *spare* if something may have.
+An update whose outcome is unknown may take effect at any later time, but only once. It stays as it
+is if nothing that is forgotten can have needed it, and is *spare* if something may have.
 """
 
 from __future__ import annotations
@@ -26,7 +29,8 @@ from tracekit.history.operations import BEGINNING, NEVER, Outcome, client_rows
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
-"""An update whose outcome is unknown usually takes effect soon. So many operations lie between it and a fence."""
+"""An update whose outcome is unknown usually takes effect soon. So many operations lie between it
+and a fence."""
 OPERATIONS = Forgotten("the operations that overlap it")
 
 
@@ -36,7 +40,12 @@ def carry_registers(window: Window) -> Carry:
     trace = window.execution.trace
     operations = history.operations
     calls = client_rows(trace)
-    if not len(operations) or history.choice is None or history.skew is None or history.actions.calls is not None:
+    if (
+        not len(operations)
+        or history.choice is None
+        or history.skew is None
+        or history.actions.calls is not None
+    ):
         return Carry(calls)
     clock = trace.get(operations.real_time.column or "")
     time = np.arange(len(trace)) if clock is None else clock.values
@@ -44,7 +53,8 @@ def carry_registers(window: Window) -> Carry:
     recent = np.arange(len(trace)) >= len(trace) - horizon
     pending = operations.completion < 0
     abandoned = pending & ~window.new[operations.row] & ~recent[operations.row]
-    # A write that is yet to be listed may explain a response, if clocks differ or the rows are only nearly in order.
+    # A write that is yet to be listed may explain a response, if clocks differ or the rows are only
+    # nearly in order.
     is_fresh = (time > time.max() - history.skew) | (recent & (not window.is_live))
     unsettled = (pending & ~abandoned) | (~pending & is_fresh[operations.completion])
     key = history.keys[0]
@@ -65,9 +75,12 @@ def carry_registers(window: Window) -> Carry:
         rows[operations.invoke[chosen]] = rows[operations.completion[chosen]] = True
         return rows[:-1]
 
-    # A call that is listed long after its time may lie before a fence, and may explain an earlier violation.
+    # A call that is listed long after its time may lie before a fence, and may explain an earlier
+    # violation.
     old = time[~window.new]
-    late = window.new[operations.row] & (time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING))
+    late = window.new[operations.row] & (
+        time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING)
+    )
     return Carry(
         rows_of(keep) | recent,
         is_fresh,
@@ -81,7 +94,11 @@ def _answers_given_up(window: Window) -> Bool:
     """The new responses to calls that an earlier window has taken for unanswered."""
     operations = window.execution.operations
     answers = np.zeros(len(window.new), np.bool_)
-    late = (operations.invoke >= 0) & window.spare[operations.invoke] & (operations.outcome != Outcome.INFO)
+    late = (
+        (operations.invoke >= 0)
+        & window.spare[operations.invoke]
+        & (operations.outcome != Outcome.INFO)
+    )
     answers[operations.completion[late]] = True
     return answers & window.new
 
@@ -93,7 +110,8 @@ class _Past:
     Attributes
     ----------
     fence: shape (keys,): when each key's fence began, or `NO_FENCE`.
-    forgotten, maybe_needed: for each of the actions, whether it is dropped, and whether it is spare.
+    forgotten, maybe_needed: for each of the actions, whether it is dropped, and whether it is
+        spare.
     """
 
     fence: Int64
@@ -136,15 +154,21 @@ def _past(history: History, limit: Int64) -> _Past:
     )
 
 
-def _may_be_needed(a: Actions, key: Int64, stored: Int64, expected: Int64, forgotten: Bool, unknown: Bool) -> Bool:
-    """Which updates may explain a forgotten operation, directly or through another whose outcome is unknown."""
+def _may_be_needed(
+    a: Actions, key: Int64, stored: Int64, expected: Int64, forgotten: Bool, unknown: Bool
+) -> Bool:
+    """Which updates may explain a forgotten operation, directly or through another whose outcome is
+    unknown.
+    """
     is_vague = (a.differs != ANY) | (a.or_equals != ANY) | (a.effect == COMPUTED)
     vague_keys = key[(forgotten | unknown) & is_vague]
     return isin(stored, expected[(forgotten | unknown) & (a.equals != ANY)]) | isin(key, vague_keys)
 
 
 def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
-    """Which actions are concurrent with no other of their key, apart from unknown updates that began long before."""
+    """Which actions are concurrent with no other of their key, apart from unknown updates that
+    began long before.
+    """
     a = history.actions
     order = order_by(key, a.start)
     key = key[order]
@@ -156,5 +180,7 @@ def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
     times, rank = np.unique(np.append(start, end), return_inverse=True)
     begins, ends = np.split(np.tile(key, 2) * len(times) + rank, 2)
     alone = np.empty(len(order), np.bool_)
-    alone[order] = (np.append(-1, np.maximum.accumulate(ends)[:-1]) < begins) & (ends < np.append(begins[1:], NEVER))
+    alone[order] = (np.append(-1, np.maximum.accumulate(ends)[:-1]) < begins) & (
+        ends < np.append(begins[1:], NEVER)
+    )
     return alone

@@ -1,4 +1,7 @@
-"""Cuts for the rules of watches. Those that compare a watch with the changes of the store need all changes."""
+"""Cuts for the rules of watches.
+
+Those that compare a watch with the changes of the store need all changes.
+"""
 
 from __future__ import annotations
 

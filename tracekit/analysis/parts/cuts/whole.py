@@ -1,6 +1,7 @@
 """The rows and columns that other families read. They run in one part.
 
-The measurements of requests are facts about the whole run, such as percentiles, which cannot be added up from parts.
+The measurements of requests are facts about the whole run, such as percentiles, which cannot be
+added up from parts.
 """
 
 from __future__ import annotations
@@ -13,7 +14,14 @@ from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
 
-ROLE_FIELDS = ("raft.term", "raft.role", "raft.vote", "raft.leader", "raft.last_*", "paxos.*promised")
+ROLE_FIELDS = (
+    "raft.term",
+    "raft.role",
+    "raft.vote",
+    "raft.leader",
+    "raft.last_*",
+    "paxos.*promised",
+)
 ELECTION_EVENTS = (
     "raft.request_vote", "raft.request_vote_response", "raft.pre_vote", "raft.pre_vote_response", "raft.become_leader",
     "raft.become_candidate", "raft.become_pre_candidate", "raft.become_follower", "raft.init", "raft.bootstrap",
@@ -33,13 +41,18 @@ _of_elections = columns(
 
 
 def _records_crashes(sample: Execution) -> bool:
-    """Whether the run is a simulation of Raft. Elsewhere, any event of a leader may be its last sign of life."""
+    """Whether the run is a simulation of Raft.
+
+    Elsewhere, any event of a leader may be its last sign of life.
+    """
     return "true_time_ns" in sample.trace and "raft.role" in sample.trace
 
 
 def _without_traffic(piece: Trace) -> Bool:
     """The rows that show a role, a vote, the cluster, the end of a log or a fault."""
-    has_state = having(piece, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.last_index")
+    has_state = having(
+        piece, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.last_index"
+    )
     has_state |= having(piece, CLUSTER, *CONFIGURATIONS)
     return has_state | piece.named(*ELECTION_EVENTS) | stops(piece) | piece.is_kind(Kind.FAULT)
 
@@ -52,7 +65,11 @@ CUTS = (
         columns("broadcast.*"),
         needs_all_sends=True,
     ),
-    Cut("in one part, using only broadcasts and messages", ("broadcast.*",), columns=columns("broadcast.*")),
+    Cut(
+        "in one part, using only broadcasts and messages",
+        ("broadcast.*",),
+        columns=columns("broadcast.*"),
+    ),
     Cut(
         "in one part, using only proposals and decisions",
         ("consensus.*", "theory.flp"),
@@ -69,7 +86,11 @@ CUTS = (
     ),
     Cut("in one part, without logical clocks", ("request.*", "theory.cap", "timing.failover")),
     Cut(
-        "in one part, using only the elections", ("timing.leaders",), _without_traffic, _of_elections, _records_crashes
+        "in one part, using only the elections",
+        ("timing.leaders",),
+        _without_traffic,
+        _of_elections,
+        _records_crashes,
     ),
     Cut("in one part, using only the servers' roles", ("timing.leaders",), columns=_of_elections),
 )

@@ -1,7 +1,8 @@
 """Certificates for short histories: orders that prove HOLDS, as a witness proves VIOLATED.
 
-A certificate lists the writes, and sometimes one session's reads among them, so that each read can be checked by hand.
-It is a topological sort of the saturated order that emits each node as late as possible.
+A certificate lists the writes, and sometimes one session's reads among them, so that each read can
+be checked by hand. It is a topological sort of the saturated order that emits each node as late as
+possible.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from tracekit.checks.consistency.causal.order import ALL, NOBODY, Chains, Edges,
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 
 Lists = tuple[NDArray[np.int32], NDArray[np.int32]]
-"""The incoming edges of each node, other than chain and reads-from edges. See `tracekit.kernels.causal`."""
+"""The incoming edges of each node, other than chain and reads-from edges. See
+`tracekit.kernels.causal`."""
 
 MAX_VIEW_OPERATIONS = 10_000
 """The views of all sessions together may list this many operations."""
@@ -62,11 +64,15 @@ def order_of_writes(kind: str, chains: Chains, edges: Callable[[], Edges]) -> di
     return {"kind": kind, "order": _events(chains, [u for u in order if write[u]])}
 
 
-def views(kind: str, chains: Chains, orders: dict[int, Lists], reader: int | None, whole: bool) -> dict[str, Any]:
-    """For each session, an order of writes and its own reads in which each read returns the latest write.
+def views(
+    kind: str, chains: Chains, orders: dict[int, Lists], reader: int | None, whole: bool
+) -> dict[str, Any]:
+    """For each session, an order of writes and its own reads in which each read returns the latest
+    write.
 
-    Among the predecessors of a read in the saturated order, the write that it saw is the last of its key. So it is
-    enough to emit the session's operations in turn, each after its predecessors and nothing else.
+    Among the predecessors of a read in the saturated order, the write that it saw is the last of
+    its key. So it is enough to emit the session's operations in turn, each after its predecessors
+    and nothing else.
 
     Parameters
     ----------
@@ -85,7 +91,9 @@ def views(kind: str, chains: Chains, orders: dict[int, Lists], reader: int | Non
         order = topological_sort(
             [*range(first, last), *rest], _before(chains, own, chain if reader is None else reader)
         )
-        out[chains.client(chain)] = _events(chains, [u for u in order if write[u] or first <= u < last])
+        out[chains.client(chain)] = _events(
+            chains, [u for u in order if write[u] or first <= u < last]
+        )
     return {"kind": kind, "views": out}
 
 

@@ -1,7 +1,9 @@
-"""Checks of causal consistency and PRAM: CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza, POPL 2017.
+"""Checks of causal consistency and PRAM: CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza,
+POPL 2017.
 
-Each client's operations form a chain. The checks compute causal order, then add the edges that reads force until
-nothing changes or a cycle appears. PRAM is CM with program order in place of causal order.
+Each client's operations form a chain. The checks compute causal order, then add the edges that
+reads force until nothing changes or a cycle appears. PRAM is CM with program order in place of
+causal order.
 """
 
 from __future__ import annotations
@@ -41,19 +43,25 @@ from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options
 from tracekit.results import Violation
 
 MAX_SATURATED = 2_000_000
-"""Saturation finds the shortest proofs. It describes violations up to this many operations times sessions."""
+"""Saturation finds the shortest proofs. It describes violations up to this many operations times
+sessions."""
 NODES_PER_STEP = 8
 """The operations that `Views.fits` visits in one budget step."""
 NO_SATURATION = {"rounds": 0}
-"""The facts of a check of views that a shortcut has decided. JSON results keep the key at every size."""
+"""The facts of a check of views that a shortcut has decided. JSON results keep the key at every
+size."""
 
 
 def causal(history: SessionHistory, options: Options) -> SessionFindings:
     """Each read is consistent with all the operations that causally precede it."""
 
     def nothing_more(order: CausalOrder) -> SessionFindings:
-        """CC forbids nothing else: any order of writes that extends causal order explains each single read."""
-        return SessionFindings(certificate=order_of_writes("causal-order", order.chains, lambda: order.edges))
+        """CC forbids nothing else: any order of writes that extends causal order explains each
+        single read.
+        """
+        return SessionFindings(
+            certificate=order_of_writes("causal-order", order.chains, lambda: order.edges)
+        )
 
     return _try_one_order(history, "causal-order") or _check_causal_order(history, nothing_more)
 
@@ -69,21 +77,30 @@ def convergence(history: SessionHistory, options: Options) -> SessionFindings:
         if order.converges:
             return SessionFindings(certificate=order_of_writes("arbitration", order.chains, edges))
         why = "no single order of these writes allows that"
-        return SessionFindings((partial(_describe_cycle, order.chains, edges(), "CyclicCF", why),), 1)
+        return SessionFindings(
+            (partial(_describe_cycle, order.chains, edges(), "CyclicCF", why),), 1
+        )
 
     return _try_one_order(history, "arbitration") or _check_causal_order(history, conflicts)
 
 
 def memory(history: SessionHistory, options: Options) -> SessionFindings:
-    """The history is causally consistent, and one order of the writes explains all of a client's reads."""
+    """The history is causally consistent, and one order of the writes explains all of a client's
+    reads.
+    """
 
     def views_of(order: CausalOrder) -> SessionFindings:
         def certificate(lists: dict[int, Lists]) -> dict[str, Any]:
             return views("causal-views", order.chains, lists, order.reader, whole=False)
 
-        words = "no single order of these writes explains what {who} read", "{who}'s other reads place"
+        words = (
+            "no single order of these writes explains what {who} read",
+            "{who}'s other reads place",
+        )
         anomalies = "CyclicHB", "WriteHBInitRead"
-        return _check_each_view(order.chains, order.extra, order.reader, options, certificate, anomalies, words)
+        return _check_each_view(
+            order.chains, order.extra, order.reader, options, certificate, anomalies, words
+        )
 
     if findings := _try_one_order(history, "causal-views"):
         return replace(findings, facts=NO_SATURATION)
@@ -93,7 +110,9 @@ def memory(history: SessionHistory, options: Options) -> SessionFindings:
 def pram(history: SessionHistory, options: Options) -> SessionFindings:
     """Every client sees each other client's writes in the order in which they were issued."""
     if history.execution.derive(has_one_order):
-        return SessionFindings(certificate=omission("views", len(history.sessions)), facts=NO_SATURATION)
+        return SessionFindings(
+            certificate=omission("views", len(history.sessions)), facts=NO_SATURATION
+        )
     chains = history.execution.derive(chains_of)
     words = (
         "no order that preserves each client's program order explains what {who} read",
@@ -101,29 +120,52 @@ def pram(history: SessionHistory, options: Options) -> SessionFindings:
     )
     certificate = partial(views, "views", chains, reader=None, whole=True)
     return _check_each_view(
-        chains, chains.branches, None, options, certificate, ("CyclicPRAM", "WritePRAMInitRead"), words
+        chains,
+        chains.branches,
+        None,
+        options,
+        certificate,
+        ("CyclicPRAM", "WritePRAMInitRead"),
+        words,
     )
 
 
 def _try_one_order(history: SessionHistory, kind: str) -> SessionFindings | None:
-    """The result if one order of all operations explains every read, else None. That order ignores messages."""
-    if history.execution.options.causality != "sessions" or not history.execution.derive(has_one_order):
+    """The result if one order of all operations explains every read, else None.
+
+    That order ignores messages.
+    """
+    if history.execution.options.causality != "sessions" or not history.execution.derive(
+        has_one_order
+    ):
         return None
     return SessionFindings(certificate=omission(kind, len(history.sessions)), rests_on=(SESSIONS,))
 
 
-def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder], SessionFindings]) -> SessionFindings:
-    """Reports violations of causal order itself. If there are none, runs the part that is specific to one check."""
+def _check_causal_order(
+    history: SessionHistory, beyond: Callable[[CausalOrder], SessionFindings]
+) -> SessionFindings:
+    """Reports violations of causal order itself.
+
+    If there are none, runs the part that is specific to one check.
+    """
     order = history.execution.derive(causal_order_of)
     chains = order.chains
     doubts = (order.doubt,) if order.doubt else ()
     if order.past is None:
-        cycle = partial(_describe_cycle, chains, order.edges, "CyclicCO", "that makes an operation its own cause")
+        cycle = partial(
+            _describe_cycle,
+            chains,
+            order.edges,
+            "CyclicCO",
+            "that makes an operation its own cause",
+        )
         return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
     wrong = history.execution.derive(overwritten_reads)
     if len(wrong):
         stale = [
-            partial(_describe_stale_read, order, *pair) for pair in wrong[: history.execution.options.listed].tolist()
+            partial(_describe_stale_read, order, *pair)
+            for pair in wrong[: history.execution.options.listed].tolist()
         ]
         return SessionFindings(stale, len(wrong), doubts, rests_on=(order.words,))
     result = beyond(order)
@@ -132,14 +174,17 @@ def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder],
         tried = _advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
         return SessionFindings(reasons=(*doubts, unfinished), tried=tried, rests_on=(order.words,))
     certificate = result.certificate if order.reader == ALL else None
-    return replace(result, reasons=doubts + result.reasons, rests_on=(order.words,), certificate=certificate)
+    return replace(
+        result, reasons=doubts + result.reasons, rests_on=(order.words,), certificate=certificate
+    )
 
 
 def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
-    """int64, shape (m, 2): each read that contradicts causal order, and the write that shows it, in file order.
+    """int64, shape (m, 2): each read that contradicts causal order, and the write that shows it, in
+    file order.
 
-    That write overwrote the value that was read. If only messages define causality, it can also be the write that was
-    read, when it comes after the read.
+    That write overwrote the value that was read. If only messages define causality, it can also be
+    the write that was read, when it comes after the read.
     """
     order = execution.derive(causal_order_of)
     nodes = order.chains.nodes
@@ -157,7 +202,9 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
 
 
 def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation:
-    """The violation WriteCORead or WriteCOInitRead, or a read of a value that was written only later."""
+    """The violation WriteCORead or WriteCOInitRead, or a read of a value that was written only
+    later.
+    """
     history = order.chains.history
     of = order.chains.operation
     source = int(order.chains.nodes[read, 2])
@@ -166,14 +213,19 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     who = history.who(of[write])
     if source == write:
         return builder.pair(
-            "CyclicCO", f"{saw}, but {who} did not write it until later.", [(read, write)], [(write, read, READS_FROM)]
+            "CyclicCO",
+            f"{saw}, but {who} did not write it until later.",
+            [(read, write)],
+            [(write, read, READS_FROM)],
         )
     known = "it had already" if who == history.who(of[read]) else f"it already knew that {who} had"
     if source < 0:
         text = f"{saw}, but {known} written {history.value(of[write])}."
         return builder.pair("WriteCOInitRead", text, [(write, read)])
     text = f"{saw}, but {known} replaced it with {history.value(of[write])}."
-    return builder.pair("WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)])
+    return builder.pair(
+        "WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)]
+    )
 
 
 def _describe_cycle(chains: Chains, edges: Edges, anomaly: str, why: str) -> Violation:
@@ -200,7 +252,8 @@ def _check_each_view(
     extra: the edges other than chain and reads-from edges.
     reader: whose reads-from edges count; None for those of the client itself.
     certificate: builds the certificate from the acyclic views.
-    anomalies, words: the name and wording for a cycle, and for a read of an initial value that follows a write.
+    anomalies, words: the name and wording for a cycle, and for a read of an initial value that
+        follows a write.
     """
     budget = Budget(options.budget_s)
     rounds = 0
@@ -217,7 +270,10 @@ def _check_each_view(
         steps = SETUP_STEPS + len(chains.nodes) // NODES_PER_STEP
         affordable = int(min(budget.left * STEPS_PER_SECOND / steps, len(readers)))
         # The first call loads the kernel, which the threads then share.
-        fits = [*map(each.fits, readers[:affordable][:1]), *parallel_map(each.fits, readers[1:affordable])]
+        fits = [
+            *map(each.fits, readers[:affordable][:1]),
+            *parallel_map(each.fits, readers[1:affordable]),
+        ]
         unfinished = readers[affordable:]
 
         def describe(chain: int) -> Violation:
@@ -225,7 +281,9 @@ def _check_each_view(
             proof = saturated_view(chain, Budget(inf)) if short else each.refute(chain)
             return _describe_view(chains, chain, proof, anomalies, words)
 
-        broken += [partial(describe, chain) for chain, fit in zip(readers, fits, strict=False) if not fit]
+        broken += [
+            partial(describe, chain) for chain, fit in zip(readers, fits, strict=False) if not fit
+        ]
     elif large := chains.too_large():
         return SessionFindings(reasons=(large,))
     else:
@@ -243,11 +301,17 @@ def _check_each_view(
     reasons = (Statement(Why.BUDGET, why),) if unfinished else ()
     tried = _advise_budget(options) if unfinished else ()
     shown = None if broken or unfinished else certificate(lists)
-    return SessionFindings(broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown)
+    return SessionFindings(
+        broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown
+    )
 
 
 def _describe_view(
-    chains: Chains, chain: int, saturated: Saturated, anomalies: tuple[str, str], words: tuple[str, str]
+    chains: Chains,
+    chain: int,
+    saturated: Saturated,
+    anomalies: tuple[str, str],
+    words: tuple[str, str],
 ) -> Violation:
     """Explains why no sequence fits one client's reads."""
     who = chains.history.who(chains.operation[chains.starts[chain]])
@@ -255,5 +319,10 @@ def _describe_view(
         return _describe_cycle(chains, saturated.edges, anomalies[0], words[0].format(who=who))
     read, write = (chains.operation[node] for node in saturated.missed)
     name = chains.history.name(write)
-    text = f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} before this read."
-    return WitnessBuilder(chains, saturated.edges).pair(anomalies[1], text, [saturated.missed[::-1]])
+    text = (
+        f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} "
+        "before this read."
+    )
+    return WitnessBuilder(chains, saturated.edges).pair(
+        anomalies[1], text, [saturated.missed[::-1]]
+    )

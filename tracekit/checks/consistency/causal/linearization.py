@@ -1,7 +1,8 @@
-"""A shortcut for stores that are linearizable: one order of all operations satisfies every model of sessions.
+"""A shortcut for stores that are linearizable: one order of all operations satisfies every model of
+sessions.
 
-The times only suggest an order. It counts if it keeps each session's order and every read returns the latest write, so
-wrong clocks can make the shortcut fail but never make it pass.
+The times only suggest an order. It counts if it keeps each session's order and every read returns
+the latest write, so wrong clocks can make the shortcut fail but never make it pass.
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ from tracekit.history.sessions import INITIAL, Sessions
 
 
 def has_one_order(execution: Execution) -> bool:
-    """Whether the times lead to an order that explains all sessions. Use it through `execution.derive`. O(n log n).
+    """Whether the times lead to an order that explains all sessions.
+
+    Use it through `execution.derive`. O(n log n).
 
     Short histories are not tried, because each check certifies those in its own way.
     """
@@ -25,15 +28,19 @@ def has_one_order(execution: Execution) -> bool:
     operations = execution.operations
     if len(sessions) <= MAX_CERTIFIED:
         return False
-    order = linearize(sessions, operations.start[sessions.operation], operations.end[sessions.operation])
+    order = linearize(
+        sessions, operations.start[sessions.operation], operations.end[sessions.operation]
+    )
     return order is not None and explains(sessions, order)
 
 
 def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
-    """The entries in the order of their linearization points; None if the times allow none (Gibbons & Korach 1997).
+    """The entries in the order of their linearization points; None if the times allow none (Gibbons
+    & Korach 1997).
 
-    A write and its reads form a cluster. It must be current from the earliest of their ends until the latest of their
-    starts. If those come the other way round, any time in between will do at which no other cluster must be current.
+    A write and its reads form a cluster. It must be current from the earliest of their ends until
+    the latest of their starts. If those come the other way round, any time in between will do at
+    which no other cluster must be current.
     """
     source = sessions.source
     reads = np.flatnonzero(sessions.source >= 0)
@@ -60,7 +67,8 @@ def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
     point = start.copy()
     point[writes] = np.maximum(np.minimum(low, high), free_from)
     point[reads] = np.maximum(start[reads], point[source[reads]])
-    # At one time, clusters take turns: first the one that was current, then those that are current only then.
+    # At one time, clusters take turns: first the one that was current, then those that are current
+    # only then.
     turn = np.zeros(len(sessions), np.int64)
     turn[writes] = 2 * (np.arange(1, len(writes) + 1) + len(writes) * (low < high))
     turn[reads] = np.where(point[reads] == point[source[reads]], turn[source[reads]] + 1, 0)
@@ -68,14 +76,17 @@ def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
 
 
 def explains(sessions: Sessions, order: Int64) -> bool:
-    """Whether an order of the entries keeps session order, and each read returns the last write of its key before it.
+    """Whether an order of the entries keeps session order, and each read returns the last write of
+    its key before it.
 
     Reads whose source is unknown constrain nothing here, as in the checks themselves.
     """
     entry = np.arange(len(sessions))
     place = inverse_permutation(order)
     completed = np.maximum.accumulate(np.where(sessions.open, -1, entry))[:-1]
-    if ((completed >= sessions.starts[sessions.session[1:]]) & (place[completed] > place[1:])).any():
+    if (
+        (completed >= sessions.starts[sessions.session[1:]]) & (place[completed] > place[1:])
+    ).any():
         return False
     by_key = order_by(sessions.key, place)
     key = sessions.key[by_key]

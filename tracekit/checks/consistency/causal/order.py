@@ -1,7 +1,7 @@
 """Causal order of single operations: session order, reads-from and, on request, recorded messages.
 
-The operations are numbered chain by chain. A write that never completed forms a chain of its own: session order leads
-into it but not out of it (see `tracekit.history.sessions`).
+The operations are numbered chain by chain. A write that never completed forms a chain of its own:
+session order leads into it but not out of it (see `tracekit.history.sessions`).
 """
 
 from __future__ import annotations
@@ -55,7 +55,8 @@ class Edges:
     start, end: int32, shape (e,): nodes.
     kind: int8, shape (e,): the `EdgeKind` of each edge.
     read: int32, shape (e,): the read that forces a conflict edge, else -1.
-    known: int32, shape (e,): for a conflict edge, how many edges existed when it was found. Those explain it.
+    known: int32, shape (e,): for a conflict edge, how many edges existed when it was found. Those
+        explain it.
     """
 
     start: Int32
@@ -72,12 +73,25 @@ class Edges:
         """Edges of one kind."""
         n = len(start)
         nothing = np.full(n, -1, np.int32)
-        return cls(start.astype(np.int32), end.astype(np.int32), np.full(n, kind, np.int8), nothing, nothing)
+        return cls(
+            start.astype(np.int32),
+            end.astype(np.int32),
+            np.full(n, kind, np.int8),
+            nothing,
+            nothing,
+        )
 
     def with_conflicts(self, conflicts: Int32) -> Edges:
-        """Appends conflict edges, shape (e, 3): from, to, read. One that starts at its read is of kind `REPLACED`."""
+        """Appends conflict edges, shape (e, 3): from, to, read.
+
+        One that starts at its read is of kind `REPLACED`.
+        """
         n = len(conflicts)
-        kind = np.where(conflicts[:, 0] == conflicts[:, 2], np.int8(EdgeKind.REPLACED), np.int8(EdgeKind.CONFLICT))
+        kind = np.where(
+            conflicts[:, 0] == conflicts[:, 2],
+            np.int8(EdgeKind.REPLACED),
+            np.int8(EdgeKind.CONFLICT),
+        )
         return Edges(
             np.concatenate([self.start, conflicts[:, 0]]),
             np.concatenate([self.end, conflicts[:, 1]]),
@@ -88,7 +102,9 @@ class Edges:
 
     def __add__(self, other: Edges) -> Edges:
         names = ("start", "end", "kind", "read", "known")
-        return Edges(*(np.concatenate([getattr(self, name), getattr(other, name)]) for name in names))
+        return Edges(
+            *(np.concatenate([getattr(self, name), getattr(other, name)]) for name in names)
+        )
 
 
 @immutable
@@ -99,7 +115,8 @@ class Chains:
     ----------
     entry: int32, shape (n,): each node's entry in the `Sessions`.
     node: the inverse of `entry`.
-    starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes follow the sessions.
+    starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes
+        follow the sessions.
     nodes: see `tracekit.kernels.causal`.
     branches: an edge to each open write from the operation before it.
     """
@@ -154,7 +171,9 @@ class Chains:
     def writes_by_key(self) -> tuple[Int32, Int32, Int32]:
         """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.causal`."""
         keys = len(self.history.sessions.names)
-        order, key_groups, groups = index_writes(self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys)
+        order, key_groups, groups = index_writes(
+            self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys
+        )
         return key_groups, groups, self.writes[order]
 
     @property
@@ -164,11 +183,16 @@ class Chains:
 
     @cached_property
     def as_recorded(self) -> Int64:
-        """The nodes in the order of their first events. Without times, the chains are interleaved evenly."""
+        """The nodes in the order of their first events.
+
+        Without times, the chains are interleaved evenly.
+        """
         if self.history.operations.real_time.column is not None:
             return order_by(self.operation)
         chain = self.nodes[:, 0]
-        return order_by(((np.arange(len(chain)) - self.starts[chain]) << 31) // np.diff(self.starts)[chain])
+        return order_by(
+            ((np.arange(len(chain)) - self.starts[chain]) << 31) // np.diff(self.starts)[chain]
+        )
 
     def with_chain_edges(self, start: Int32, end: Int32) -> tuple[Int32, Int32]:
         """Adds an edge from each node to the next one of its chain."""
@@ -176,11 +200,22 @@ class Chains:
         return np.append(inner, start), np.append(inner + 1, end)
 
     def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
-        """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it reaches its end."""
+        """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it
+        reaches its end.
+        """
         cursor, waits = np.empty((2, self.count), np.int32)
         no_clocks = np.empty((self.slots, 0), np.int32)
         incoming = lists(edges, len(self.nodes))
-        self.kernels.clocks(self.starts[:-1], self.starts[1:], self.nodes, *incoming, no_clocks, cursor, waits, NOBODY)
+        self.kernels.clocks(
+            self.starts[:-1],
+            self.starts[1:],
+            self.nodes,
+            *incoming,
+            no_clocks,
+            cursor,
+            waits,
+            NOBODY,
+        )
         return cursor, waits
 
     def span(self, chain: int) -> tuple[int, int]:
@@ -199,8 +234,8 @@ class Chains:
         if size <= MAX_BYTES:
             return None
         why = (
-            f"vector clocks for {self.slots:,} operations in {self.count:,} sessions need {size / 2**30:.0f} GiB of "
-            "memory"
+            f"vector clocks for {self.slots:,} operations in {self.count:,} sessions need "
+            f"{size / 2**30:.0f} GiB of memory"
         )
         return Statement(Why.MEMORY, why)
 
@@ -212,7 +247,10 @@ def chains_of(execution: Execution) -> Chains:
 
 
 def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> Chains:
-    """Builds the chains. Writes and the `clocked` entries store their clocks, so edges can start at them."""
+    """Builds the chains.
+
+    Writes and the `clocked` entries store their clocks, so edges can start at them.
+    """
     sessions = history.sessions
     n = len(sessions)
     count = sessions.count
@@ -282,7 +320,8 @@ class CausalOrder:
     def conflicts(self) -> tuple[Int32, Statement | None]:
         """The relation CF of Bouajjani et al. (POPL 2017), and why it may be incomplete. O(n k).
 
-        Each row is a write, the write that a read returned although it knew the first, or -1, and that read.
+        Each row is a write, the write that a read returned although it knew the first, or -1, and
+        that read.
         """
         chains = self.chains
         budget = Budget(self.chains.history.execution.options.budget_s)
@@ -301,12 +340,17 @@ class CausalOrder:
             return False
         start = np.append(self.edges.start, write)
         end = np.append(self.edges.end, source)
-        return topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded) is not None
+        return (
+            topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded)
+            is not None
+        )
 
     def overwritten(self) -> Int32:
-        """int32, shape (n,): for each read, a write in its past that overwrote the value it returned, or -1.
+        """int32, shape (n,): for each read, a write in its past that overwrote the value it
+        returned, or -1.
 
-        Such a write conflicts with the one that was read, and follows it. Of several, this is that of the first chain.
+        Such a write conflicts with the one that was read, and follows it. Of several, this is that
+        of the first chain.
         """
         nodes = self.chains.nodes
         culprit = np.full(len(nodes), -1, np.int32)
@@ -314,7 +358,9 @@ class CausalOrder:
             return culprit
         assert self.past is not None, "causal order has no cycle"
         conflicts = self.conflicts[0]
-        wrong = conflicts[(conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])]
+        wrong = conflicts[
+            (conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])
+        ]
         wrong = wrong[order_by(-wrong[:, 0])]
         # For the initial value, the chain's first write shows most clearly what was missed.
         missed = wrong[:, 1] < 0
@@ -345,8 +391,14 @@ def causal_order_of(execution: Execution) -> CausalOrder:
         clocked[chains.entry[messages.start]] = True
         chains = chains_with_clocks(chains.history, clocked)
         extra = chains.branches + messages
-        what = "session order, reads-from and recorded messages" if causality == "both" else "recorded messages alone"
-        words = Statement(Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)")
+        what = (
+            "session order, reads-from and recorded messages"
+            if causality == "both"
+            else "recorded messages alone"
+        )
+        words = Statement(
+            Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)"
+        )
     reader = NOBODY if causality == "messages" else ALL
     return CausalOrder(chains, extra, reader, words, doubt)
 
@@ -369,8 +421,8 @@ def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
 def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Statement | None]:
     """Edges from each operation to those whose invocation its completion happens before.
 
-    For each session, the last completed operation is enough, and only if it is newer than the one that the previous
-    operation knew. An open write has no completion, so no edge starts there.
+    For each session, the last completed operation is enough, and only if it is newer than the one
+    that the previous operation knew. An open write has no completion, so no edge starts there.
     """
     operations = execution.operations
     hb = execution.happens_before
@@ -400,7 +452,9 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
             start = completed[count[some] - 1]
             end_node = nodes[some]
             grown = np.ones(len(some), np.bool_)
-            grown[1:] = (start[1:] != start[:-1]) | (chains.nodes[end_node[1:], 0] != chains.nodes[end_node[:-1], 0])
+            grown[1:] = (start[1:] != start[:-1]) | (
+                chains.nodes[end_node[1:], 0] != chains.nodes[end_node[:-1], 0]
+            )
             starts.append(start[grown])
             ends.append(end_node[grown])
     unordered = len(hb.unordered)

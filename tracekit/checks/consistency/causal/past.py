@@ -1,16 +1,18 @@
 """What each read has in its causal past. Single operations and transactions share this.
 
-Causal consistency has one rule for both: if a read returns one write and has another write of the key in its past, that
-other write comes first. Such a pair is a *conflict*. One sweep with vector clocks finds them all::
+Causal consistency has one rule for both: if a read returns one write and has another write of the
+key in its past, that other write comes first. Such a pair is a *conflict*. One sweep with vector
+clocks finds them all::
 
     s0   w(x, 1)   w(y, 1)
     s1   w(x, 2)   r(y, 1)   r(x, 2)
 
-The last read has the clock [2 2], and the write that it returns has [0 1]. Only chains in which the two differ can
-hold a conflict, and only their last write of x in the read's past matters. So w(x, 1) comes before w(x, 2).
+The last read has the clock [2 2], and the write that it returns has [0 1]. Only chains in which the
+two differ can hold a conflict, and only their last write of x in the read's past matters. So w(x,
+1) comes before w(x, 2).
 
-A clock is dropped after its last use, so there are about as many as there are sessions and keys. If they still do not
-fit in memory, each sweep follows only some of the chains.
+A clock is dropped after its last use, so there are about as many as there are sessions and keys. If
+they still do not fit in memory, each sweep follows only some of the chains.
 """
 
 from __future__ import annotations
@@ -37,7 +39,8 @@ MAX_COLUMNS = 2048
 ENTRIES_PER_STEP = 512
 """The entries of clocks that are merged or compared in one budget step."""
 VERBATIM = 100_000
-"""After this many conflicts, those that follow from others are left out. That makes some counterexamples longer."""
+"""After this many conflicts, those that follow from others are left out. That makes some
+counterexamples longer."""
 MAX_CONFLICTS = 40_000_000
 """The most conflicts that are kept."""
 
@@ -65,11 +68,16 @@ class CausalPast:
     order: a topological order of the nodes.
     edges: their tails and heads. They must lead from each node to all later ones of its chain.
     chain: shape (n,): each node's chain.
-    reads: the node and key of each read, and the node that it read from, or -1 for the initial value.
+    reads: the node and key of each read, and the node that it read from, or -1 for the initial
+        value.
     """
 
     def __init__(
-        self, order: Int64, edges: tuple[Numbers, Numbers], chain: Numbers, reads: tuple[Numbers, Numbers, Numbers]
+        self,
+        order: Int64,
+        edges: tuple[Numbers, Numbers],
+        chain: Numbers,
+        reads: tuple[Numbers, Numbers, Numbers],
     ) -> None:
         n = len(order)
         tail, head = edges
@@ -78,8 +86,13 @@ class CausalPast:
         self.place[order] = np.arange(n, dtype=np.int32)
         self._chain = narrow(chain)[order]
         self._edges = adjacency(n, self.place[head], self.place[tail])
-        first_read, self._read = adjacency(n, self.place[reader], np.arange(len(reader), dtype=np.int32))
-        self._reads = first_read, np.stack([narrow(key)[self._read], self.place[source[self._read]]], axis=1)
+        first_read, self._read = adjacency(
+            n, self.place[reader], np.arange(len(reader), dtype=np.int32)
+        )
+        self._reads = (
+            first_read,
+            np.stack([narrow(key)[self._read], self.place[source[self._read]]], axis=1),
+        )
         self._slot = np.empty(n, np.int32)
         self._size = n + len(tail) + len(reader)
         self._slots = int(self._kernels(4).assign_slots(*self._edges, *self._reads, self._slot))
@@ -90,7 +103,8 @@ class CausalPast:
     def _sweeps(self, places: Int32) -> Iterator[tuple[Int64, Int32, tuple[Any, ...]]]:
         """Splits the chains of some nodes among sweeps.
 
-        Yields the indexes of the nodes that each covers, the column of every node, and the kernels' common arguments.
+        Yields the indexes of the nodes that each covers, the column of every node, and the kernels'
+        common arguments.
         """
         chains = unique(self._chain[places])
         most = min(max(CLOCK_BYTES // (4 * self._slots + 4), 1), MAX_COLUMNS)
@@ -100,11 +114,22 @@ class CausalPast:
             column = columns[self._chain]
             covered = np.flatnonzero(column[places] >= 0)
             clocks = np.zeros((self._slots + 1, len(some)), np.int32)
-            yield covered, column, (*self._edges, column, self._slot, clocks, int(places[covered].min()))
+            yield (
+                covered,
+                column,
+                (*self._edges, column, self._slot, clocks, int(places[covered].min())),
+            )
 
     def precedes(self, earlier: Numbers, later: Numbers) -> Bool:
-        """Whether a path leads from each earlier node to its later one. O((n + e) k) for k chains of earlier nodes."""
-        earlier, later, precedes = self.place[earlier], self.place[later], np.zeros(len(earlier), np.bool_)
+        """Whether a path leads from each earlier node to its later one.
+
+        O((n + e) k) for k chains of earlier nodes.
+        """
+        earlier, later, precedes = (
+            self.place[earlier],
+            self.place[later],
+            np.zeros(len(earlier), np.bool_),
+        )
         asked = np.flatnonzero(earlier < later)
         asked = asked[order_by(later[asked])]
         for covered, _, sweep in self._sweeps(earlier[asked]):
@@ -116,10 +141,12 @@ class CausalPast:
         return precedes
 
     def conflicts(self, writer: Numbers, key: Numbers, keys: int, budget: Budget) -> Conflicts:
-        """The conflicts of the reads with some writes, given by node and key. O((n + e) k) for k chains that write.
+        """The conflicts of the reads with some writes, given by node and key.
 
-        Together with the graph, they imply all other conflicts. Of each chain, they include the last write in a read's
-        past if it comes after the read's source in `order`.
+        O((n + e) k) for k chains that write.
+
+        Together with the graph, they imply all other conflicts. Of each chain, they include the
+        last write in a read's past if it comes after the read's source in `order`.
         """
         places = self.place[writer]
         parts = [np.empty((2, 0), np.int32)]
@@ -135,21 +162,38 @@ class CausalPast:
             members = places[covered[by_key]]
             group = np.repeat(np.arange(len(groups) - 1, dtype=np.int32), np.diff(groups[:, 1]))
             arrivals = np.stack([members, group], axis=1)[order_by(members)]
-            arguments = (*sweep, *self._reads, key_groups, groups, members, arrivals, max(VERBATIM - total, 0))
+            arguments = (
+                *sweep,
+                *self._reads,
+                key_groups,
+                groups,
+                members,
+                arrivals,
+                max(VERBATIM - total, 0),
+            )
             room = MAX_CONFLICTS - total
-            pairs = np.empty((min(room, len(self._read) * width), 2), np.int32)  # Unused pages cost nothing.
+            # Unused pages cost nothing.
+            pairs = np.empty((min(room, len(self._read) * width), 2), np.int32)
             size = self._kernels(width).conflicts(*arguments, pairs)
-            parts.append(np.stack([narrow(covered[by_key])[pairs[:size, 0]], self._read[pairs[:size, 1]]]))
+            parts.append(
+                np.stack([narrow(covered[by_key])[pairs[:size, 0]], self._read[pairs[:size, 1]]])
+            )
             total += size
             if size > room:
-                reason = Statement(Why.MEMORY, f"the reads order more than {MAX_CONFLICTS:,} pairs of writes")
+                reason = Statement(
+                    Why.MEMORY, f"the reads order more than {MAX_CONFLICTS:,} pairs of writes"
+                )
                 break
         write, read = np.concatenate(parts, axis=1)
         return Conflicts(write, read, reason)
 
 
-def index_writes(node: Numbers, key: Numbers, chain: Numbers, keys: int) -> tuple[Int64, Int32, Int32]:
-    """Sorts writes by key, chain and node. Returns that order, and `key_groups` and `groups` for the kernels.
+def index_writes(
+    node: Numbers, key: Numbers, chain: Numbers, keys: int
+) -> tuple[Int64, Int32, Int32]:
+    """Sorts writes by key, chain and node.
+
+    Returns that order, and `key_groups` and `groups` for the kernels.
 
     chain: the chain of every node.
     """

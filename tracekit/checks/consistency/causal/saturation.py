@@ -1,4 +1,6 @@
-"""Saturation: adds the write-write edges that reads force to an order, until nothing changes or a cycle appears."""
+"""Saturation: adds the write-write edges that reads force to an order, until nothing changes or a
+cycle appears.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +24,17 @@ class Saturated:
 
     Attributes
     ----------
-    edges: all edges between chains, with conflicts last. They are complete only if something is wrong.
+    edges: all edges between chains, with conflicts last. They are complete only if something is
+        wrong.
     cursor, waits: see `CausalOrder`. If the order is acyclic, `waits` is -1 everywhere.
-    missed: a read of an initial value and a write of its key that precedes it, if there is such a pair.
+    missed: a read of an initial value and a write of its key that precedes it, if there is such a
+        pair.
     rounds: how many times conflicts were searched for.
     finished: whether the budget was enough.
-    lists: the edges as linked lists, which `saturate` gives without reads-from; None if something is wrong.
-    past: for each node, the number of operations up to and including it. It is set only for a total order.
+    lists: the edges as linked lists, which `saturate` gives without reads-from; None if something
+        is wrong.
+    past: for each node, the number of operations up to and including it. It is set only for a total
+        order.
     """
 
     edges: Edges
@@ -54,7 +60,8 @@ def saturate(
     budget: Budget,
     total: bool = False,
 ) -> Saturated:
-    """The least order that contains the given edges and all conflicts that some chains' reads force. O(n k) a round.
+    """The least order that contains the given edges and all conflicts that some chains' reads
+    force. O(n k) a round.
 
     For a single chain, this is the relation HB of Bouajjani et al. at the chain's last operation.
 
@@ -62,7 +69,8 @@ def saturate(
     ----------
     reader: whose reads-from edges count (see `tracekit.kernels.causal`).
     extra: the edges other than chain and reads-from edges.
-    total: whether all clients must share one order. Then a read also precedes the writes that follow the one it saw.
+    total: whether all clients must share one order. Then a read also precedes the writes that
+        follow the one it saw.
     """
     n = len(chains.nodes)
     k = chains.count
@@ -77,15 +85,21 @@ def saturate(
     rounds = 0
     while True:
         budget.take(SETUP_STEPS + chains.work)
-        ordered = chains.kernels.clocks(starts, ends, chains.nodes, heads, linked, own, cursor, waits, reader)
+        ordered = chains.kernels.clocks(
+            starts, ends, chains.nodes, heads, linked, own, cursor, waits, reader
+        )
         if ordered < n:
             return Saturated(all_edges(chains, reader, extra, parts), cursor, waits, rounds=rounds)
         rounds += 1
         known = (heads, linked, own)
-        forced = _find_forced_edges(chains, chains.kernels.conflicts, known, of_chains, budget, reader)
+        forced = _find_forced_edges(
+            chains, chains.kernels.conflicts, known, of_chains, budget, reader
+        )
         waits[:] = -1
         if total:
-            followers = _find_forced_edges(chains, chains.kernels.followers, (own,), of_chains, budget)
+            followers = _find_forced_edges(
+                chains, chains.kernels.followers, (own,), of_chains, budget
+            )
             forced = np.concatenate([forced[forced[:, 1] >= 0], followers])
         initial = np.flatnonzero(forced[:, 1] < 0)
         if len(initial):
@@ -95,8 +109,12 @@ def saturate(
         if not len(forced) or budget.left < 0:
             done = not len(forced) and budget.left >= 0
             past = _past(own, starts) if total else None
-            return Saturated(extra, cursor, waits, rounds=rounds, finished=done, lists=(heads, linked), past=past)
-        forced = forced[np.unique(forced[:, 0].astype(np.int64) * n + forced[:, 1], return_index=True)[1]]
+            return Saturated(
+                extra, cursor, waits, rounds=rounds, finished=done, lists=(heads, linked), past=past
+            )
+        forced = forced[
+            np.unique(forced[:, 0].astype(np.int64) * n + forced[:, 1], return_index=True)[1]
+        ]
         parts.append(forced)
         if used + len(forced) > len(linked):
             linked = np.concatenate([linked, np.empty((used + 2 * len(forced), 2), np.int32)])
@@ -105,7 +123,9 @@ def saturate(
 
 
 def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
-    """Counts the nodes in each clock's past, one column at a time because the clocks may take gigabytes."""
+    """Counts the nodes in each clock's past, one column at a time because the clocks may take
+    gigabytes.
+    """
     out = np.zeros(len(clocks), np.int64)
     for chain, start in enumerate(starts.tolist()):
         out += np.maximum(clocks[:, chain] - start, 0)
@@ -130,7 +150,8 @@ def _find_forced_edges(
     budget: Budget,
     *reader: int,
 ) -> Int32:
-    """int32, shape (e, 3): the edges (from, to, read) that a kernel finds for the reads of some chains.
+    """int32, shape (e, 3): the edges (from, to, read) that a kernel finds for the reads of some
+    chains.
 
     An edge to -1 leads to the initial value. Chains are skipped once the budget is spent.
     """
@@ -142,7 +163,9 @@ def _find_forced_edges(
         if budget.left < 0:
             break
         while True:
-            after = kernel(chains.nodes, *order, *chains.writes_by_key, edges, first, last, *reader, count)
+            after = kernel(
+                chains.nodes, *order, *chains.writes_by_key, edges, first, last, *reader, count
+            )
             if after <= len(edges):
                 break
             edges = np.concatenate([edges[:count], np.empty((2 * after - count, 3), np.int32)])

@@ -1,4 +1,6 @@
-"""The check `consistency.sequential`: one order of all operations that respects every session's order."""
+"""The check `consistency.sequential`: one order of all operations that respects every session's
+order.
+"""
 
 from __future__ import annotations
 
@@ -36,17 +38,23 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     if large := chains.too_large():
         return SessionFindings(reasons=(large,))
     budget = Budget(options.budget_s)
-    # Saturation gets only half of the budget, because the search may succeed without it being complete.
+    # Saturation gets only half of the budget, because the search may succeed without it being
+    # complete.
     half = Budget(options.budget_s / 2)
     saturated = saturate(chains, chains.readers, ALL, chains.branches, half, total=True)
     if saturated.cyclic:
         why = "no single order of all operations allows that"
         builder = WitnessBuilder(chains, saturated.edges)
-        return SessionFindings((partial(builder.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1)
+        return SessionFindings(
+            (partial(builder.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1
+        )
     outcome = search(chains, saturated, budget)
     method = f"ordering constraints, then {'a search' if outcome.states else 'a greedy order'}"
     if outcome.found and _splits_a_cas(chains, outcome):
-        why = "in the order that was found, another write comes between the read and the write of a compare-and-set"
+        why = (
+            "in the order that was found, another write comes between the read and the write of a "
+            "compare-and-set"
+        )
         return SessionFindings(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
     if outcome.found:
         return SessionFindings(method=method, certificate=_certificate(chains, outcome))
@@ -64,7 +72,9 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
 
 
 def _splits_a_cas(chains: Chains, outcome: Outcome) -> bool:
-    """Whether another write of the key comes between the read and the write of some compare-and-set."""
+    """Whether another write of the key comes between the read and the write of some
+    compare-and-set.
+    """
     order = chains.entry[outcome.order]
     sessions = chains.history.sessions
     order = order[order_by(sessions.key[order])]
@@ -87,7 +97,8 @@ def _describe_exhaustion(chains: Chains, outcome: Outcome) -> Violation:
     history = chains.history
     stopped = chains.operation[list(outcome.stopped)]
     text = (
-        f"No single order of all operations explains the reads. The longest valid order has {outcome.longest} of "
+        "No single order of all operations explains the reads. "
+        f"The longest valid order has {outcome.longest} of "
         f"{count(len(chains.entry), 'operation')}, and none of these can come next: "
         f"{listed([history.name(o) for o in stopped[:MAX_SHOWN]])}."
     )
@@ -101,7 +112,11 @@ def _why_given_up(chains: Chains, outcome: Outcome) -> Statement:
     history = chains.history
     sessions = chains.history.sessions
     sizes = listed(
-        [count(len(sessions), "operation"), count(sessions.count, "client"), count(len(sessions.names), "key")]
+        [
+            count(len(sessions), "operation"),
+            count(sessions.count, "client"),
+            count(len(sessions.names), "key"),
+        ]
     )
     waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:MAX_SHOWN]])
     assert outcome.reason is not None, "the search gave up"
@@ -123,7 +138,9 @@ def _blocked_operations(chains: Chains, outcome: Outcome) -> list[dict[str, Any]
 def _advice(history: SessionHistory, outcome: Outcome, options: Options) -> tuple[str, ...]:
     tried = []
     if outcome.reason is not None and outcome.reason.code is Why.BUDGET:
-        tried.append(f"--check consistency.sequential --budget {max(10 * options.budget_s, 600):g}s")
+        tried.append(
+            f"--check consistency.sequential --budget {max(10 * options.budget_s, 600):g}s"
+        )
     if history.ambiguity:
         tried.append(DISTINCT)
     if history.sessions.open.any():

@@ -1,4 +1,6 @@
-"""Searches for an order of all operations that respects every session's order and explains every read."""
+"""Searches for an order of all operations that respects every session's order and explains every
+read.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +23,8 @@ MAX_BYTES = 1 << 30
 """The memory limit for dead-end states."""
 
 FIRST_STEPS = 10_000
-"""The steps that the first heuristic gets, in addition to two per operation, which cover one pass without
-backtracking. Each later turn gets twice as many as the one before.
+"""The steps that the first heuristic gets, in addition to two per operation, which cover one pass
+without backtracking. Each later turn gets twice as many as the one before.
 """
 
 WORK_PER_TURN = 2_000_000
@@ -76,16 +78,19 @@ def steps_of(chains: Chains) -> Int32:
     steps[:, interleaving.KIND] = kind
     steps[:, interleaving.KEY] = chains.nodes[:, 1]
     steps[:, interleaving.VALUE] = factorize(sessions.value)[1][entry]
-    steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)  # In `current`, -1 also means the initial value.
+    # In `current`, -1 also means the initial value.
+    steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)
     return steps
 
 
 def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
-    """A depth-first search that remembers dead-end states. At worst it is exponential in the number of sessions.
+    """A depth-first search that remembers dead-end states.
 
-    Two heuristics choose which write to try first: the one recorded first, or the one with the fewest predecessors in
-    the saturated order, which clock skew does not affect. They take turns with growing step limits, and they share the
-    dead-end states.
+    At worst it is exponential in the number of sessions.
+
+    Two heuristics choose which write to try first: the one recorded first, or the one with the
+    fewest predecessors in the saturated order, which clock skew does not affect. They take turns
+    with growing step limits, and they share the dead-end states.
     """
     state = Search(chains, saturated)
     for turn in count():
@@ -138,7 +143,11 @@ class Search:
         self.progress = np.zeros(interleaving.PROGRESS, np.int64)
         small = chains.work < COMPILE_FROM
         self.kernels = kernels("interleaving", work=chains.work if small else WORK_PER_TURN)
-        self.at_once = INTERPRETED_STEPS if small else max(1, WORK_PER_TURN // (interleaving.TRIED * chains.count))
+        self.at_once = (
+            INTERPRETED_STEPS
+            if small
+            else max(1, WORK_PER_TURN // (interleaving.TRIED * chains.count))
+        )
         self._begin()
 
     def _begin(self) -> None:
@@ -147,7 +156,11 @@ class Search:
         self.pending = self.all_pending.copy()
         self.current = np.full(len(self.is_open_key), -1, np.int32)
         self.order = np.empty(len(self.steps), np.int32)
-        self.progress[[interleaving.COUNT, interleaving.DEPTH, interleaving.PHASE]] = 0, 0, interleaving.ADVANCE
+        self.progress[[interleaving.COUNT, interleaving.DEPTH, interleaving.PHASE]] = (
+            0,
+            0,
+            interleaving.ADVANCE,
+        )
 
     def run(self, turn: int, steps: int, budget: Budget) -> int:
         """Runs one turn with one heuristic, until the steps or the budget are used up."""
@@ -197,7 +210,9 @@ class Search:
         self.table = np.full(slots, -1, np.int32)
         self.kernels.enter(self.states, count, self.table)
 
-    def outcome(self, found: bool = False, exhausted: bool = False, reason: Statement | None = None) -> Outcome:
+    def outcome(
+        self, found: bool = False, exhausted: bool = False, reason: Statement | None = None
+    ) -> Outcome:
         """The result so far."""
         ends = self.chains.starts[1:]
         return Outcome(

@@ -1,6 +1,7 @@
 """Whether each session's reads fit into one sequence of writes, in linear time for each session.
 
-Causal memory and PRAM ask this. Saturation answers it too, with shorter proofs, but takes O(n k) a round and session.
+Causal memory and PRAM ask this. Saturation answers it too, with shorter proofs, but takes O(n k) a
+round and session.
 """
 
 from __future__ import annotations
@@ -23,7 +24,8 @@ class Views:
     Parameters
     ----------
     extra: the edges other than chain and reads-from edges.
-    shared: whether the reads-from edges of all sessions count in each view, or only those of the session itself.
+    shared: whether the reads-from edges of all sessions count in each view, or only those of the
+        session itself.
     """
 
     def __init__(self, chains: Chains, extra: Edges, shared: bool) -> None:
@@ -42,7 +44,10 @@ class Views:
         return self._forced(chain) is None
 
     def _forced(self, chain: int) -> Int32 | None:
-        """None if the chain's reads fit. Otherwise conflicts that contradict each other; see `peel`."""
+        """None if the chain's reads fit.
+
+        Otherwise conflicts that contradict each other; see `peel`.
+        """
         nodes = self.chains.nodes
         successors = self._successors.copy()
         first, last = self.chains.span(chain)
@@ -52,7 +57,9 @@ class Views:
         forced = np.empty((len(nodes) + 1, 3), np.int32)
         keys = len(self.chains.history.sessions.names)
         reader = ALL if self.shared else chain
-        size = self._run.peel(nodes, *self._incoming, self._is_write, successors, keys, first, last, reader, forced)
+        size = self._run.peel(
+            nodes, *self._incoming, self._is_write, successors, keys, first, last, reader, forced
+        )
         return None if size < 0 else forced[:size]
 
     def refute(self, chain: int) -> Saturated:
@@ -66,9 +73,15 @@ class Views:
         def has_cycle(size: int) -> bool:
             start = np.append(given.start, conflicts[:size, 0])
             end = np.append(given.end, conflicts[:size, 1])
-            return topological_order(*chains.with_chain_edges(start, end), np.arange(len(chains.nodes))) is None
+            return (
+                topological_order(
+                    *chains.with_chain_edges(start, end), np.arange(len(chains.nodes))
+                )
+                is None
+            )
 
-        # Conflicts after the first cycle prove nothing. It is usually closed by one of the last, so start there.
+        # Conflicts after the first cycle prove nothing. It is usually closed by one of the last, so
+        # start there.
         size = len(conflicts)
         stride = 1
         while size >= stride and has_cycle(size - stride):

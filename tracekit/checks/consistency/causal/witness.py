@@ -1,14 +1,15 @@
 """Finds short cycles and paths in causal order, and describes them.
 
-Length is measured in edges between sessions, since any stretch of one session is explained in a single clause::
+Length is measured in edges between sessions, since any stretch of one session is explained in a
+single clause::
 
     s0   r(x, 1)   w(z, 1)   w(y, 1)
     s1   r(y, 1)   w(x, 1)
 
-The sweep that computes causal order gets stuck at both reads, because each waits for a write of the other session.
-Following who waits for whom leads to the operations on a cycle. A breadth-first search from r(x, 1) may move forward in
-its session for free. It reaches r(y, 1) over one edge and returns to r(x, 1) over a second. The witness shows those
-four operations and leaves out w(z, 1).
+The sweep that computes causal order gets stuck at both reads, because each waits for a write of the
+other session. Following who waits for whom leads to the operations on a cycle. A breadth-first
+search from r(x, 1) may move forward in its session for free. It reaches r(y, 1) over one edge and
+returns to r(x, 1) over a second. The witness shows those four operations and leaves out w(z, 1).
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ SEEDS = 20
 BY_MESSAGE = Statement(Link.MESSAGE, "message")
 
 MAX_EVENTS = 30
-"""The most operations that a witness shows. An edge that they do not explain still states its reason."""
+"""The most operations that a witness shows. An edge that they do not explain still states its
+reason."""
 
 
 Hop = tuple[int, int, Statement]
@@ -61,9 +63,11 @@ class Paths:
         return order, self.edges.start[order], self.edges.end[order]
 
     def shortest(self, start: int, target: int) -> list[int] | None:
-        """The edges of a path with at least one edge from one node to another; None if there is none.
+        """The edges of a path with at least one edge from one node to another; None if there is
+        none.
 
-        The search is breadth first, and continues only from the earliest node reached in each chain. O(edges).
+        The search is breadth first, and continues only from the earliest node reached in each
+        chain. O(edges).
         """
         order, source, end = self._by_start
         chain = self.chains.nodes[:, 0]
@@ -73,7 +77,8 @@ class Paths:
         level = [0]
         while level:
             following: dict[int, tuple[int, int, int]] = {}
-            nearest = self.chains.starts[1:].copy()  # The earliest node of each chain in `following`.
+            # The earliest node of each chain in `following`.
+            nearest = self.chains.starts[1:].copy()
             for at in level:
                 node = steps[at][0]
                 c = int(chain[node])
@@ -85,7 +90,9 @@ class Paths:
                 home = np.flatnonzero((chain[reached] == chain[target]) & (reached <= target))
                 if len(home):
                     return self._trace_back(steps, at, int(order[low + home[0]]))
-                new = np.flatnonzero(reached < np.minimum(top[chain[reached]], nearest[chain[reached]]))
+                new = np.flatnonzero(
+                    reached < np.minimum(top[chain[reached]], nearest[chain[reached]])
+                )
                 new = new[order_by(reached[new])]
                 for i in new[np.flatnonzero(np.diff(chain[reached[new]], prepend=-1))].tolist():
                     to = int(reached[i])
@@ -105,9 +112,11 @@ class Paths:
         return out[::-1]
 
     def short_cycle(self, cursor: Int32, waits: Int32) -> list[int]:
-        """The edges of a short cycle, given where the sweep stopped (`cursor`) and what it waited for (`waits`).
+        """The edges of a short cycle, given where the sweep stopped (`cursor`) and what it waited
+        for (`waits`).
 
-        The stopped chains wait for each other in a circle. This searches for the shortest way back from each of them.
+        The stopped chains wait for each other in a circle. This searches for the shortest way back
+        from each of them.
         """
         chain = int(np.flatnonzero(waits >= 0)[0])
         seen: list[int] = []
@@ -128,7 +137,10 @@ class WitnessBuilder:
     edges: Edges
 
     def cycle(self, anomaly: str, why: str, cursor: Int32, waits: Int32) -> Violation:
-        """The violation for a cycle. why: the clause that says what the cycle contradicts."""
+        """The violation for a cycle.
+
+        why: the clause that says what the cycle contradicts.
+        """
         cycle = Paths(self.chains, self.edges, len(self.edges)).short_cycle(cursor, waits)
         of = self.chains.operation  # A compare-and-set has two nodes.
         steps = [step for step in self._hops_of_cycle(cycle) if of[step[0]] != of[step[1]]]
@@ -136,10 +148,18 @@ class WitnessBuilder:
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
         clauses = [self._describe_hop(step) for step in essential]
         more = [f"{len(clauses) - 4} more steps"] if len(clauses) > 4 else []
-        return self.build(anomaly, contradiction(clauses[:4] + more, why), steps, self._explain_conflicts(cycle), cycle)
+        return self.build(
+            anomaly,
+            contradiction(clauses[:4] + more, why),
+            steps,
+            self._explain_conflicts(cycle),
+            cycle,
+        )
 
     def _describe_hop(self, step: Hop) -> str:
-        """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or ``s2 read 2 from x before it wrote 3 to y``."""
+        """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or
+        ``s2 read 2 from x before it wrote 3 to y``.
+        """
         history = self.chains.history
         of = self.chains.operation
         start, end, reason = step
@@ -153,8 +173,12 @@ class WitnessBuilder:
         verb = "returned" if reason.code is Link.READS_FROM else "came after"
         return f"{history.name(of[end])} {verb} {history.name(of[start])}"
 
-    def pair(self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Hop] = ()) -> Violation:
-        """The violation that shows a path for each pair of nodes in `ways`, and the additional `ties`."""
+    def pair(
+        self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Hop] = ()
+    ) -> Violation:
+        """The violation that shows a path for each pair of nodes in `ways`, and the additional
+        `ties`.
+        """
         used: list[int] = []
         steps: list[Hop] = list(ties)
         for start, end in ways:
@@ -183,15 +207,24 @@ class WitnessBuilder:
         return steps, edges
 
     def build(
-        self, anomaly: str, text: str, steps: Sequence[Hop], more: Sequence[Hop], used: Sequence[int]
+        self,
+        anomaly: str,
+        text: str,
+        steps: Sequence[Hop],
+        more: Sequence[Hop],
+        used: Sequence[int],
     ) -> Violation:
-        """Builds the violation from its own steps, followed by those that explain its conflict edges."""
+        """Builds the violation from its own steps, followed by those that explain its conflict
+        edges.
+        """
         history = self.chains.history
         of = self.chains.operation
         kept: list[Hop] = []
         shown: set[int] = set()
         for step in [*steps, *more]:
-            if step in kept or (len(shown | set(step[:2])) > MAX_EVENTS and len(kept) >= len(steps)):
+            if step in kept or (
+                len(shown | set(step[:2])) > MAX_EVENTS and len(kept) >= len(steps)
+            ):
                 continue
             kept.append(step)
             shown |= set(step[:2])
@@ -221,17 +254,26 @@ class WitnessBuilder:
         kind = EdgeKind(self.edges.kind[e])
         if kind >= EdgeKind.CONFLICT:
             reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
-            tie = reader.replace("{", "{{").replace("}", "}}") + " saw it overwrite {}"  # A template for the step.
+            # A template for the step.
+            tie = reader.replace("{", "{{").replace("}", "}}") + " saw it overwrite {}"
             return (
                 start,
                 end,
-                Statement(Link.OVERWRITES, f"{reader} saw it overwrite the other", reader=reader, tie=tie),
+                Statement(
+                    Link.OVERWRITES, f"{reader} saw it overwrite the other", reader=reader, tie=tie
+                ),
             )
-        reasons = {EdgeKind.SESSION: SAME_PROCESS, EdgeKind.READ_FROM: READS_FROM, EdgeKind.MESSAGE: BY_MESSAGE}
+        reasons = {
+            EdgeKind.SESSION: SAME_PROCESS,
+            EdgeKind.READ_FROM: READS_FROM,
+            EdgeKind.MESSAGE: BY_MESSAGE,
+        }
         return start, end, reasons[kind]
 
     def _explain_conflicts(self, edges: Sequence[int]) -> list[Hop]:
-        """The steps that explain conflict edges: the read that forces each, and how it knew of the earlier write."""
+        """The steps that explain conflict edges: the read that forces each, and how it knew of the
+        earlier write.
+        """
         steps: list[Hop] = []
         todo = [e for e in edges if self.edges.kind[e] >= EdgeKind.CONFLICT]
         seen = set(edges)
@@ -240,11 +282,15 @@ class WitnessBuilder:
             read = int(self.edges.read[e])
             source = int(self.chains.nodes[self.edges.read[e], 2])
             steps += [(source, read, READS_FROM)] if source >= 0 else []
-            # The write precedes the read, or follows the write that was read. A read of the initial value needs no
-            # path.
+            # The write precedes the read, or follows the write that was read. A read of the initial
+            # value needs no path.
             replaced = self.edges.kind[e] == EdgeKind.REPLACED
-            between = (source, int(self.edges.end[e])) if replaced else (int(self.edges.start[e]), read)
-            path, used = self.path(*between, int(self.edges.known[e])) if between[0] >= 0 else ([], [])
+            between = (
+                (source, int(self.edges.end[e])) if replaced else (int(self.edges.start[e]), read)
+            )
+            path, used = (
+                self.path(*between, int(self.edges.known[e])) if between[0] >= 0 else ([], [])
+            )
             steps += path
             todo += [u for u in used if u not in seen and self.edges.kind[u] >= EdgeKind.CONFLICT]
             seen |= set(used)

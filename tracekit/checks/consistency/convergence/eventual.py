@@ -1,4 +1,6 @@
-"""Eventual consistency: whether the replicas agree in the end, and how long writes took to become visible."""
+"""Eventual consistency: whether the replicas agree in the end, and how long writes took to become
+visible.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +13,21 @@ from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import client_check
-from tracekit.checks.consistency.convergence.final_reads import SETTLE, FinalReads, count_replicas, final_reads
+from tracekit.checks.consistency.convergence.final_reads import (
+    SETTLE,
+    FinalReads,
+    count_replicas,
+    final_reads,
+)
 from tracekit.checks.consistency.convergence.picture import final_values
 from tracekit.checks.consistency.history import BEFORE
-from tracekit.checks.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history, why_not
+from tracekit.checks.consistency.session_history import (
+    MAX_LISTED,
+    SessionHistory,
+    applies,
+    session_history,
+    why_not,
+)
 from tracekit.checks.consistency.staleness.measure import CLOCKS, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER
@@ -28,14 +41,25 @@ MAX_SHOWN = 5
 def _writes_occur(execution: Execution) -> bool:
     """Whether clients called anything but reads. Without writes there is nothing to agree on."""
     f = execution.trace.get("f")
-    return applies(execution) and f is not None and f.texts is not None and not set(f.texts.to_pylist()) <= READS
+    return (
+        applies(execution)
+        and f is not None
+        and f.texts is not None
+        and not set(f.texts.to_pylist()) <= READS
+    )
 
 
 def _why_not(execution: Execution) -> str:
-    return "the clients only read, so there is nothing to converge on" if applies(execution) else why_not(execution)
+    return (
+        "the clients only read, so there is nothing to converge on"
+        if applies(execution)
+        else why_not(execution)
+    )
 
 
-@client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not)
+@client_check(
+    "consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not
+)
 def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
     history = execution.derive(session_history)
@@ -47,7 +71,10 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
     if settle is not None and real_time.column not in CLOCKS:
-        why = f"{SETTLE} is declared, but the operations are not ordered by a clock ({real_time.text})"
+        why = (
+            f"{SETTLE} is declared, but the operations are not ordered by a clock "
+            f"({real_time.text})"
+        )
         return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
     final = final_reads(history, settle or 0, skew)
     sure = final if settle is not None else final.latest().at_rest()
@@ -76,7 +103,11 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         reasons=(*([history.undeclared] if history.undeclared else []), *reasons),
         method="final reads by key and replica",
         rests_on=(*model, real_time.text, _replica_assumption(execution), *rest, *initial),
-        facts={"keys": len(history.sessions.names), "open_writes_nobody_read": history.sessions.unread, **facts},
+        facts={
+            "keys": len(history.sessions.names),
+            "open_writes_nobody_read": history.sessions.unread,
+            **facts,
+        },
         remark=_remark(facts),
         remarkable=False,
     )
@@ -84,10 +115,16 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
 
 def _why_not_quiescent(disagreeing: list[int]) -> Statement:
     if disagreeing:
-        seen = f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} differ so far"
+        seen = (
+            f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} "
+            "differ so far"
+        )
     else:
         seen = ""
-    return Statement(Why.NOT_SETTLED, f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}")
+    return Statement(
+        Why.NOT_SETTLED,
+        f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}",
+    )
 
 
 def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
@@ -96,8 +133,8 @@ def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
         return []
     first = history.execution.trace.event(int(history.operations.row[final.unclear[0]]))
     why = (
-        f"{count(len(final.unclear), 'operation')} cannot be interpreted (first: {first}), so the affected keys are "
-        "not checked"
+        f"{count(len(final.unclear), 'operation')} cannot be interpreted (first: {first}), "
+        "so the affected keys are not checked"
     )
     return [Statement(Why.AMBIGUOUS, why)]
 
@@ -106,7 +143,9 @@ def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[State
     """The reason if some keys have final reads from too few replicas."""
     replica_counts = final.replica_counts()
     if not final.judged.any():
-        return [Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be checked")]
+        return [
+            Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be checked")
+        ]
     wanted = min(2, count_replicas(history))
     few = np.flatnonzero(final.judged & (replica_counts < wanted))
     if not len(few):
@@ -114,25 +153,33 @@ def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[State
     some = history.key_name(int(few[0]))
     readers = "any replica" if wanted == 1 else "two replicas"
     why = (
-        f"there are no final reads from {readers} for {len(few)} of {count(int(final.judged.sum()), 'written key')} "
-        f"(first: {some})"
+        f"there are no final reads from {readers} for {len(few)} of "
+        f"{count(int(final.judged.sum()), 'written key')} (first: {some})"
     )
     return [Statement(Why.NOT_SETTLED, why)]
 
 
-def _why_still_writing(history: SessionHistory, differing: list[int], sure: list[int]) -> list[Statement]:
-    """The reason if replicas differed only in reads made while other keys were still being written."""
+def _why_still_writing(
+    history: SessionHistory, differing: list[int], sure: list[int]
+) -> list[Statement]:
+    """The reason if replicas differed only in reads made while other keys were still being
+    written.
+    """
     unsure = sorted(set(differing) - set(sure))
     if not unsure:
         return []
     first = history.key_name(unsure[0])
     seen = f"{count(len(unsure), 'key')} had different values when last read (first: {first})"
-    return [Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written at the time")]
+    return [
+        Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written at the time")
+    ]
 
 
 def _quiescence_assumption(settle: int | None) -> Statement:
     if settle is None:
-        return Statement(Assumed.FAULTS, "quiescence: the system was idle at each replica's last read (declared)")
+        return Statement(
+            Assumed.FAULTS, "quiescence: the system was idle at each replica's last read (declared)"
+        )
     text = f"quiescence: replicas agree within {duration(settle)} of the last write (declared)"
     return Statement(Assumed.FAULTS, text)
 
@@ -158,7 +205,10 @@ def _visibility(execution: Execution) -> dict[str, Any]:
     staleness = execution.derive(staleness_of)
     operations = staleness.operations_behind
     times = staleness.behind_ns
-    within: dict[str, Any] = {"stale_reads": len(staleness.stale), "operations": int(operations.max(initial=0))}
+    within: dict[str, Any] = {
+        "stale_reads": len(staleness.stale),
+        "operations": int(operations.max(initial=0)),
+    }
     if staleness.clock is not None and not (times < 0).any():
         within["time_ns"] = int(times.max(initial=0))
     return {"visible_within": within}
@@ -179,13 +229,21 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
     by_value: dict[int, list[int]] = {}
     for place in places.tolist():
         by_value.setdefault(int(final.value[place]), []).append(place)
-    replicas = {v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps)) for v, ps in by_value.items()}
+    replicas = {
+        v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps))
+        for v, ps in by_value.items()
+    }
     of = history.sessions.operation
     written = int(final.last_write[key])
-    sources = {v: int(history.sessions.source[final.entry[ps[0]]]) for v, ps in by_value.items() if v}
+    sources = {
+        v: int(history.sessions.source[final.entry[ps[0]]]) for v, ps in by_value.items() if v
+    }
 
     def how_recent(value: int) -> tuple[bool, int, int]:
-        """Values that the last write overwrote rank lowest. Among the others, the replicas' majority decides."""
+        """Values that the last write overwrote rank lowest.
+
+        Among the others, the replicas' majority decides.
+        """
         source = sources[value]
         end = int(history.operations.end[of[source]]) if source >= 0 else NEVER
         is_current = source != UNWRITTEN and end >= history.operations.start[written]
@@ -195,13 +253,23 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
     lagging = [v for v in by_value if v != newest] or list(by_value)
     laggards = [name for v, names in replicas.items() if v != newest for name in names]
     words = {v: history.answer(of[final.entry[ps[0]]]) for v, ps in by_value.items()}
-    clauses = [f"{words[v]} ({', '.join(names[:MAX_SHOWN])})" for v, names in list(replicas.items())[:MAX_SHOWN]]
+    clauses = [
+        f"{words[v]} ({', '.join(names[:MAX_SHOWN])})"
+        for v, names in list(replicas.items())[:MAX_SHOWN]
+    ]
     where = history.key_name(key)
     if len(by_value) > 1:
-        text = f"After the last write to {where}, the replicas still return different values: {', '.join(clauses)}."
+        text = (
+            f"After the last write to {where}, the replicas still return different values: "
+            f"{', '.join(clauses)}."
+        )
     else:
         unwritten = final.unwritten[places[0]]
-        why = "which nobody wrote" if unwritten else "which is the initial value. The writes were lost"
+        why = (
+            "which nobody wrote"
+            if unwritten
+            else "which is the initial value. The writes were lost"
+        )
         text = f"After the last write to {where}, every replica returns {clauses[0]}, {why}."
     shown = dict.fromkeys([lagging[0], *by_value])
     reads = [int(of[final.entry[by_value[v][-1]]]) for v in list(shown)[:MAX_SHOWN]]
@@ -211,5 +279,7 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
         "laggards": laggards[:MAX_LISTED],
     }
     ties = [(written, read, BEFORE) for read in reads]
-    violation = history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0])
+    violation = history.tied(
+        "replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0]
+    )
     return replace(violation, moment=final_values(history, final, key, lagging))

@@ -29,7 +29,8 @@ class FinalReads:
     names: the names of the replicas.
     last_write: shape (keys,): the last write operation of each key, or -1.
     judged: shape (keys,): keys that were written, and only by operations that can be understood.
-    certain: shape (keys,): keys that have lost their initial value, because a write completed and none restores it.
+    certain: shape (keys,): keys that have lost their initial value, because a write completed and
+        none restores it.
     unclear: the operations because of which some key is not judged.
     """
 
@@ -65,21 +66,28 @@ class FinalReads:
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     def disagreeing(self) -> list[int]:
-        """Keys whose reads differ, return the initial value despite a completed write, or return an unwritten value."""
+        """Keys whose reads differ, return the initial value despite a completed write, or return an
+        unwritten value.
+        """
         low, high = (np.full(len(self.judged), filler) for filler in (NEVER, -1))
         np.minimum.at(low, self.key, self.value)
         np.maximum.at(high, self.key, self.value)
         lost, unwritten = np.zeros((2, len(self.judged)), np.bool_)
         lost[self.key[self.value == 0]] = True
         unwritten[self.key[self.unwritten]] = True
-        keys: list[int] = np.flatnonzero((high >= 0) & ((low != high) | (lost & self.certain) | unwritten)).tolist()
+        keys: list[int] = np.flatnonzero(
+            (high >= 0) & ((low != high) | (lost & self.certain) | unwritten)
+        ).tolist()
         return keys
 
 
 def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
-    """The reads that began more than `settle` after the last write of their key finished. O(n log n).
+    """The reads that began more than `settle` after the last write of their key finished.
 
-    Every operation other than a read counts as a write. For a write that never completed, its invocation counts.
+    O(n log n).
+
+    Every operation other than a read counts as a write. For a write that never completed, its
+    invocation counts.
     """
     sessions = history.sessions
     operations = history.operations
@@ -120,12 +128,24 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     unwritten = sessions.source[reads] == UNWRITTEN
     rest = begun - margin > ends[writing].max(initial=BEGINNING)
     return FinalReads(
-        reads[at], key[at], replica[at], value[at], unwritten[at], rest[at], names, last_write, judged, certain, unclear
+        reads[at],
+        key[at],
+        replica[at],
+        value[at],
+        unwritten[at],
+        rest[at],
+        names,
+        last_write,
+        judged,
+        certain,
+        unclear,
     )
 
 
 def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
-    """The operations that may have changed something, including unread ones, and those that cannot be understood."""
+    """The operations that may have changed something, including unread ones, and those that cannot
+    be understood.
+    """
     operations = history.operations
     f = operations.f
     happened = operations.outcome != Outcome.FAIL
@@ -137,7 +157,8 @@ def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
 
 
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
-    """Gives lists with the same members the same code, for keys that are sets because `add` was called on them.
+    """Gives lists with the same members the same code, for keys that are sets because `add` was
+    called on them.
 
     A recorder may list the members of a set in any order.
     """
@@ -147,13 +168,21 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
-    adds = np.flatnonzero(f.values == f.code("add")) if "add" in f.texts.to_pylist() else np.empty(0, np.int64)
-    of_sets = np.flatnonzero(isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
+    adds = (
+        np.flatnonzero(f.values == f.code("add"))
+        if "add" in f.texts.to_pylist()
+        else np.empty(0, np.int64)
+    )
+    of_sets = np.flatnonzero(
+        isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0)
+    )
     out = value.copy()
     same: dict[str, int] = {}
     _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
     codes = [
-        same.setdefault(_sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at]))
+        same.setdefault(
+            _sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at])
+        )
         for at in of_sets[first].tolist()
     ]
     out[of_sets] = np.array(codes, np.int64)[back]
@@ -167,11 +196,17 @@ def _sorted_members(text: str) -> str:
         return text
     if not isinstance(members, list):
         return text
-    return "[" + ",".join(sorted(orjson.dumps(m, option=orjson.OPT_SORT_KEYS).decode() for m in members)) + "]"
+    return (
+        "["
+        + ",".join(sorted(orjson.dumps(m, option=orjson.OPT_SORT_KEYS).decode() for m in members))
+        + "]"
+    )
 
 
 def count_replicas(history: SessionHistory) -> int:
-    """The number of replicas that responded, or the number of clients if replicas are not recorded."""
+    """The number of replicas that responded, or the number of clients if replicas are not
+    recorded.
+    """
     trace = history.execution.trace
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:
@@ -180,7 +215,10 @@ def count_replicas(history: SessionHistory) -> int:
 
 
 def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
-    """The replica that served each read, and the replicas' names. If none is recorded, each client has its own."""
+    """The replica that served each read, and the replicas' names.
+
+    If none is recorded, each client has its own.
+    """
     sessions = history.sessions
     trace = history.execution.trace
     replica = sessions.process[sessions.session[reads]].astype(np.int64)
@@ -189,6 +227,8 @@ def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
     if server is not None and server.texts is not None:
         rows = history.operations.completion[sessions.operation[reads]]
         recorded = server.present[rows]
-        replica = np.where(recorded, len(names) + np.where(recorded, server.values[rows], 0), replica)
+        replica = np.where(
+            recorded, len(names) + np.where(recorded, server.values[rows], 0), replica
+        )
         names += server.texts.to_pylist()
     return replica, names

@@ -1,4 +1,6 @@
-"""Pictures replicas that did not converge: the last write to a key, and what each replica returned afterward."""
+"""Pictures replicas that did not converge: the last write to a key, and what each replica returned
+afterward.
+"""
 
 from __future__ import annotations
 
@@ -15,17 +17,26 @@ MAX_READS = 8
 """The most reads that a picture shows. Each value gets one before any value gets two."""
 
 
-def final_values(history: SessionHistory, final: FinalReads, key: int, lagging: Sequence[int]) -> dict[str, Any]:
-    """The data for `Violation.moment`. lagging: the codes of the values to mark."""
+def final_values(
+    history: SessionHistory, final: FinalReads, key: int, lagging: Sequence[int]
+) -> dict[str, Any]:
+    """The data for `Violation.moment`.
+
+    lagging: the codes of the values to mark.
+    """
     places = np.flatnonzero(final.key == key)[::-1]
-    _, distinct = np.unique(np.stack([final.replica[places], final.value[places]]), axis=1, return_index=True)
+    _, distinct = np.unique(
+        np.stack([final.replica[places], final.value[places]]), axis=1, return_index=True
+    )
     places = places[np.sort(distinct)]
     _, firsts = np.unique(final.value[places], return_index=True)
     places = places[order_by(~isin(np.arange(len(places)), firsts))[:MAX_READS]]
     written = int(final.last_write[key])
     name = history.key_name(key)
     last = f"last write, by {history.client(written)}"
-    cells = {last: {"text": history.given(written), "event": history.event(written), "wrong": False}}
+    cells = {
+        last: {"text": history.given(written), "event": history.event(written), "wrong": False}
+    }
     for place in places[order_by(final.replica[places])].tolist():
         read = int(history.sessions.operation[final.entry[place]])
         column = f"{final.names[int(final.replica[place])]} then returns"
@@ -38,6 +49,9 @@ def final_values(history: SessionHistory, final: FinalReads, key: int, lagging: 
         "title": f"The final values of {name}",
         "columns": list(cells),
         "rows": {name: cells},
-        "note": "Replicas may differ while writes propagate. Once writes stop, all must converge on one written value.",
+        "note": (
+            "Replicas may differ while writes propagate. Once writes stop, "
+            "all must converge on one written value."
+        ),
         "colours": {text: number for number, text in enumerate(values)},
     }

@@ -1,4 +1,6 @@
-"""Strong eventual consistency: replicas that have delivered the same updates are in the same state."""
+"""Strong eventual consistency: replicas that have delivered the same updates are in the same
+state.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +27,10 @@ MAX_SHOWN = 3
 
 @immutable
 class Deliveries(Facts):
-    """Updates that a replica applied. `incarnation` is the position of the replica's start or last reset."""
+    """Updates that a replica applied.
+
+    `incarnation` is the position of the replica's start or last reset.
+    """
 
     update: Int64
     incarnation: Int64
@@ -56,7 +61,9 @@ class Replicas(Timeline):
         incarnation = np.maximum.accumulate(np.where(self.first | self.named(RESET), places, 0))
         delivered = self.named(DELIVER)
         at = places[delivered & (update >= 0)]
-        self.deliveries = Deliveries(at, update[at], incarnation[at]).first("incarnation", "update").by("at")
+        self.deliveries = (
+            Deliveries(at, update[at], incarnation[at]).first("incarnation", "update").by("at")
+        )
         # The fingerprint is a sum of pseudorandom numbers. Two sets collide with probability 2^-64.
         drawn = splitmix64(int(update.max(initial=0)) + 1)
         added = np.zeros(len(places), np.int64)
@@ -65,26 +72,35 @@ class Replicas(Timeline):
         gaps = execution.derive(Gaps)
         late = gaps.late_starts
         unknown = isin(
-            self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
+            self.process,
+            [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)],
         )
         states = self.named(STATE)
         if len(unique(digest[states & (digest >= 0) & (total[:-1] == total[incarnation])])) > 1:
-            # States differ before any update, so a replica that records no delivery may still have applied some.
+            # States differ before any update, so a replica that records no delivery may still have
+            # applied some.
             unknown |= ~self.shows(delivered)[self.process]
-            if gaps.lost_send:  # Messages show that logs lack their start, and the first deliveries with it.
-                unknown |= ~isin(self.process, [self.codes.get(name, -1) for name in gaps.declared_starts])
+            # Messages show that logs lack their start, and the first deliveries with it.
+            if gaps.lost_send:
+                unknown |= ~isin(
+                    self.process, [self.codes.get(name, -1) for name in gaps.declared_starts]
+                )
         self.unclear = places[states & (unknown | (digest < 0))]
         at = places[states & ~unknown & (digest >= 0)]
         self.states = States(at, digest[at], total[at] - total[incarnation[at]], incarnation[at])
 
     def updates(self, state: States) -> list[str]:
         """The names of the updates that were delivered before one state."""
-        before = (self.deliveries.incarnation == state.incarnation) & (self.deliveries.at < state.at)
+        before = (self.deliveries.incarnation == state.incarnation) & (
+            self.deliveries.at < state.at
+        )
         return [str(self.value("replica.update", at)) for at in self.deliveries[before].at]
 
 
 def _nothing_else(execution: Execution) -> bool:
-    """Whether only updates and states are recorded, in which case this check decides the verdict."""
+    """Whether only updates and states are recorded, in which case this check decides the
+    verdict.
+    """
     trace = execution.trace
     return trace.names <= {DELIVER, STATE, RESET} and bool(trace.is_kind(Kind.INTERNAL).all())
 
@@ -120,12 +136,15 @@ def strong_eventual(replicas: Replicas) -> Finding:
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
         steps = [(at, replicas.text(at)) for at in pair.at]
         missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"
-        return replicas.violation("states-differ", text, steps, facts, rivals=pair.at, missing=missing)
+        return replicas.violation(
+            "states-differ", text, steps, facts, rivals=pair.at, missing=missing
+        )
 
     sizes = np.diff(replicas.states.per("delivered").bounds)
     compared = int(sizes[sizes > 1].sum())
     alone = Statement(
-        Why.NOTHING_EXAMINED, "no two recorded states have the same set of delivered updates, so nothing was compared"
+        Why.NOTHING_EXAMINED,
+        "no two recorded states have the same set of delivered updates, so nothing was compared",
     )
     why = Statement(Why.EVENTS_MISSING, "its digest or an earlier delivery is not recorded")
     return one(

@@ -1,12 +1,15 @@
-"""Linearizability of strings that are appended to, where each read spells out the order of the updates before it.
+"""Linearizability of strings that are appended to, where each read spells out the order of the
+updates before it.
 
-A read is split into a put and the appends after it. A put, those appends and their reads form a *chain*, which is
-contiguous in a linearization and ordered by the length of the string. An append that no read shows is a chain of its
-own, like a put that nobody reads. Chains are ordered like the zones of `registers`.
+A read is split into a put and the appends after it. A put, those appends and their reads form a
+*chain*, which is contiguous in a linearization and ordered by the length of the string. An append
+that no read shows is a chain of its own, like a put that nobody reads. Chains are ordered like the
+zones of `registers`.
 
-Splitting is a guess if pieces repeat or are prefixes of others, so it never proves a violation. Whatever the guess,
-every read in the resulting order returns the string that the updates before it built. So the key holds if that order
-also respects real time. Otherwise the search decides, first on the operations around the first conflict.
+Splitting is a guess if pieces repeat or are prefixes of others, so it never proves a violation.
+Whatever the guess, every read in the resulting order returns the string that the updates before it
+built. So the key holds if that order also respects real time. Otherwise the search decides, first
+on the operations around the first conflict.
 """
 
 from __future__ import annotations
@@ -26,7 +29,8 @@ from tracekit.kernels import linearizability_appends as layout
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 
-# The search for a violation covers at least this many completions before the first conflict, and this many after.
+# The search for a violation covers at least this many completions before the first conflict, and
+# this many after.
 BEFORE = 64
 AFTER = 256
 
@@ -35,7 +39,9 @@ MIN_BEFORE = 256
 
 
 def decidable(subhistories: Subhistories) -> Bool:
-    """Shape (keys,): the keys that have appends, hold only strings or nil, and have no conditional update."""
+    """Shape (keys,): the keys that have appends, hold only strings or nil, and have no conditional
+    update.
+    """
     a = subhistories.actions
     keys = subhistories.having(a.effect == COMPUTED)
     if not isinstance(a.values, Values) or not keys.any():
@@ -55,7 +61,10 @@ def _value(subhistories: Subhistories) -> Int64:
 
 
 def decide(subhistories: Subhistories, budget: Budget) -> Findings:
-    """Judges `decidable` keys, and declines those that must be searched from their beginning. O(n log n)."""
+    """Judges `decidable` keys, and declines those that must be searched from their beginning.
+
+    O(n log n).
+    """
     a = subhistories.actions
     key = subhistories.key
     if not len(key):
@@ -63,14 +72,20 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
     order, conflict = _linearize(subhistories)
     orders = {}
     if keeps_orders(subhistories):
-        orders = {k: a.operation[order[key[order] == k]] for k in unique(key).tolist() if conflict[k] == NEVER}
+        orders = {
+            k: a.operation[order[key[order] == k]]
+            for k in unique(key).tolist()
+            if conflict[k] == NEVER
+        }
     if (conflict == NEVER).all():
         return Findings(orders=orders)
     return Findings(orders=orders) | _search_near(subhistories, conflict, budget)
 
 
 def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
-    """The entries in the order that the reads suggest, and the time of each key's first conflict or `NEVER`."""
+    """The entries in the order that the reads suggest, and the time of each key's first conflict or
+    `NEVER`.
+    """
     entry, key, calls, bounds = _table(subhistories)
     assert isinstance(subhistories.actions.values, Values), "appends are guarded assignments"
     run = kernels("linearizability_appends", work=20 * len(entry))
@@ -94,7 +109,9 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     high = high[roots]
     later = entry[roots] >= 0
     # The initial value comes first. At equal times, forward zones come after backward ones.
-    by_zone = order_by(key[roots], later, np.where(later, np.minimum(low, high), start[-1]), low < high)
+    by_zone = order_by(
+        key[roots], later, np.where(later, np.minimum(low, high), start[-1]), low < high
+    )
     position = np.empty(len(root), np.int64)
     position[roots] = inverse_permutation(by_zone)
     # Reads of one string keep the order of their ends, and follow the update that built it.
@@ -105,7 +122,10 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
 
 
 def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
-    """The entry and key of each row, and the kernel's `calls` and `bounds`. An initial value is a put with entry -1."""
+    """The entry and key of each row, and the kernel's `calls` and `bounds`.
+
+    An initial value is a put with entry -1.
+    """
     a = subhistories.actions
     keys = np.flatnonzero(subhistories.sizes)
     assert isinstance(a.values, Values), "appends are guarded assignments"
@@ -131,11 +151,19 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
     offsets = a.values.encoded[1]
     calls[layout.OFFSET] = offsets[code] + 1  # The quotes are left out.
     calls[layout.SIZE] = np.where(code == ABSENT, 0, offsets[code + 1] - 1 - calls[layout.OFFSET])
-    return entry, np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS])), calls, bounds
+    return (
+        entry,
+        np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS])),
+        calls,
+        bounds,
+    )
 
 
 def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) -> Findings:
-    """Searches each key that has a conflict around that time. Declines the keys for which that finds no violation."""
+    """Searches each key that has a conflict around that time.
+
+    Declines the keys for which that finds no violation.
+    """
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     declined: set[int] = set()
@@ -144,8 +172,13 @@ def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) ->
             declined.add(key)
             continue
         window, skipped = _window(part, int(conflict[key]))
-        # Without any append, a read of a put that was left out would be explained as one of a value never written.
-        searched = exhaustive.decide(window, budget) if (window.actions.effect == COMPUTED).any() else Findings()
+        # Without any append, a read of a put that was left out would be explained as one of a value
+        # never written.
+        searched = (
+            exhaustive.decide(window, budget)
+            if (window.actions.effect == COMPUTED).any()
+            else Findings()
+        )
         if searched.broken:
             broken[key] = _after(skipped, searched.broken[0])
         elif searched.undecided:
@@ -159,8 +192,9 @@ def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) ->
 def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
     """The operations of one key around a time, and how many that completed earlier are left out.
 
-    A violation among them is one of the key. Updates are always legal, so deleting an operation from a linearization
-    leaves one unless a remaining read shows that operation. None of the following is shown:
+    A violation among them is one of the key. Updates are always legal, so deleting an operation
+    from a linearization leaves one unless a remaining read shows that operation. None of the
+    following is shown:
 
     - whatever ended before a chosen put began, once the reads that overlap the put are deleted too;
     - whatever began after a horizon, once the reads that ended after it are deleted too;
@@ -181,9 +215,12 @@ def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
     value = _value(part)
     crashed = np.flatnonzero(kept & (a.end == NEVER))
     if len(crashed):
-        # JSON escapes each character on its own, so a part of a string is also a part of its canonical JSON.
+        # JSON escapes each character on its own, so a part of a string is also a part of its
+        # canonical JSON.
         shown = "\n".join(map(a.values.text, unique(value[kept & reads]).tolist()))
-        kept[crashed] = [code == ABSENT or a.values.text(code)[1:-1] in shown for code in value[crashed].tolist()]
+        kept[crashed] = [
+            code == ABSENT or a.values.text(code)[1:-1] in shown for code in value[crashed].tolist()
+        ]
     return select_entries(part, kept), skipped
 
 
@@ -192,7 +229,11 @@ def _after(skipped: int, broken: Broken) -> Broken:
 
     def describe(budget: Budget) -> Violation:
         violation = broken.describe(budget)
-        counts = {name: n + skipped for name, n in violation.facts.items() if name in exhaustive.COUNTS_BEFORE}
+        counts = {
+            name: n + skipped
+            for name, n in violation.facts.items()
+            if name in exhaustive.COUNTS_BEFORE
+        }
         return replace(violation, facts={**violation.facts, **counts})
 
     return replace(broken, describe=describe)

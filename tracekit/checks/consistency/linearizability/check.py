@@ -45,26 +45,43 @@ def _applies(execution: Execution) -> bool:
 
 
 def _required_by_default(execution: Execution) -> bool:
-    """Whether the check is required by default: some model knows one of the calls, or the trace has nothing but calls.
+    """Whether the check is required by default: some model knows one of the calls, or the trace has
+    nothing but calls.
 
-    One such call is enough, and calls without names may be such calls. Otherwise a single unknown call would leave the
-    verdict to the run's other events. Objects that only have to converge are exempt.
+    One such call is enough, and calls without names may be such calls. Otherwise a single unknown
+    call would leave the verdict to the run's other events. Objects that only have to converge are
+    exempt.
     """
     if converging(execution):
         return False
     trace = execution.trace
-    if execution.options.model or trace.run.model or "f" not in trace or has_known_call(execution.operations):
+    if (
+        execution.options.model
+        or trace.run.model
+        or "f" not in trace
+        or has_known_call(execution.operations)
+    ):
         return True
     return bool(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO, Kind.FAULT).all())
 
 
-@client_check("consistency.linearizable", _applies, columns=("f",), measured=True, declared=_required_by_default)
+@client_check(
+    "consistency.linearizable",
+    _applies,
+    columns=("f",),
+    measured=True,
+    declared=_required_by_default,
+)
 def linearizable(execution: Execution, options: Options) -> CheckResult:
-    """Every operation appears to take effect atomically at some point between its invocation and its response."""
+    """Every operation appears to take effect atomically at some point between its invocation and
+    its response.
+    """
     operations = execution.operations
     if operations.real_time.column is None and from_several_logs(execution):
         why = "the logs have no timestamps, so calls in different logs cannot be ordered"
-        return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:])
+        return CheckResult(
+            reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:]
+        )
     if len(operations) and not (operations.invoke >= 0).any():
         return responses_only.judge_without_invocations(execution, options, _judge)
     return _judge(execution, options)
@@ -75,7 +92,10 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
     rests_on = (history.operations.real_time.text,)
     if history.choice is None:
         mappings = (facts_of(phrase) for phrase in execution.trace.inferred)
-        why, step = why_none(history.operations, next((m["mapping"] for m in mappings if m.get("drafted") == "f"), ""))
+        why, step = why_none(
+            history.operations,
+            next((m["mapping"] for m in mappings if m.get("drafted") == "f"), ""),
+        )
         return CheckResult(reasons=(history.undeclared or why,), rests_on=rests_on, tried=(step,))
     unusable = execution.unusable("value")
     if unusable and (history.model.valued or "value" in execution.trace):
@@ -127,7 +147,11 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     for some, code, what in (
         (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
         (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
-        (actions.contradictory, Why.CONTRADICTORY, "whose response does not match the value that was to be written"),
+        (
+            actions.contradictory,
+            Why.CONTRADICTORY,
+            "whose response does not match the value that was to be written",
+        ),
         (
             difference(actions.malformed, actions.contradictory),
             Why.UNSUPPORTED,
@@ -142,19 +166,32 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
         subject = f"{count(len(some), 'operation')} {what}"
         lost = code is Why.EVENTS_MISSING
         if None in names and len(names) > 1 and keys[names.index(None)]:
-            excuses.append((Statement(code, f"{subject} may affect any key"), np.ones(len(subhistories), np.bool_)))
+            excuses.append(
+                (
+                    Statement(code, f"{subject} may affect any key"),
+                    np.ones(len(subhistories), np.bool_),
+                )
+            )
         elif lost:
             excuses.append((Statement(code, f"{subject} may explain it"), keys))
         if not lost:
             undecided |= keys
             share = f"{int(keys.sum())} of {count(len(subhistories), 'key')}"
-            reasons.append(Statement(code, f"{share} undecided because of {subject} (first: {history.event(some[0])})"))
+            reasons.append(
+                Statement(
+                    code,
+                    f"{share} undecided because of {subject} (first: {history.event(some[0])})",
+                )
+            )
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
 
 
 def _what_is_doubtful(operations: Operations) -> str:
     if MISMATCH in operations.problems:
-        return "whose response names a different function or key than the call, or belongs to another call"
+        return (
+            "whose response names a different function or key than the call, "
+            "or belongs to another call"
+        )
     return "whose responses cannot be matched to their calls"
 
 
@@ -167,9 +204,18 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
     reasons = [*unclear.reasons, *_why_not_by_revisions(subhistories, final), *judgement.reasons]
     for why, keys in unclear.excuses:
         if excused := [key for key in final.broken if keys[key]]:
-            reasons.append(why.reworded(f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"))
-            final = replace(final, broken={key: one for key, one in final.broken.items() if not keys[key]})
-    reasons += [_why_undecided(subhistories, key, left) for key, left in list(final.undecided.items())[:MAX_LISTED]]
+            reasons.append(
+                why.reworded(
+                    f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"
+                )
+            )
+            final = replace(
+                final, broken={key: one for key, one in final.broken.items() if not keys[key]}
+            )
+    reasons += [
+        _why_undecided(subhistories, key, left)
+        for key, left in list(final.undecided.items())[:MAX_LISTED]
+    ]
     checked = len(history.actions.checked)
     steps = tuple[str, ...]()
     if not reasons and not final.broken:
@@ -195,8 +241,15 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
         method=final.method,
         certificate=None if reasons or final.broken else _certificate(subhistories, final),
         facts=_facts(subhistories, final, np.flatnonzero(unclear.keys).tolist()),
-        rests_on=(real_time, history.choice.text, *judgement.assumes, *_about_results(history, bool(final.broken))),
-        remark=", ".join(f"{problem.count} × {what}" for what, problem in operations.problems.items()),
+        rests_on=(
+            real_time,
+            history.choice.text,
+            *judgement.assumes,
+            *_about_results(history, bool(final.broken)),
+        ),
+        remark=", ".join(
+            f"{problem.count} × {what}" for what, problem in operations.problems.items()
+        ),
     )
 
 
@@ -221,12 +274,15 @@ def _how_to_check_updates(history: History) -> tuple[str, ...]:
 
 
 def _about_results(history: History, violated: bool) -> Iterator[Statement]:
-    """Says which results are not checked, and guesses what the results of a counter's updates mean."""
+    """Says which results are not checked, and guesses what the results of a counter's updates
+    mean.
+    """
     a = history.actions
     choice = history.choice_or_default
     if a.unread:
         yield Statement(
-            Assumed.MODEL, f"the results of {listed(a.unread)} are not checked, because the model defines none"
+            Assumed.MODEL,
+            f"the results of {listed(a.unread)} are not checked, because the model defines none",
         )
     if choice.model.name != "counter" or choice.settings["returns"] != "auto" or a.calls is None:
         return
@@ -237,51 +293,95 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
             evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
             reading = "that value is only an acknowledgment"
             model = choice.spelled(returns="nothing")
-            others = [Alternative(reading, evidence, choice.option(returns="nothing"), options={"model": model})]
-        yield Guess(Assumed.MODEL, "updates return the count", "assumed", choice.option(returns="count"), others)
+            others = [
+                Alternative(
+                    reading, evidence, choice.option(returns="nothing"), options={"model": model}
+                )
+            ]
+        yield Guess(
+            Assumed.MODEL,
+            "updates return the count",
+            "assumed",
+            choice.option(returns="count"),
+            others,
+        )
 
 
 def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> list[Statement]:
     """The reason if the model asserts revisions and some keys lack them."""
     choice = subhistories.history.choice
     _, numbered = findings.methods["revisions"]
-    if choice is None or not choice.revision_asserts or numbered == np.count_nonzero(subhistories.sizes):
+    if (
+        choice is None
+        or not choice.revision_asserts
+        or numbered == np.count_nonzero(subhistories.sizes)
+    ):
         return []
-    why = "some keys are not checked in revision order, because some of their operations have no revision"
+    why = (
+        "some keys are not checked in revision order, because some of their operations have no "
+        "revision"
+    )
     return [Statement(Why.FIELD_MISSING, why)]
 
 
-def _violations(judgement: Judgement, findings: Findings, skew: int | None, options: Options) -> tuple[Violation, ...]:
-    """One violation for each broken key, earliest first. The keys' other violations follow if they are asked for."""
+def _violations(
+    judgement: Judgement, findings: Findings, skew: int | None, options: Options
+) -> tuple[Violation, ...]:
+    """One violation for each broken key, earliest first.
+
+    The keys' other violations follow if they are asked for.
+    """
     operations = judgement.subhistories.history.operations
     witness_budget = Budget(min(WITNESS_BUDGET_S, options.budget_s))
-    keys = sorted(findings.broken, key=lambda key: (operations.end[findings.broken[key].breaks], key))
+    keys = sorted(
+        findings.broken, key=lambda key: (operations.end[findings.broken[key].breaks], key)
+    )
     firsts: dict[int, Violation] = {}
     for key in keys[: options.listed]:
         violation = findings.broken[key].describe(witness_budget)
-        gap = {} if skew is None else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
+        gap = (
+            {}
+            if skew is None
+            else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
+        )
         picture = None
         if len(firsts) < MAX_PICTURES:
             picture = _draw(judgement.at(key), key, violation, Budget(PICTURE_BUDGET_S))
         firsts[key] = replace(violation, facts={**violation.facts, **gap}, moment=picture)
-    repeats = _list_repeats(judgement, findings, firsts, options.listed - len(firsts)) if options.list_repeats else []
+    repeats = (
+        _list_repeats(judgement, findings, firsts, options.listed - len(firsts))
+        if options.list_repeats
+        else []
+    )
     return (*firsts.values(), *repeats)
 
 
-def _list_repeats(judgement: Judgement, findings: Findings, firsts: dict[int, Violation], most: int) -> list[Violation]:
+def _list_repeats(
+    judgement: Judgement, findings: Findings, firsts: dict[int, Violation], most: int
+) -> list[Violation]:
     """The violations that are counted besides the first of each key, earliest first."""
     history = judgement.subhistories.history
     witness_budget = Budget(WITNESS_BUDGET_S)
     picture_budget = Budget(PICTURE_BUDGET_S)
     repeats: list[Violation] = []
     for key, first in firsts.items():
-        for violation in _describe_others(findings.broken[key], first, most - len(repeats), witness_budget):
-            picture = _draw(judgement.at(key), key, violation, picture_budget) if picture_budget.left > 0 else None
+        for violation in _describe_others(
+            findings.broken[key], first, most - len(repeats), witness_budget
+        ):
+            picture = (
+                _draw(judgement.at(key), key, violation, picture_budget)
+                if picture_budget.left > 0
+                else None
+            )
             repeats.append(replace(violation, moment=picture))
-    return sorted(repeats, key=lambda violation: history.operations.end[_find_culprit(history, violation)])
+    return sorted(
+        repeats, key=lambda violation: history.operations.end[_find_culprit(history, violation)]
+    )
 
 
-def _describe_others(broken: Broken, first: Violation, most: int, budget: Budget) -> list[Violation]:
+def _describe_others(
+    broken: Broken, first: Violation, most: int, budget: Budget
+) -> list[Violation]:
     """A key's violations without the one that `first` stands for, which is the one most like it."""
     if broken.describe_each is None or broken.count == 1 or not most:
         return []
@@ -294,8 +394,12 @@ def _describe_others(broken: Broken, first: Violation, most: int, budget: Budget
     return [violation for violation in violations if violation is not same]
 
 
-def _draw(subhistories: Subhistories, key: int, violation: Violation, budget: Budget) -> dict[str, Any] | None:
-    return operations_around(subhistories, key, _find_culprit(subhistories.history, violation), budget)
+def _draw(
+    subhistories: Subhistories, key: int, violation: Violation, budget: Budget
+) -> dict[str, Any] | None:
+    return operations_around(
+        subhistories, key, _find_culprit(subhistories.history, violation), budget
+    )
 
 
 def _find_culprit(history: History, violation: Violation) -> int:
@@ -307,11 +411,19 @@ def _find_culprit(history: History, violation: Violation) -> int:
 def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:
     event = subhistories.history.event
     crashed = f", {left.crashed} of them without a response" if left.crashed else ""
-    open_ = "1 operation is pending" if left.open == 1 else f"{left.open} operations are pending at once"
-    before = "The only earlier event is" if left.decided == 1 else f"The {left.decided} earlier events are"
+    open_ = (
+        "1 operation is pending"
+        if left.open == 1
+        else f"{left.open} operations are pending at once"
+    )
+    before = (
+        "The only earlier event is"
+        if left.decided == 1
+        else f"The {left.decided} earlier events are"
+    )
     return left.reason.reworded(
-        f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} to "
-        f"{event(left.at)}{crashed}. {before} linearizable"
+        f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} "
+        f"to {event(left.at)}{crashed}. {before} linearizable"
     )
 
 
@@ -321,19 +433,29 @@ def _advice(subhistories: Subhistories, findings: Findings, options: Options) ->
         return ()
     tried = []
     if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
-        tried.append(f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s")
+        tried.append(
+            f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s"
+        )
     if any(left.crashed for left in undecided):
-        tried.append("have clients retry or read back operations that got no response, since each can double the work")
+        tried.append(
+            "have clients retry or read back operations that got no response, "
+            "since each can double the work"
+        )
     if subhistories.actions.calls is None:
         tried.append("write unique values, since keys with unique values need no search")
     tried += dict.fromkeys(left.advice for left in undecided if left.advice)
     if any(left.open > 1 for left in undecided):
-        tried.append("use fewer concurrent clients, since the work grows with the number of overlapping operations")
+        tried.append(
+            "use fewer concurrent clients, since the work grows with the number of overlapping "
+            "operations"
+        )
     return tuple(tried)
 
 
 def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, Any] | None:
-    """A linearization of every key, as a list of invocations (or completions, where those are missing)."""
+    """A linearization of every key, as a list of invocations (or completions, where those are
+    missing).
+    """
     total = len(subhistories.key)
     event = subhistories.history.event
     if not total:
@@ -344,7 +466,10 @@ def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, An
         omitted = "some keys were decided by a method that produces no order"
     else:
         orders = sorted(findings.orders.items())
-        keys = [{"key": subhistories.names[key], "order": [event(o) for o in order]} for key, order in orders]
+        keys = [
+            {"key": subhistories.names[key], "order": [event(o) for o in order]}
+            for key, order in orders
+        ]
         return {"kind": "linearization", "keys": keys}
     return {"kind": "linearization", "omitted": omitted}
 
@@ -360,7 +485,10 @@ def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -
         **findings.facts,
     }
     for what, problem in operations.problems.items():
-        facts[what] = {"count": problem.count, "first": [history.execution.trace.event(r) for r in problem.rows[:5]]}
+        facts[what] = {
+            "count": problem.count,
+            "first": [history.execution.trace.event(r) for r in problem.rows[:5]],
+        }
     if findings.undecided:
         facts["undecided"] = [
             {
@@ -370,11 +498,16 @@ def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -
                 "open": left.open,
                 "never_answered": left.crashed,
                 "linearized_events": left.decided,
-                "linearization": [history.event(operation) for operation in left.order[:MAX_CERTIFIED]],
+                "linearization": [
+                    history.event(operation) for operation in left.order[:MAX_CERTIFIED]
+                ],
             }
             for key, left in list(findings.undecided.items())[:MAX_LISTED]
         ]
-    for name, keys in (("violated_keys", sorted(findings.broken)), ("undecided_keys", [*findings.undecided, *unclear])):
+    for name, keys in (
+        ("violated_keys", sorted(findings.broken)),
+        ("undecided_keys", [*findings.undecided, *unclear]),
+    ):
         if keys:
             facts[name] = [subhistories.names[key] for key in keys[:100]]
     return facts

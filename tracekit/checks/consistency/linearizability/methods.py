@@ -16,27 +16,35 @@ from tracekit.checks.consistency.subhistories import Subhistories, of_keys
 from tracekit.execution import Budget
 
 LONG = 60
-"""Queues and stacks with more operations use the sweeps. Shorter ones are searched, which gives better evidence."""
+"""Queues and stacks with more operations use the sweeps. Shorter ones are searched, which gives
+better evidence."""
 
 SWEEPS = {
     "queue": ("queues", "sweep of queues (a value enqueued twice)", queues.Queue),
-    "stack": ("stacks", "dynamic programming over frontiers (a value pushed twice, or a peek)", stacks.Stack),
+    "stack": (
+        "stacks",
+        "dynamic programming over frontiers (a value pushed twice, or a peek)",
+        stacks.Stack,
+    ),
 }
-"""For each model: the method's name in the facts, its description, and the class that judges one key."""
+"""For each model: the method's name in the facts, its description, and the class that judges one
+key."""
 
 
 def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     """Judges every key with the first method that accepts it.
 
-    The store's own revisions may already be a linearization. Zones and containers need values that are written or
-    inserted only once. Reads of a string show the order of its appends. Other long queues and stacks are swept,
-    and everything else is searched.
+    The store's own revisions may already be a linearization. Zones and containers need values that
+    are written or inserted only once. Reads of a string show the order of its appends. Other long
+    queues and stacks are swept, and everything else is searched.
     """
     choice = subhistories.history.choice
     left = subhistories.sizes > 0
     findings = Findings()
 
-    def take(name: str, method: str, chosen: Bool, decide: Callable[[Subhistories], Findings]) -> None:
+    def take(
+        name: str, method: str, chosen: Bool, decide: Callable[[Subhistories], Findings]
+    ) -> None:
         nonlocal findings, left
         kept = chosen & left
         judged = decide(of_keys(subhistories, kept)) if kept.any() else Findings()
@@ -50,12 +58,19 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     take("revisions", "the store's revision order", by_number, revisions.decide)
     take("zones", "zones (unique values)", unique, registers.decide)
     spelled = "chains of appends (reads show their order)"
-    take("appends", spelled, appends.decidable(subhistories), partial(appends.decide, budget=budget))
+    take(
+        "appends", spelled, appends.decidable(subhistories), partial(appends.decide, budget=budget)
+    )
     by_size = "reads by size (a set that only grows)"
     take("growing sets", by_size, growing.decidable(subhistories), growing.decide)
     contained = "decrease and conquer (no value inserted twice)"
     take("containers", contained, distinct.decidable(subhistories), distinct.decide)
     if subhistories.history.model.name in SWEEPS and (choice is None or not choice.filled):
         name, method, sweep = SWEEPS[subhistories.history.model.name]
-        take(name, method, subhistories.sizes > LONG, partial(beam.decide, budget=budget, sweep=sweep))
+        take(
+            name,
+            method,
+            subhistories.sizes > LONG,
+            partial(beam.decide, budget=budget, sweep=sweep),
+        )
     return findings | exhaustive.decide(of_keys(subhistories, left), budget)

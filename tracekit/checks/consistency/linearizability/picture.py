@@ -1,4 +1,6 @@
-"""The data for the picture of a violated key: the operations around the culprit, and an order that fits the rest."""
+"""The data for the picture of a violated key: the operations around the culprit, and an order that
+fits the rest.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +27,14 @@ MAX_SHOWN = 16
 """The most operations that a picture shows."""
 
 
-def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: Budget) -> dict[str, Any] | None:
+def operations_around(
+    subhistories: Subhistories, key: int, wrong: int, budget: Budget
+) -> dict[str, Any] | None:
     """The picture of a key's operations up to the culprit's completion.
 
-    ``point`` is a linearization point for each operation such that every response but the culprit's fits, and
-    ``states`` are the object's states between those points. Both are absent if there is no such order. ``skipped``
-    counts the operations left out just before each one.
+    ``point`` is a linearization point for each operation such that every response but the culprit's
+    fits, and ``states`` are the object's states between those points. Both are absent if there is
+    no such order. ``skipped`` counts the operations left out just before each one.
     """
     part = single_key(subhistories, key)
     a = part.actions
@@ -40,7 +44,9 @@ def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: 
         return None
     begun = np.flatnonzero((a.start <= until) & (np.arange(len(a.start)) != culprit))
     begun = begun[order_by(a.start[begun])]
-    order, values = _linearize_others(part, begun[1 - MAX_CERTIFIED :], until, len(begun) >= MAX_CERTIFIED, budget)
+    order, values = _linearize_others(
+        part, begun[1 - MAX_CERTIFIED :], until, len(begun) >= MAX_CERTIFIED, budget
+    )
     times = _points(part, order, until)
     points = dict(zip(order.tolist(), times, strict=True))
     by_start = np.append(begun, culprit)[order_by(np.append(a.start[begun], a.start[culprit]))]
@@ -65,21 +71,36 @@ def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: 
         "wanted": None if a.calls is not None or wanted == ANY else a.values.text(wanted),
         "total": len(by_start),
         "operations": operations,
-        "states": _states(list(zip(times, map(values.get, order.tolist()), strict=True)), operations, until),
+        "states": _states(
+            list(zip(times, map(values.get, order.tolist()), strict=True)), operations, until
+        ),
     }
 
 
-def _states(values: Sequence[tuple[int, str | None]], operations: Sequence[Mapping[str, Any]], until: int) -> list[Any]:
-    """The object's states with their time spans, limited to those that overlap something else in the picture."""
-    changes = [(at, value) for k, (at, value) in enumerate(values) if value and (not k or values[k - 1][1] != value)]
+def _states(
+    values: Sequence[tuple[int, str | None]], operations: Sequence[Mapping[str, Any]], until: int
+) -> list[Any]:
+    """The object's states with their time spans, limited to those that overlap something else in
+    the picture.
+    """
+    changes = [
+        (at, value)
+        for k, (at, value) in enumerate(values)
+        if value and (not k or values[k - 1][1] != value)
+    ]
     ends = [*(at for at, _ in changes[1:]), until]
     spans: list[dict[str, Any]] = [
-        {"value": value, "from": at, "to": end} for (at, value), end in zip(changes, ends, strict=bool(changes))
+        {"value": value, "from": at, "to": end}
+        for (at, value), end in zip(changes, ends, strict=bool(changes))
     ]
     wrong = next(operation for operation in operations if operation["wrong"])
     since = wrong["start"] if wrong["start"] is not None else until
     points = [operation["point"] for operation in operations if operation["point"] is not None]
-    return [s for s in spans if s["to"] >= since or any(s["from"] <= point <= s["to"] for point in points)]
+    return [
+        s
+        for s in spans
+        if s["to"] >= since or any(s["from"] <= point <= s["to"] for point in points)
+    ]
 
 
 def _linearize_others(
@@ -87,10 +108,16 @@ def _linearize_others(
 ) -> tuple[Int64, dict[int, str]]:
     """An order of entries that explains their responses, and the object's value after each.
 
-    Operations that were still open may have taken effect. late: whether earlier operations were left out.
+    Operations that were still open may have taken effect. late: whether earlier operations were
+    left out.
     """
     some = select_entries(part, begun)
-    some = replace(some, actions=replace(some.actions, end=np.where(some.actions.end > until, NEVER, some.actions.end)))
+    some = replace(
+        some,
+        actions=replace(
+            some.actions, end=np.where(some.actions.end > until, NEVER, some.actions.end)
+        ),
+    )
     some = with_unknown_initial_values(some) if late else some
     findings = exhaustive.decide(some, budget)
     if findings.broken or findings.undecided or 0 not in findings.orders:
@@ -114,7 +141,10 @@ def _linearize_others(
 
 
 def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
-    """Rising linearization points within the operations' intervals. Operations that share a gap are spread evenly."""
+    """Rising linearization points within the operations' intervals.
+
+    Operations that share a gap are spread evenly.
+    """
     a = part.actions
     if not len(order):
         return []
@@ -123,7 +153,9 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
     earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
     latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
     first = np.flatnonzero(np.append(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
-    sharing = np.repeat(np.diff(np.append(first, len(order))), np.diff(np.append(first, len(order))))
+    sharing = np.repeat(
+        np.diff(np.append(first, len(order))), np.diff(np.append(first, len(order)))
+    )
     turn = np.arange(len(order)) - np.repeat(first, np.diff(np.append(first, len(order)))) + 1
     points = earliest + ((latest - earliest) * (turn / (sharing + 1))).astype(np.int64)
     rising: list[int] = np.minimum(np.maximum.accumulate(points), latest).tolist()
@@ -131,10 +163,16 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
 
 
 def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int64) -> Sequence[int]:
-    """The entries to show: the culprit, the write that it needs, and those that overlap it or ended just before."""
+    """The entries to show: the culprit, the write that it needs, and those that overlap it or ended
+    just before.
+    """
     a = part.actions
     wanted = a.equals[culprit]
-    writes = np.flatnonzero((a.effect == wanted) & (a.start <= a.end[culprit])) if wanted != ANY else by_start[:0]
+    writes = (
+        np.flatnonzero((a.effect == wanted) & (a.start <= a.end[culprit]))
+        if wanted != ANY
+        else by_start[:0]
+    )
     source = writes[order_by(a.start[writes])][-1:].tolist()
     if source and source[0] in order.tolist():  # Also show the write that replaced it.
         behind = order[order.tolist().index(source[0]) + 1 :]
@@ -153,7 +191,9 @@ def _operation(part: Subhistories, entry: int, until: int) -> dict[str, Any]:
     return {
         "client": history.client(operation),
         "text": history.brief(operation),
-        "event": history.event(operation, completed=history.operations.outcome[operation] != Outcome.INFO),
+        "event": history.event(
+            operation, completed=history.operations.outcome[operation] != Outcome.INFO
+        ),
         "start": None if start == BEGINNING else start,
         "end": end if end <= until else None,
     }

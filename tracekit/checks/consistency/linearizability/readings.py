@@ -1,7 +1,8 @@
 """Judges objects whose initial state or model the recording leaves open.
 
-Each object is first judged under the natural reading: it began empty, and a queue is FIFO. A broken key is judged again
-under the more lenient readings that the history points to (see `tracekit.checks.consistency.initial`).
+Each object is first judged under the natural reading: it began empty, and a queue is FIFO. A broken
+key is judged again under the more lenient readings that the history points to (see
+`tracekit.checks.consistency.initial`).
 """
 
 from __future__ import annotations
@@ -14,7 +15,12 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.findings import Findings
-from tracekit.checks.consistency.initial import assumed_empty, doubtful, empty_or_occupied, first_reads
+from tracekit.checks.consistency.initial import (
+    assumed_empty,
+    doubtful,
+    empty_or_occupied,
+    first_reads,
+)
 from tracekit.checks.consistency.linearizability import skewed
 from tracekit.checks.consistency.linearizability.methods import judge
 from tracekit.checks.consistency.linearizability.search import exhaustive
@@ -40,7 +46,8 @@ INITIAL_VALUES_BUDGET_S = 3.0
 
 ONLY_READS = Statement(
     Why.EVENTS_MISSING,
-    "only reads are recorded, and they differ, so the writes must be missing (--model NAME checks them anyway)",
+    "only reads are recorded, and they differ, so the writes must be missing (--model NAME checks "
+    "them anyway)",
 )
 """The reason when a history has only reads and the user named no model."""
 
@@ -64,12 +71,17 @@ class Judgement:
 
     def at(self, key: int) -> Subhistories:
         """The subhistories under the reading that decided a key."""
-        return next((subhistories for subhistories, keys in self.others[::-1] if keys[key]), self.subhistories)
+        return next(
+            (subhistories for subhistories, keys in self.others[::-1] if keys[key]),
+            self.subhistories,
+        )
 
     def read_as(
         self, subhistories: Subhistories, keys: Bool, budget: Budget, only_excused: bool = False
     ) -> tuple[Judgement, list[int]]:
-        """Judges some keys again under another reading. Returns the new findings, and the keys that no longer fail.
+        """Judges some keys again under another reading.
+
+        Returns the new findings, and the keys that no longer fail.
 
         only_excused: whether keys that still fail keep their earlier findings.
         """
@@ -90,27 +102,41 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
     result = replace(result, assumes=assumed_empty(choice))
     if result.found.broken and choice.initial is None and choice.model.empty:
         of_registers = subhistories.actions.calls is None
-        result = _as_first_read(result, budget) if of_registers else _as_filled(result, choice, budget)
+        result = (
+            _as_first_read(result, budget) if of_registers else _as_filled(result, choice, budget)
+        )
     if result.found.broken and subhistories.history.only_read:
-        return replace(result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS))
+        return replace(
+            result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS)
+        )
     weaker = choice.model.weaker
     keys = isin(np.arange(len(subhistories)), list(result.found.broken))
     if keys.any() and weaker and choice.origin is Chosen.INFERRED and _consumers(subhistories) > 1:
-        as_weaker = split_by_key(replace(subhistories.history, choice=parse_model(weaker, origin=Chosen.INFERRED)))
+        as_weaker = split_by_key(
+            replace(subhistories.history, choice=parse_model(weaker, origin=Chosen.INFERRED))
+        )
         result, excused = result.read_as(as_weaker, keys, budget, only_excused=True)
         if excused:
             name = choice.model.name
-            why = f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}; choose"
+            why = (
+                f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}; "
+                "choose"
+            )
             reason = Statement(Why.AMBIGUOUS, f"{why} --model {weaker} or --model {name}")
             result = replace(result, reasons=(*result.reasons, reason))
     return result
 
 
 def _consumers(subhistories: Subhistories) -> int:
-    """The number of clients that dequeued. With several consumers, a queue is rarely meant to be FIFO."""
+    """The number of clients that dequeued.
+
+    With several consumers, a queue is rarely meant to be FIFO.
+    """
     calls = subhistories.calls
     of = subhistories.actions.operation
-    takes = calls.function == (calls.functions.index("dequeue") if "dequeue" in calls.functions else -1)
+    takes = calls.function == (
+        calls.functions.index("dequeue") if "dequeue" in calls.functions else -1
+    )
     return len(unique(subhistories.history.operations.process[of[takes]]))
 
 
@@ -122,17 +148,25 @@ def _judge_one_reading(subhistories: Subhistories, budget: Budget) -> Judgement:
     findings = judge(subhistories, budget)
     if choice is not None and choice.initial == "any" and subhistories.actions.calls is None:
         findings = _try_initial_values(subhistories, findings)
-    confirmed, reasons = skewed.allow_for_skew(subhistories, findings, subhistories.history.skew, budget)
+    confirmed, reasons = skewed.allow_for_skew(
+        subhistories, findings, subhistories.history.skew, budget
+    )
     return Judgement(subhistories, confirmed, tuple(reasons))
 
 
 def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findings:
-    """Tries other initial values for the broken registers, including values that were also written later."""
+    """Tries other initial values for the broken registers, including values that were also written
+    later.
+    """
     a = subhistories.actions
     key = subhistories.key
     first = infer_initial_values(subhistories)
     budget = Budget(INITIAL_VALUES_BUDGET_S)
-    early = (a.equals != ANY) & (a.start <= first_update_times(subhistories)[key]) & ~expect_failed_writes(subhistories)
+    early = (
+        (a.equals != ANY)
+        & (a.start <= first_update_times(subhistories)[key])
+        & ~expect_failed_writes(subhistories)
+    )
     by_key = order_by(key)
     bounds = np.searchsorted(key[by_key], np.arange(len(subhistories) + 1))
     orders = dict[int, Int64]()
@@ -141,14 +175,18 @@ def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findi
             break
         entries = by_key[bounds[one] : bounds[one + 1]]
         part = replace(
-            select_entries(subhistories, entries), key=np.zeros(len(entries), np.int64), names=[subhistories.names[one]]
+            select_entries(subhistories, entries),
+            key=np.zeros(len(entries), np.int64),
+            names=[subhistories.names[one]],
         )
         for value in unique(a.equals[entries[early[entries]]]):
             again = exhaustive.decide(replace(part, initial=np.array([value])), budget)
             if not again.broken and not again.undecided:
                 orders[one] = again.orders.get(0, entries[:0])
                 break
-    return findings.instead(isin(np.arange(len(subhistories)), list(orders)), Findings(orders=orders))
+    return findings.instead(
+        isin(np.arange(len(subhistories)), list(orders)), Findings(orders=orders)
+    )
 
 
 def _as_first_read(result: Judgement, budget: Budget) -> Judgement:
@@ -165,7 +203,9 @@ def _as_first_read(result: Judgement, budget: Budget) -> Judgement:
 
 
 def _as_occupied(result: Judgement) -> Judgement:
-    """Doubts the empty start if each broken key was found to exist before any write of it, as by a refused setnx."""
+    """Doubts the empty start if each broken key was found to exist before any write of it, as by a
+    refused setnx.
+    """
     subhistories = result.subhistories
     keys = list(result.found.broken)
     a = subhistories.actions
@@ -175,12 +215,17 @@ def _as_occupied(result: Judgement) -> Judgement:
     if not found[keys].all() or subhistories.having(a.equals == ABSENT)[keys].any():
         return result
     return replace(
-        result, assumes=(empty_or_occupied(subhistories.history.choice_or_default, subhistories.listed(keys)),)
+        result,
+        assumes=(
+            empty_or_occupied(subhistories.history.choice_or_default, subhistories.listed(keys)),
+        ),
     )
 
 
 def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
-    """Judges objects again with any initial state, if an operation breaks them that may precede every update."""
+    """Judges objects again with any initial state, if an operation breaks them that may precede
+    every update.
+    """
     subhistories = result.subhistories
     operations = result.subhistories.history.operations
     keys: Bool = np.zeros(len(subhistories), np.bool_)
@@ -195,9 +240,15 @@ def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
         return result
     filled = split_by_key(replace(subhistories.history, choice=replace(choice, initial="any")))
     result, excused = result.read_as(filled, keys, budget)
-    return _resting_on(doubtful(choice, subhistories.listed(excused), None), result) if excused else result
+    return (
+        _resting_on(doubtful(choice, subhistories.listed(excused), None), result)
+        if excused
+        else result
+    )
 
 
 def _resting_on(guess: Guess, result: Judgement) -> Judgement:
-    """A violation that remains with the most lenient initial values needs no comparison with others."""
+    """A violation that remains with the most lenient initial values needs no comparison with
+    others.
+    """
     return replace(result, assumes=(guess.with_alternatives(()) if result.found.broken else guess,))

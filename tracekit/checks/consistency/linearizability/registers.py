@@ -1,7 +1,9 @@
-"""Linearizability of registers with unique values, where each read identifies the write that it saw.
+"""Linearizability of registers with unique values, where each read identifies the write that it
+saw.
 
-In a linearization, the operations of one value form a contiguous *cluster* that starts with its write. The *zone* of a
-cluster lies between its earliest completion and its latest invocation (Gibbons & Korach 1997)::
+In a linearization, the operations of one value form a contiguous *cluster* that starts with its
+write. The *zone* of a cluster lies between its earliest completion and its latest invocation
+(Gibbons & Korach 1997)::
 
     time   0        10        20        30        40        50
     c1     |-write 1-|
@@ -11,13 +13,15 @@ cluster lies between its earliest completion and its latest invocation (Gibbons 
     zone of 1        |----------------------------|       forward: the register holds 1 all this time
     zone of 2                 |---------|                 backward: it holds 2 at some point in here
 
-The backward zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If the read had begun at
-25, the zone of 1 would end there, and the write of 2 could take effect just afterward.
+The backward zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If
+the read had begun at 25, the zone of 1 would end there, and the write of 2 could take effect just
+afterward.
 
-In general, a linearization exists exactly if no read precedes its write and the relation "an operation of this value
-precedes one of that value" is acyclic. With one clock, any cycle implies a cycle of two values, so sorting the zones
-decides all keys at once in O(n log n). If clocks may differ (see `skewed`), program order adds edges that no zone
-captures, and the values are sorted topologically instead.
+In general, a linearization exists exactly if no read precedes its write and the relation "an
+operation of this value precedes one of that value" is acyclic. With one clock, any cycle implies a
+cycle of two values, so sorting the zones decides all keys at once in O(n log n). If clocks may
+differ (see `skewed`), program order adds edges that no zone captures, and the values are sorted
+topologically instead.
 
 In both cases the culprit is the read whose response first makes the history non-linearizable.
 """
@@ -35,7 +39,12 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, Tie
 from tracekit.checks.consistency.linearizability.search.timeline import previous
-from tracekit.checks.consistency.subhistories import Subhistories, each_key, select_entries, single_key
+from tracekit.checks.consistency.subhistories import (
+    Subhistories,
+    each_key,
+    select_entries,
+    single_key,
+)
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import NEVER
@@ -56,8 +65,9 @@ LATEST_END = 2**62
 def written_once(subhistories: Subhistories) -> Bool:
     """Shape (keys,): the keys that are registers with unique values.
 
-    All their operations are plain writes and reads, no value is written twice, and nobody writes the initial value. A
-    read that would accept two values (an absent key or "") can meet only one of them.
+    All their operations are plain writes and reads, no value is written twice, and nobody writes
+    the initial value. A read that would accept two values (an absent key or "") can meet only one
+    of them.
     """
     a = subhistories.actions
     key = subhistories.key
@@ -86,7 +96,11 @@ def decide(subhistories: Subhistories, skew: int = 0) -> Findings:
     broken = {}
     for key, part in each_key(subhistories):
         if not _has_order(part, skew):
-            last = int(part.actions.operation[np.argmax(np.where(part.actions.end == NEVER, -1, part.actions.end))])
+            last = int(
+                part.actions.operation[
+                    np.argmax(np.where(part.actions.end == NEVER, -1, part.actions.end))
+                ]
+            )
             broken[key] = Broken(last, partial(_find_stale_read, part, skew))
     return Findings(broken)
 
@@ -97,8 +111,10 @@ class Clusters:
 
     Attributes
     ----------
-    cluster: int64, shape (k,): the cluster of each operation; -1 for a read of a value that nobody wrote.
-    writer: the write of each cluster. The last clusters, one per key, are the initial values and have -1.
+    cluster: int64, shape (k,): the cluster of each operation; -1 for a read of a value that nobody
+        wrote.
+    writer: the write of each cluster. The last clusters, one per key, are the initial values and
+        have -1.
     writes: shape (k,): which operations are writes.
     """
 
@@ -120,7 +136,8 @@ def clusters_of(subhistories: Subhistories) -> Clusters:
     if size > 16 * len(key):  # One key of many has few of the values.
         value = factorize(value)[1]
         size = len(key) + 1
-    # A table lookup is five times faster than a binary search, and is right unless keys share a value.
+    # A table lookup is five times faster than a binary search, and is right unless keys share a
+    # value.
     table = np.full(size, -1, np.int32)
     table[value[written]] = np.arange(len(written), dtype=np.int32)
     cluster = table[value].astype(np.int64)
@@ -132,7 +149,9 @@ def clusters_of(subhistories: Subhistories) -> Clusters:
         place = order[np.searchsorted(names[order][:-1], wanted)]
         cluster[missed] = np.where(names[place] == wanted, place, -1)
     cluster[is_initial] = len(written) + key[is_initial]
-    return Clusters(cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes)
+    return Clusters(
+        cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes
+    )
 
 
 @immutable
@@ -141,7 +160,8 @@ class _Zones:
 
     Attributes
     ----------
-    wrong: the reads that are wrong on their own, because their value was never written or only after they ended.
+    wrong: the reads that are wrong on their own, because their value was never written or only
+        after they ended.
     one, two: shape (keys,): the first two clusters that precede each other, or -1.
     low, high: for each cluster, its earliest completion and its latest invocation.
     last: for each cluster, the operation that began last.
@@ -174,13 +194,24 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     run.zones(a.start, a.end, writer, cluster, low, high, last)
     wrong = np.flatnonzero(cluster < 0)
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
-    # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes, so almost sorted.
+    # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes,
+    # so almost sorted.
     used = np.flatnonzero(last >= 0)
     order = used[order_by(np.minimum(low, high)[used], (low < high)[used])]
     one, two = (np.full(keys, -1, np.int64) for _ in range(2))
     count = np.zeros(keys, np.int64)
     run.conflicts(order, cluster_key, low, high, one, two, count)
-    return _Zones(clusters, wrong, one, two, low, high, last, count + np.bincount(key[wrong], minlength=keys), order)
+    return _Zones(
+        clusters,
+        wrong,
+        one,
+        two,
+        low,
+        high,
+        last,
+        count + np.bincount(key[wrong], minlength=keys),
+        order,
+    )
 
 
 def _by_zones(subhistories: Subhistories) -> Findings:
@@ -204,7 +235,8 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     }
     if broken or not keeps_orders(subhistories):
         return Findings(broken)
-    # The linearization has the clusters in order, each with its write first and its reads by start time.
+    # The linearization has the clusters in order, each with its write first and its reads by start
+    # time.
     rank = np.zeros(len(zones.low), np.int64)
     rank[zones.order] = np.arange(len(zones.order))
     order = order_by(key, rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
@@ -230,7 +262,8 @@ def _has_order(subhistories: Subhistories, skew: int) -> bool:
     zone = np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL_WRITE_TIME)], axis=1)
     np.minimum.at(zone[:, 0], place, ends)
     np.maximum.at(zone[:, 1], place, a.start)
-    zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME  # The initial value precedes everything.
+    # The initial value precedes everything.
+    zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME
     source = place[before[follows[~same]]]
     target = place[follows[~same]]
     by_source = order_by(source)
@@ -249,21 +282,28 @@ def _find_stale_read_of_key(subhistories: Subhistories, key: int, budget: Budget
 
 
 def _describe_each(subhistories: Subhistories, key: int, budget: Budget) -> Iterator[Violation]:
-    """Yields a violation for each wrong read and each conflicting value that the zones of a key count."""
+    """Yields a violation for each wrong read and each conflicting value that the zones of a key
+    count.
+    """
     part = single_key(subhistories, key)
     zones = _zones_of(part)
     for read in zones.wrong:
         yield part.history.unwritten(int(part.actions.operation[read]))
     for pair in _conflicting_pairs(zones):
-        # With unique values, the operations of two conflicting values are a counterexample on their own.
-        violation = _find_stale_read(select_entries(part, isin(zones.clusters.cluster, pair)), 0, budget)
+        # With unique values, the operations of two conflicting values are a counterexample on their
+        # own.
+        violation = _find_stale_read(
+            select_entries(part, isin(zones.clusters.cluster, pair)), 0, budget
+        )
         if budget.left <= 0:  # Then the search may have stopped short of the culprit.
             return
         yield violation
 
 
 def _conflicting_pairs(zones: _Zones) -> Int64:
-    """Shape (k, 2): the clusters of one key that the kernel `conflicts` counts, each after its rival."""
+    """Shape (k, 2): the clusters of one key that the kernel `conflicts` counts, each after its
+    rival.
+    """
     low = zones.low[zones.order]
     high = zones.high[zones.order]
     reach = np.maximum.accumulate(np.where(low < high, high, INITIAL_WRITE_TIME))
@@ -273,7 +313,9 @@ def _conflicting_pairs(zones: _Zones) -> Int64:
 
 
 def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> Violation:
-    """The violation of one key: the first read that cannot be explained, and what had replaced its value."""
+    """The violation of one key: the first read that cannot be explained, and what had replaced its
+    value.
+    """
     time = _time_of_first_violation(subhistories, skew, budget)
     then = _prefix(subhistories, time, skew)
     clusters = clusters_of(then)
@@ -283,10 +325,16 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
         operation = int(then.actions.operation[read])
         writer = int(clusters.writer[own]) if own >= 0 else -1
         guessed = writer < 0 and subhistories.history.choice_or_default.initial in (None, "any")
-        if guessed and subhistories.initial[0] != ABSENT and np.count_nonzero(clusters.cluster == own) == 1:
+        if (
+            guessed
+            and subhistories.initial[0] != ABSENT
+            and np.count_nonzero(clusters.cluster == own) == 1
+        ):
             # Nobody else read this value, so it is unlikely to be the initial one.
             return subhistories.history.unwritten(operation)
-        if own < 0 or (writer >= 0 and _after(then, np.arange(len(answered)) == read, skew)[writer]):
+        if own < 0 or (
+            writer >= 0 and _after(then, np.arange(len(answered)) == read, skew)[writer]
+        ):
             return subhistories.history.unwritten(operation)
         if steps := _overwrite_chain(then, clusters, read, skew):
             return _describe_stale_read(then, clusters, steps, operation)
@@ -296,16 +344,23 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
         ]
     )
     text = f"No order of the values of {subhistories.history.object_name(last)} explains the reads."
-    return subhistories.history.violation("stale-read", text, last, (), (), subhistories.history.facts(last))
+    return subhistories.history.violation(
+        "stale-read", text, last, (), (), subhistories.history.facts(last)
+    )
 
 
 def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budget) -> int:
-    """The earliest time by which the key's history has no linearization; a later one if the budget runs out."""
+    """The earliest time by which the key's history has no linearization; a later one if the budget
+    runs out.
+    """
     once = SETUP_STEPS + 3 * len(subhistories.key)
     ends = unique(subhistories.actions.end[subhistories.actions.end != NEVER])
     if subhistories.program is None:
         time = int(ends[-1])
-        while budget.left > 0 and (noticed := _time_of_some_violation(_prefix(subhistories, time, 0))) is not None:
+        while (
+            budget.left > 0
+            and (noticed := _time_of_some_violation(_prefix(subhistories, time, 0))) is not None
+        ):
             time = noticed - 1
             budget.take(once)
         return time + 1
@@ -327,17 +382,23 @@ def _time_of_some_violation(subhistories: Subhistories) -> int | None:
         return None
     times = a.end[zones.wrong].tolist()
     if zones.one[0] >= 0:
-        # Each of the two values has an operation that began after the other's first completion. A write counts from its
-        # invocation, and a read from its completion.
+        # Each of the two values has an operation that began after the other's first completion. A
+        # write counts from its invocation, and a read from its completion.
         there = np.where(a.effect == ANY, a.end, a.start)
         of = zones.clusters.cluster
         pair = int(zones.one[0]), int(zones.two[0])
-        times.append(max(there[(of == c) & (a.start > zones.low[d])].min() for c, d in (pair, pair[::-1])))
+        times.append(
+            max(there[(of == c) & (a.start > zones.low[d])].min() for c, d in (pair, pair[::-1]))
+        )
     return int(min(times))
 
 
-def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, skew: int) -> list[tuple[int, int]]:
-    """Why a read is stale, as (earlier, later) pairs from the read back to its write; empty if it is not stale."""
+def _overwrite_chain(
+    subhistories: Subhistories, clusters: Clusters, read: int, skew: int
+) -> list[tuple[int, int]]:
+    """Why a read is stale, as (earlier, later) pairs from the read back to its write; empty if it
+    is not stale.
+    """
     a = subhistories.actions
     of = clusters.cluster
     own = clusters.cluster[read]
@@ -345,7 +406,11 @@ def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, 
     began_before = _before(subhistories, read, skew)
     levels = [of == own]
     while True:
-        reached = np.ones(len(of), np.bool_) if initial and len(levels) == 1 else _after(subhistories, levels[-1], skew)
+        reached = (
+            np.ones(len(of), np.bool_)
+            if initial and len(levels) == 1
+            else _after(subhistories, levels[-1], skew)
+        )
         following = isin(of, of[reached]) & ~np.logical_or.reduce(levels)
         newer = np.flatnonzero(following & began_before)
         if len(newer):
@@ -353,7 +418,8 @@ def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, 
         if not following.any():
             return []
         levels.append(following)
-    # The clearest proof is a write between the one that was read and the read. Prefer the last such write.
+    # The clearest proof is a write between the one that was read and the read. Prefer the last such
+    # write.
     between = order_by((clusters.writes & reached)[newer], a.start[newer])
     proof = int(newer[between[-1]])
     steps = [(proof, read)]
@@ -364,14 +430,21 @@ def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, 
         earlier = _pick(levels[back] & _before(subhistories, later, skew), clusters.writes, a.start)
         steps.append((earlier, later))
         if back:
-            later = _pick((of == of[earlier]) & _after(subhistories, levels[back - 1], skew), clusters.writes, a.start)
+            later = _pick(
+                (of == of[earlier]) & _after(subhistories, levels[back - 1], skew),
+                clusters.writes,
+                a.start,
+            )
     return steps
 
 
 def _describe_stale_read(
     subhistories: Subhistories, clusters: Clusters, steps: list[tuple[int, int]], read: int
 ) -> Violation:
-    """Describes a stale read. steps: the result of `_overwrite_chain`."""
+    """Describes a stale read.
+
+    steps: the result of `_overwrite_chain`.
+    """
     history = subhistories.history
     op = subhistories.actions.operation
     program = subhistories.program
@@ -384,7 +457,8 @@ def _describe_stale_read(
     text = f"{history.did(read)}, but {subject} had already {change}."
     if any(entry != replaced for entry in (steps[0][0], *(later for _, later in steps[1:]))):
         clauses = [
-            f"{history.name(op[one])} finished before {history.name(op[other])} started" for one, other in steps[::-1]
+            f"{history.name(op[one])} finished before {history.name(op[other])} started"
+            for one, other in steps[::-1]
         ]
         text += f" {'; '.join(clauses)}."
     ties: list[Tie] = []
@@ -402,7 +476,9 @@ def _describe_stale_read(
 
 
 def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
-    """Picks one of the chosen operations: a write if there is one, else the one that began first."""
+    """Picks one of the chosen operations: a write if there is one, else the one that began
+    first.
+    """
     entries = np.flatnonzero(chosen)
     return int(entries[order_by(~writes[entries], start[entries])[0]])
 
@@ -431,8 +507,13 @@ def _before(subhistories: Subhistories, entry: int, skew: int) -> Bool:
 
 
 def _prefix(subhistories: Subhistories, time: int, skew: int) -> Subhistories:
-    """The history up to a time. Writes that were open then stay open, and open reads are dropped."""
+    """The history up to a time.
+
+    Writes that were open then stay open, and open reads are dropped.
+    """
     a = subhistories.actions
-    part = select_entries(subhistories, np.where(a.effect == ANY, a.end <= time, a.start <= time + skew))
+    part = select_entries(
+        subhistories, np.where(a.effect == ANY, a.end <= time, a.start <= time + skew)
+    )
     end = np.where(part.actions.end > time, NEVER, part.actions.end)
     return replace(part, actions=replace(part.actions, end=end))

@@ -1,7 +1,8 @@
 """Linearizability of a history that records only responses, one line after each call.
 
-A call began after its client's previous response, and no later than its own. Longer calls allow more orders. So the
-history is linearizable if it is with the shortest calls, and it is not if it fails even with the longest.
+A call began after its client's previous response, and no later than its own. Longer calls allow
+more orders. So the history is linearizable if it is with the shortest calls, and it is not if it
+fails even with the longest.
 """
 
 from __future__ import annotations
@@ -26,8 +27,13 @@ ADVICE = (
 )
 
 
-def judge_without_invocations(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult:
-    """The verdict if it does not depend on when the calls began, else UNKNOWN. Runs `judge` at most twice."""
+def judge_without_invocations(
+    execution: Execution, options: Options, judge: CheckFunction
+) -> CheckResult:
+    """The verdict if it does not depend on when the calls began, else UNKNOWN.
+
+    Runs `judge` at most twice.
+    """
     shortest = judge(with_starts(execution, longest=False), options)
     if not shortest.violations_total:
         return shortest
@@ -36,13 +42,17 @@ def judge_without_invocations(execution: Execution, options: Options, judge: Che
         sequential = Statement(Assumed.SESSIONS, "each client makes one call at a time (assumed)")
         return replace(longest, rests_on=(*longest.rests_on, sequential))
     first = shortest.violations[0]
-    why = Statement(Why.EVENTS_MISSING, "But no invocation is recorded, and a slow call may explain it.")
+    why = Statement(
+        Why.EVENTS_MISSING, "But no invocation is recorded, and a slow call may explain it."
+    )
     reasons = (why.after_finding(first.summary), *longest.reasons)
     return replace(longest, certificate=None, reasons=reasons, suspected=(first,), tried=ADVICE)
 
 
 def with_starts(execution: Execution, *, longest: bool) -> Execution:
-    """The same run with a start time for every call, making the calls as long or as short as possible."""
+    """The same run with a start time for every call, making the calls as long or as short as
+    possible.
+    """
     operations = execution.operations
     trace = execution.trace
     model = execution.derive(history_of).model
@@ -54,7 +64,9 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
     _, tick, answers = np.unique(start, return_inverse=True, return_counts=True)
     # Another response with the same timestamp may have come after the next call began.
     after = start + (answers[tick] == 1)
-    earliest[order] = np.minimum(np.where(follows, np.roll(after[order], 1), start.min()), start[order])
+    earliest[order] = np.minimum(
+        np.where(follows, np.roll(after[order], 1), start.min()), start[order]
+    )
     f = operations.f
     given = operations.returned
     slow = np.full(len(start), longest)
@@ -66,5 +78,7 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
     start = np.where(slow, earliest, start)
     made = Execution(trace, execution.options)
     made.spellings = execution.spellings
-    made.operations = replace(operations, invoke=operations.completion, invoked=given, start=start, problems={})
+    made.operations = replace(
+        operations, invoke=operations.completion, invoked=given, start=start, problems={}
+    )
     return made

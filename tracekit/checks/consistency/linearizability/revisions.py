@@ -1,12 +1,13 @@
-"""Registers whose store numbers its changes, as etcd does: checks the one order that these revisions allow.
+"""Registers whose store numbers its changes, as etcd does: checks the one order that these
+revisions allow.
 
-Updates of a key are sorted by revision, and every other operation follows the last update that is not newer than what
-it saw. If every response is right in that order and it respects real time, it is a linearization, no matter where the
-numbers came from. If not, the revisions may be wrong, so the key goes to the other methods unless the user asserts
-them. O(n log n).
+Updates of a key are sorted by revision, and every other operation follows the last update that is
+not newer than what it saw. If every response is right in that order and it respects real time, it
+is a linearization, no matter where the numbers came from. If not, the revisions may be wrong, so
+the key goes to the other methods unless the user asserts them. O(n log n).
 
-An update that never completed has no revision. If a read saw a value that only this update can have written, it is
-placed right before the first such read.
+An update that never completed has no revision. If a read saw a value that only this update can have
+written, it is placed right before the first such read.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ BEFORE_ALL = -(2**63)
 
 
 def decide(subhistories: Subhistories) -> Findings:
-    """Judges keys in revision order. Declines keys that lack revisions, and those that fail unless it is asserted."""
+    """Judges keys in revision order.
+
+    Declines keys that lack revisions, and those that fail unless it is asserted.
+    """
     history = subhistories.history
     keys = unique(subhistories.key).tolist()
     column = history.execution.trace.get("history.revision")
@@ -51,16 +55,24 @@ def decide(subhistories: Subhistories) -> Findings:
         else:
             orders[key] = subhistories.actions.operation[outcome]
     if history.choice is None or not history.choice.revision_asserts:
-        against = {"against_revisions": [subhistories.names[key] for key in list(broken)[:100]]} if broken else {}
+        against = (
+            {"against_revisions": [subhistories.names[key] for key in list(broken)[:100]]}
+            if broken
+            else {}
+        )
         return Findings(orders=orders, declined=frozenset(declined | broken.keys()), facts=against)
     return Findings(broken, orders=orders, declined=frozenset(declined))
 
 
-def _judge_key(subhistories: Subhistories, entries: Int64, revision: Int64, known: Bool) -> Broken | Int64 | None:
+def _judge_key(
+    subhistories: Subhistories, entries: Int64, revision: Int64, known: Bool
+) -> Broken | Int64 | None:
     a = subhistories.actions
     ended = a.end[entries] != NEVER
     change = a.effect[entries] != ANY
-    initial = ~change & ~known & (a.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
+    initial = (
+        ~change & ~known & (a.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
+    )
     revision = np.where(initial, BEFORE_ALL, revision)
     if (a.differs[entries] != ANY).any() or (ended & ~known & ~initial).any():
         return None
@@ -73,13 +85,18 @@ def _judge_key(subhistories: Subhistories, entries: Int64, revision: Int64, know
 
 
 def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Broken | Int64 | None:
-    """Replays the operations in order, inserts open writes where they were seen, and checks real time."""
+    """Replays the operations in order, inserts open writes where they were seen, and checks real
+    time.
+    """
     a = subhistories.actions
-    equals, either, effect, argument = (c.tolist() for c in (a.equals, a.or_equals, a.effect, a.argument))
+    equals, either, effect, argument = (
+        c.tolist() for c in (a.equals, a.or_equals, a.effect, a.argument)
+    )
     writes: dict[int, list[int]] = {}
     for entry in unanswered[order_by(-a.start[unanswered])].tolist():
         if equals[entry] == ANY and effect[entry] >= 0:
-            writes.setdefault(effect[entry], []).append(entry)  # The write that began first is used first.
+            # The write that began first is used first.
+            writes.setdefault(effect[entry], []).append(entry)
     state = int(subhistories.initial[subhistories.key[order[0]]]) if len(order) else ABSENT
     last = -1
     placed: list[int] = []
@@ -87,8 +104,13 @@ def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Brok
         wanted = equals[entry]
         if wanted != ANY and state != wanted and (either[entry] == ANY or state != either[entry]):
             if not writes.get(wanted):
-                # Some other open update may have produced this value. Leave that case to the other methods.
-                return None if len(unanswered) else _describe_wrong_read(subhistories, entry, last, state)
+                # Some other open update may have produced this value. Leave that case to the other
+                # methods.
+                return (
+                    None
+                    if len(unanswered)
+                    else _describe_wrong_read(subhistories, entry, last, state)
+                )
             last = writes[wanted].pop()
             placed.append(last)
             state = wanted
@@ -110,7 +132,9 @@ def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Brok
     if late is None:
         return sequence
     return (
-        None if len(unanswered) else _describe_inversion(subhistories, int(sequence[late[0]]), int(sequence[late[1]]))
+        None
+        if len(unanswered)
+        else _describe_inversion(subhistories, int(sequence[late[0]]), int(sequence[late[1]]))
     )
 
 
@@ -128,10 +152,17 @@ def _describe_wrong_read(subhistories: Subhistories, entry: int, last: int, stat
     history = subhistories.history
     operation = subhistories.actions.operation[entry]
     was = subhistories.actions.values.text(state)
-    text = f"{history.did(operation)}, but {history.object_name(operation)} was {was} at that point in revision order."
-    later = Statement(Link.REVISION, "has a later revision than the other", tie="has a later revision than {}")
+    text = (
+        f"{history.did(operation)}, but {history.object_name(operation)} was {was} at that point "
+        "in revision order."
+    )
+    later = Statement(
+        Link.REVISION, "has a later revision than the other", tie="has a later revision than {}"
+    )
     ties = () if last < 0 else ((last, entry, later),)
-    return broken_by(subhistories, "against-revisions", text, {last, entry} - {-1}, breaks=entry, ties=ties)
+    return broken_by(
+        subhistories, "against-revisions", text, {last, entry} - {-1}, breaks=entry, ties=ties
+    )
 
 
 def _describe_inversion(subhistories: Subhistories, first: int, second: int) -> Broken:

@@ -1,8 +1,9 @@
-"""Linearizability when the clocks do not order everything, because they may differ or are too coarse.
+"""Linearizability when the clocks do not order everything, because they may differ or are too
+coarse.
 
-One operation precedes another if it ended more than the skew before the other began, or if one client called them in
-turn. Program order stays exact however wrong a clock is. If nothing bounds the skew, only program order and messages
-remain.
+One operation precedes another if it ended more than the skew before the other began, or if one
+client called them in turn. Program order stays exact however wrong a clock is. If nothing bounds
+the skew, only program order and messages remain.
 """
 
 from __future__ import annotations
@@ -27,23 +28,31 @@ MAX_OPERATIONS = 200_000
 """Keys with more operations skip the search for the smallest skew that would excuse them."""
 
 MAX_SEARCHED = 1000
-"""So do longer keys that need the search. At the largest skew, all their operations would be open at once."""
+"""So do longer keys that need the search. At the largest skew, all their operations would be open
+at once."""
 
 CLOCKLESS_BUDGET_S = 3.0
-"""The budget for confirming violations without the clocks. That search has little order to prune with."""
+"""The budget for confirming violations without the clocks. That search has little order to prune
+with."""
 
 
 def unordered_calls(execution: Execution) -> Bool:
-    """Operations that, by the clock, did not begin after their client's earlier ones ended. Use `execution.derive`."""
+    """Operations that, by the clock, did not begin after their client's earlier ones ended.
+
+    Use `execution.derive`.
+    """
     return out_of_turn(execution.trace, execution.operations, -1)
 
 
 def with_program_order(subhistories: Subhistories) -> tuple[Subhistories, Bool]:
     """Adds program order to the subhistories. Also returns the keys on which some client has none.
 
-    A client with several calls open at once has no program order, so only the clock orders its operations.
+    A client with several calls open at once has no program order, so only the clock orders its
+    operations.
     """
-    program = subhistories.history.execution.derive(_program_positions)[subhistories.actions.operation]
+    program = subhistories.history.execution.derive(_program_positions)[
+        subhistories.actions.operation
+    ]
     return replace(subhistories, program=program), subhistories.having(program[:, 0] < 0)
 
 
@@ -61,29 +70,37 @@ def _program_positions(execution: Execution) -> NDArray[np.int64]:
 def allow_for_skew(
     subhistories: Subhistories, findings: Findings, skew: int | None, budget: Budget
 ) -> tuple[Findings, list[Statement]]:
-    """Revises findings that trust the clocks, allowing for skew. Also returns the reasons for UNKNOWN.
+    """Revises findings that trust the clocks, allowing for skew.
+
+    Also returns the reasons for UNKNOWN.
 
     skew: in nanoseconds; 0 for one shared clock, None if nothing bounds it.
     """
     if skew is None:
         return _without_clocks(subhistories, findings, budget)
     broken = isin(np.arange(len(subhistories)), list(findings.broken))
-    asked = subhistories.having(subhistories.history.execution.derive(unordered_calls)[subhistories.actions.operation])
+    asked = subhistories.having(
+        subhistories.history.execution.derive(unordered_calls)[subhistories.actions.operation]
+    )
     asked = asked | broken if skew else asked & ~broken
     if not skew and subhistories.actions.calls is not None and asked.any():
-        # Breaking ties between equal times is cheap and implies program order. Search only if that fails.
+        # Breaking ties between equal times is cheap and implies program order. Search only if that
+        # fails.
         strict = methods.judge(break_ties(of_keys(subhistories, asked)), budget)
         asked &= isin(np.arange(len(subhistories)), [*strict.broken, *strict.undecided])
     if not asked.any():
         return findings, []
     ordered, unclear = with_program_order(of_keys(subhistories, asked))
     again = judge(ordered, skew, budget)
-    excused = [key for key in findings.broken if key not in again.broken and key not in again.undecided]
+    excused = [
+        key for key in findings.broken if key not in again.broken and key not in again.undecided
+    ]
     reasons = []
     if unordered := [key for key in excused if unclear[key]]:
         why = (
-            f"{subhistories.listed(unordered)}: not linearizable by the timestamps, but linearizable with a skew of "
-            f"{duration(skew)}. However, a client has several calls pending at once, and the order of those calls is "
+            f"{subhistories.listed(unordered)}: not linearizable by the timestamps, "
+            f"but linearizable with a skew of {duration(skew)}. "
+            "However, a client has several calls pending at once, and the order of those calls is "
             "not checked"
         )
         reasons.append(Statement(Why.ORDER_UNKNOWN, why))
@@ -92,8 +109,13 @@ def allow_for_skew(
     return replace(findings, facts=facts).instead(asked, again), reasons
 
 
-def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budget) -> tuple[Findings, list[Statement]]:
-    """Keeps the violations that program order or messages prove. No key can be shown to hold without the clocks."""
+def _without_clocks(
+    subhistories: Subhistories, findings: Findings, budget: Budget
+) -> tuple[Findings, list[Statement]]:
+    """Keeps the violations that program order or messages prove.
+
+    No key can be shown to hold without the clocks.
+    """
     share = Budget(min(CLOCKLESS_BUDGET_S, budget.left))
     proven: dict[int, Broken] = {}
     if findings.broken and len(subhistories.history.execution.happens_before.receives):
@@ -103,7 +125,9 @@ def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budg
             if share.left > 0 and _proven_by_messages(subhistories, key, broken, share)
         }
     if remaining := [key for key in findings.broken if key not in proven]:
-        ordered, _ = with_program_order(of_keys(subhistories, isin(np.arange(len(subhistories)), remaining)))
+        ordered, _ = with_program_order(
+            of_keys(subhistories, isin(np.arange(len(subhistories)), remaining))
+        )
         proven |= judge(ordered, _span(ordered), share).broken
     budget.take(share.steps)
     budget.interrupted |= share.interrupted
@@ -113,7 +137,9 @@ def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budg
     verdict = f"{subhistories.listed(unproven)}: not linearizable" if unproven else "linearizable"
     refuted = subhistories.history.operations.real_time.refuted
     differ = "messages show clock skew" if refuted else "the declared clock skew has no bound"
-    why = Statement(Why.CLOCKS_DIFFER, f"{verdict} by the timestamps, but {differ}, so that proves nothing")
+    why = Statement(
+        Why.CLOCKS_DIFFER, f"{verdict} by the timestamps, but {differ}, so that proves nothing"
+    )
     return replace(findings, broken=proven), [why]
 
 
@@ -123,8 +149,12 @@ def _span(subhistories: Subhistories) -> int:
     return min(max(int(a.start.max()) - int(a.end.min()), 1), registers.LATEST_END - 1)
 
 
-def _proven_by_messages(subhistories: Subhistories, key: int, broken: Broken, budget: Budget) -> bool:
-    """Whether happens-before confirms every ordering that the witness of a violation takes from the clocks."""
+def _proven_by_messages(
+    subhistories: Subhistories, key: int, broken: Broken, budget: Budget
+) -> bool:
+    """Whether happens-before confirms every ordering that the witness of a violation takes from the
+    clocks.
+    """
     execution = subhistories.history.execution
     operations = subhistories.history.operations
     part = of_keys(subhistories, np.arange(len(subhistories)) == key)
@@ -136,7 +166,9 @@ def _proven_by_messages(subhistories: Subhistories, key: int, broken: Broken, bu
     completion = operations.completion[a.operation]
     shown = isin(invoke, rows) | isin(completion, rows)
     earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
-    if not execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later]).all():
+    if not execution.happens_before.precedes(
+        completion[shown][earlier], invoke[shown][later]
+    ).all():
         return False
     # A witness may leave out operations that it relies on, so check that its own order suffices.
     return bool(exhaustive.decide(without_unobserved(relax(part, ~shown)), budget).broken)
@@ -162,18 +194,23 @@ def judge(subhistories: Subhistories, skew_ns: int, budget: Budget) -> Findings:
     return registers.decide(of_keys(subhistories, once), skew_ns) | searched
 
 
-def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: Budget) -> dict[str, int | None]:
-    """The fact that gives the smallest skew with which a broken key is linearizable, or None if no skew helps.
+def find_excusing_skew(
+    subhistories: Subhistories, key: int, skew: int, budget: Budget
+) -> dict[str, int | None]:
+    """The fact that gives the smallest skew with which a broken key is linearizable, or None if no
+    skew helps.
 
-    skew: one with which the key is broken. The search bisects. If the budget runs out, the fact gives the largest skew
-        that is known not to help.
+    skew: one with which the key is broken. The search bisects. If the budget runs out, the fact
+        gives the largest skew that is known not to help.
     """
     if (
         subhistories.history.operations.real_time.column != "time_ns"
         or np.count_nonzero(subhistories.key == key) > MAX_OPERATIONS
     ):
         return {}
-    ordered, unclear = with_program_order(of_keys(subhistories, np.arange(len(subhistories)) == key))
+    ordered, unclear = with_program_order(
+        of_keys(subhistories, np.arange(len(subhistories)) == key)
+    )
     a = ordered.actions
     if unclear[key]:
         return {}
@@ -201,7 +238,9 @@ def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: 
 
 
 def widen(subhistories: Subhistories, skew_ns: int) -> Subhistories:
-    """Delays every completion, so that an operation precedes another only by more than `skew_ns`."""
+    """Delays every completion, so that an operation precedes another only by more than
+    `skew_ns`.
+    """
     end = subhistories.actions.end
     later = np.where(end == NEVER, NEVER, np.minimum(end, registers.LATEST_END) + skew_ns)
     return replace(subhistories, actions=replace(subhistories.actions, end=later))

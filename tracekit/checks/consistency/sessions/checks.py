@@ -1,4 +1,7 @@
-"""The four session guarantees. Each has its own notion of visibility, and needs one order of all writes."""
+"""The four session guarantees.
+
+Each has its own notion of visibility, and needs one order of all writes.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,11 @@ import numpy as np
 
 from tracekit.base.arrays import Int32, inverse_permutation, order_by
 from tracekit.checks.consistency.causal.certificate import omission, topological_sort
-from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory, session_history
+from tracekit.checks.consistency.session_history import (
+    SessionFindings,
+    SessionHistory,
+    session_history,
+)
 from tracekit.checks.consistency.sessions.order import (
     Axiom,
     Constraints,
@@ -46,7 +53,9 @@ def monotonic_reads(history: SessionHistory, options: Options) -> SessionFinding
 
 
 def monotonic_writes(history: SessionHistory, options: Options) -> SessionFindings:
-    """Clients with monotonic reads see each client's writes in the order in which they were issued."""
+    """Clients with monotonic reads see each client's writes in the order in which they were
+    issued.
+    """
     return _judge(history, (Axiom.MONOTONIC_READS, Axiom.MONOTONIC_WRITES))
 
 
@@ -70,7 +79,9 @@ def recorded_ranks(execution: Execution) -> Int32:
 def _find_violations(
     history: SessionHistory, axioms: tuple[Axiom, ...], most: int
 ) -> tuple[Constraints, list[Callable[[], Violation]], int]:
-    """The constraints of some guarantees on the order of writes, the first violations, and the number of all."""
+    """The constraints of some guarantees on the order of writes, the first violations, and the
+    number of all.
+    """
     sessions = history.sessions
     derive = history.execution.derive
     index = derive(index_of)
@@ -103,7 +114,9 @@ def _judge(
     if total or len(history.thin_air()):
         return SessionFindings(broken, total, facts=facts)
     if not could_break(history.sessions, derive(index_of), axioms[-1]):
-        return SessionFindings(facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so the guarantee was never tested")
+        return SessionFindings(
+            facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so the guarantee was never tested"
+        )
     remark = ""
     if besides is not None:
         both = constraints + constraints_of(history.sessions, derive(index_of), besides)
@@ -114,24 +127,38 @@ def _judge(
         if apart:
             facts["with_" + besides.name.lower()] = cycle_of_writes(history, both, cycle[0]).summary
             words = axioms[0].name.lower().replace("_", "-")
-            remark = f"{words} holds alone, but not together with {what}" + _overwritten(history, axioms, facts)
-    return SessionFindings(facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints))
+            remark = f"{words} holds alone, but not together with {what}" + _overwritten(
+                history, axioms, facts
+            )
+    return SessionFindings(
+        facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints)
+    )
 
 
-def _overwritten(history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict[str, object]) -> str:
-    """The remark about reads of the client's own overwritten writes, which read your writes alone allows."""
+def _overwritten(
+    history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict[str, object]
+) -> str:
+    """The remark about reads of the client's own overwritten writes, which read your writes alone
+    allows.
+    """
     if Axiom.READ_YOUR_WRITES not in axioms:
         return ""
     reads = stale_own_reads(history.sessions, history.execution.derive(index_of))
     facts["reads_of_own_overwritten_writes"] = len(reads)
     if not len(reads):
         return ""
-    what = "reads return values that the same client" if len(reads) > 1 else "read returns a value that the same client"
+    what = (
+        "reads return values that the same client"
+        if len(reads) > 1
+        else "read returns a value that the same client"
+    )
     first = history.name(history.sessions.operation[reads[0]])
     return f"; {len(reads):,} {what} had overwritten (first: {first})"
 
 
-def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints: Constraints) -> dict[str, object]:
+def _certificate(
+    history: SessionHistory, axioms: tuple[Axiom, ...], constraints: Constraints
+) -> dict[str, object]:
     """An order of all writes in which each read returns the last of the writes that it must see."""
     sessions = history.sessions
     names = [axiom.name.lower().replace("_", "-") for axiom in axioms]
@@ -142,6 +169,10 @@ def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints
         before.setdefault(end, []).append(start)
     writes = np.flatnonzero(sessions.write)
     writes = writes[order_by(history.execution.derive(recorded_ranks)[writes])]
-    order = [u for u in topological_sort(writes.tolist(), lambda u: before.get(u, ())) if u < len(sessions)]
+    order = [
+        u
+        for u in topological_sort(writes.tolist(), lambda u: before.get(u, ()))
+        if u < len(sessions)
+    ]
     events = [history.event(operation) for operation in sessions.operation[order]]
     return {"kind": "write-order", "guarantees": names, "order": events}

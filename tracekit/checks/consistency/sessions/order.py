@@ -1,7 +1,8 @@
-"""The constraints that session guarantees put on the order of writes, as a graph with linearly many edges.
+"""The constraints that session guarantees put on the order of writes, as a graph with linearly many
+edges.
 
-The nodes are the entries of the `Sessions`, followed by auxiliary *gatherer* nodes. A gatherer comes after a growing
-set of writes, so one edge out of it replaces an edge out of each of them.
+The nodes are the entries of the `Sessions`, followed by auxiliary *gatherer* nodes. A gatherer
+comes after a growing set of writes, so one edge out of it replaces an edge out of each of them.
 """
 
 from __future__ import annotations
@@ -43,9 +44,11 @@ class Constraints:
     ----------
     start, end: shape (e,): entries, or gatherers, which are numbered from ``len(sessions)``.
     axiom: shape (e,): the `Axiom` of each edge.
-    read: shape (e,): the read that causes the edge; -1 if there is none or another edge of the gatherer has it.
+    read: shape (e,): the read that causes the edge; -1 if there is none or another edge of the
+        gatherer has it.
     before: shape (e,): for monotonic reads, the session's earlier read; else -1.
-    beside: shape (gatherers,): the write that each gatherer directly follows, or directly precedes if `ahead`.
+    beside: shape (gatherers,): the write that each gatherer directly follows, or directly precedes
+        if `ahead`.
     """
 
     start: Int32
@@ -66,7 +69,9 @@ class Constraints:
         ahead: bool = False,
     ) -> Constraints:
         """The edges of one guarantee. Each part is (start, end, read)."""
-        start, end, read = (np.concatenate(column, dtype=np.int32) for column in zip(*parts, strict=True))
+        start, end, read = (
+            np.concatenate(column, dtype=np.int32) for column in zip(*parts, strict=True)
+        )
         n = len(start)
         return cls(
             start,
@@ -80,16 +85,19 @@ class Constraints:
 
     def __add__(self, other: Constraints) -> Constraints:
         """The union of both. At most one of them may have gatherers."""
-        assert not (len(self.beside) and len(other.beside)), "gatherers of both would have the same numbers"
+        assert not (len(self.beside) and len(other.beside)), (
+            "gatherers of both would have the same numbers"
+        )
         names = ("start", "end", "axiom", "read", "before", "beside")
         both = {name: np.concatenate([getattr(self, name), getattr(other, name)]) for name in names}
         return replace(self, ahead=self.ahead or other.ahead, **both)
 
     def in_cycles(self, place: Int32) -> Int64:
-        """The edges that can lie on a cycle: those whose ends are both spanned by an edge that points back in the file.
+        """The edges that can lie on a cycle: those whose ends are both spanned by an edge that
+        points back in the file.
 
-        A cycle that goes forward must come back over every operation in between, so each of its nodes lies between the
-        ends of one of its backward edges. O(e). place: see `cycles`.
+        A cycle that goes forward must come back over every operation in between, so each of its
+        nodes lies between the ends of one of its backward edges. O(e). place: see `cycles`.
         """
         # Each gatherer is placed right after its write, or right before it.
         rank = np.concatenate([3 * place, 3 * place[self.beside] + (-1 if self.ahead else 1)]) + 1
@@ -133,7 +141,8 @@ class SessionKeyIndex:
 
 
 def missed(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> Int64:
-    """int64, shape (m, 2): reads of the initial value that should have seen a write, each with the proof.
+    """int64, shape (m, 2): reads of the initial value that should have seen a write, each with the
+    proof.
 
     The proof is the entry of the session's own write, or of its earlier read of another value.
     """
@@ -152,12 +161,18 @@ def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
     written = source[reads]
     latest = index.entry[last[reads]]
     # The entries of a session ascend in program order.
-    stale = (sessions.session[written] == sessions.session[latest]) & (written < latest) & ~sessions.open[written]
+    stale = (
+        (sessions.session[written] == sessions.session[latest])
+        & (written < latest)
+        & ~sessions.open[written]
+    )
     return np.sort(index.entry[reads[stale]])
 
 
 def could_break(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> bool:
-    """Whether some session makes the calls that a guarantee is about, so that other results could break it. O(n)."""
+    """Whether some session makes the calls that a guarantee is about, so that other results could
+    break it. O(n).
+    """
     reads = ~sessions.write
     done = sessions.write & ~sessions.open
     seen = reads & (sessions.source != INITIAL)
@@ -169,7 +184,9 @@ def could_break(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> boo
     if axiom is Axiom.MONOTONIC_READS:
         return bool((reads[index.entry] & (index.previous(seen[index.entry]) >= 0)).any())
     writes_twice = (sessions.write & (by_session.previous(done) >= 0)).any()
-    return bool(writes_twice and (reads[index.entry] & (index.previous(reads[index.entry]) >= 0)).any())
+    return bool(
+        writes_twice and (reads[index.entry] & (index.previous(reads[index.entry]) >= 0)).any()
+    )
 
 
 def _shows(sessions: Sessions, axiom: Axiom) -> Bool:
@@ -192,7 +209,8 @@ def constraints_of(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> 
 
 
 def _reads(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
-    """Monotonic reads: of two reads of a key in a session, the later one does not see an earlier write.
+    """Monotonic reads: of two reads of a key in a session, the later one does not see an earlier
+    write.
 
     Edges between consecutive reads are enough, by transitivity.
     """
@@ -201,11 +219,18 @@ def _reads(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     at = np.flatnonzero((source >= 0) & (before >= 0))
     at = at[source[at] != source[before[at]]]
     earlier = before[at]
-    return Constraints.of(Axiom.MONOTONIC_READS, [(source[earlier], source[at], index.entry[at])], index.entry[earlier])
+    return Constraints.of(
+        Axiom.MONOTONIC_READS,
+        [(source[earlier], source[at], index.entry[at])],
+        index.entry[earlier],
+    )
 
 
 def _writes(sessions: Sessions) -> Constraints:
-    """Monotonic writes: a session's writes keep their order. Nothing has to follow a write that never completed."""
+    """Monotonic writes: a session's writes keep their order.
+
+    Nothing has to follow a write that never completed.
+    """
     entry = np.arange(len(sessions))
     answered = np.zeros(len(sessions), np.int64)
     answered[1:] = np.maximum.accumulate(np.where(sessions.write & ~sessions.open, entry, -1))[:-1]
@@ -215,7 +240,9 @@ def _writes(sessions: Sessions) -> Constraints:
 
 
 def _after_reads(sessions: Sessions) -> Constraints:
-    """Writes follow reads: whatever a session read precedes all its later writes, through a chain of gatherers."""
+    """Writes follow reads: whatever a session read precedes all its later writes, through a chain
+    of gatherers.
+    """
     n = len(sessions)
     entry = np.arange(n)
     ends = sessions.starts[1:][sessions.session]
@@ -231,7 +258,9 @@ def _after_reads(sessions: Sessions) -> Constraints:
     writes = np.flatnonzero(sessions.write)
     last = np.searchsorted(home, writes, side="right") - 1
     if len(home):
-        own = (last >= 0) & (sessions.session[home[np.maximum(last, 0)]] == sessions.session[writes])
+        own = (last >= 0) & (
+            sessions.session[home[np.maximum(last, 0)]] == sessions.session[writes]
+        )
         parts.append((n + last[own], writes[own], np.full(int(own.sum()), -1)))
     return Constraints.of(Axiom.WRITES_FOLLOW_READS, parts, beside=home, ahead=True)
 
@@ -239,10 +268,10 @@ def _after_reads(sessions: Sessions) -> Constraints:
 def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     """Read your writes: a session's earlier writes of a key precede the write that it reads.
 
-    The gatherer after each write represents that write and the session's earlier writes of the key. If the session
-    reads one of its own writes, the earlier ones use the gatherer. Those between that write and the read get one edge
-    each, but only up to the next own write that the session read. That is enough, because the read of that one orders
-    the rest.
+    The gatherer after each write represents that write and the session's earlier writes of the key.
+    If the session reads one of its own writes, the earlier ones use the gatherer. Those between
+    that write and the read get one edge each, but only up to the next own write that the session
+    read. That is enough, because the read of that one orders the rest.
     """
     n = len(sessions)
     entry = index.entry
@@ -271,7 +300,9 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
 def _overwritten_own_writes(
     entry: Int64, own: Bool, last: Int64, reads: Int64, written: Int64
 ) -> tuple[Int64, Int64, Int64]:
-    """The edges from a session's writes that lie between one of its writes and a later read of that write."""
+    """The edges from a session's writes that lie between one of its writes and a later read of that
+    write.
+    """
     latest = order_by(written, reads)
     reads = reads[latest]
     written = written[latest]
@@ -292,7 +323,8 @@ def _overwritten_own_writes(
 
 
 def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list[Int64]]:
-    """The number of strongly connected components with a cycle, and a short cycle for each of the first `most`.
+    """The number of strongly connected components with a cycle, and a short cycle for each of the
+    first `most`.
 
     A cycle is an array of edges. O(nodes + edges), plus one breadth-first search per seed.
     place: shape (n,), the rank of each entry in the recording.
@@ -310,13 +342,20 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     cyclic = np.flatnonzero(np.bincount(component) > 1)
     inner = np.flatnonzero(component[tail] == component[head])
     inner = inner[order_by(component[tail[inner]])]
-    low, high = (np.searchsorted(component[tail[inner]], cyclic[:most], side) for side in ("left", "right"))
+    low, high = (
+        np.searchsorted(component[tail[inner]], cyclic[:most], side) for side in ("left", "right")
+    )
     edge_sets = [inner[begin:end] for begin, end in zip(low.tolist(), high.tolist(), strict=True)]
-    return len(cyclic), [chosen[edges[_short_cycle(tail[edges], head[edges])]] for edges in edge_sets]
+    return len(cyclic), [
+        chosen[edges[_short_cycle(tail[edges], head[edges])]] for edges in edge_sets
+    ]
 
 
 def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int]:
-    """Renumbers the ends of edges over the nodes that have any edge. Also returns the number of those nodes."""
+    """Renumbers the ends of edges over the nodes that have any edge.
+
+    Also returns the number of those nodes.
+    """
     used = np.zeros(2 * entries, np.bool_)  # There is at most one gatherer per entry.
     used[start] = True
     used[end] = True
@@ -325,7 +364,9 @@ def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int
 
 
 def _short_cycle(tail: Int64, head: Int64) -> Int64:
-    """The edges of a short cycle in one strongly connected component, whose edges are sorted by their tail."""
+    """The edges of a short cycle in one strongly connected component, whose edges are sorted by
+    their tail.
+    """
     members, tail = factorize(tail)
     head = np.searchsorted(members, head)
     size = len(members)
@@ -337,7 +378,8 @@ def _short_cycle(tail: Int64, head: Int64) -> Int64:
     length = np.empty(1, np.int64)
     candidates = []
     for seed in seeds:
-        # Edges into the seed go to an extra node instead, which turns a cycle through the seed into a path.
+        # Edges into the seed go to an extra node instead, which turns a cycle through the seed into
+        # a path.
         redirected = np.where(heads == seed, np.int32(size), heads)
         run.shortest_paths(first, redirected, counts, np.array([[seed, size]]), 0, path, length)
         candidates.append(path[: length[0]][::-1].copy())

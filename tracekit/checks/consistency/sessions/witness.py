@@ -1,4 +1,6 @@
-"""Describes violations of session guarantees: who read what, and why no order of the writes explains it."""
+"""Describes violations of session guarantees: who read what, and why no order of the writes
+explains it.
+"""
 
 from __future__ import annotations
 
@@ -15,14 +17,17 @@ MAX_WRITES = 10
 
 
 def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -> Violation:
-    """The violation for a read of the initial value after the session wrote the key or read another value.
+    """The violation for a read of the initial value after the session wrote the key or read another
+    value.
 
     read, shown: the entries of the read and of that earlier operation.
     """
     of = history.sessions.operation
     source = int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
-    done = f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
+    done = (
+        f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
+    )
     text = f"{history.did(of[read])}, the initial value, although it had already {done}."
     ties: list[Tie] = [] if own else [(of[source], of[shown], READS_FROM)]
     ties.append((of[shown], of[read], SAME_PROCESS))
@@ -35,9 +40,13 @@ def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: In
     more = [f"{len(steps) - 4} more steps"] if len(steps) > 4 else []
     clauses = [step.why(history) for step in steps[:4]] + more
     text = contradiction(clauses, "no single order of the writes allows that")
-    guarantees = [axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})]
+    guarantees = [
+        axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})
+    ]
     ties = [tie for step in steps[:MAX_WRITES] for tie in step.ties()]
-    return _violation(history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees})
+    return _violation(
+        history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees}
+    )
 
 
 @immutable_value
@@ -63,7 +72,10 @@ class WritePair:
             return f"{history.who(self.read)} wrote {first} and then read {second} from {place}"
         if self.axiom is Axiom.MONOTONIC_READS:
             return f"{history.who(self.read)} read {first} and later {second} from {place}"
-        did = f"{history.who(self.end)} {'read' if self.axiom is Axiom.WRITES_FOLLOW_READS else 'wrote'} {first}"
+        did = (
+            f"{history.who(self.end)} "
+            f"{'read' if self.axiom is Axiom.WRITES_FOLLOW_READS else 'wrote'} {first}"
+        )
         if before == place:
             where = ""
         else:
@@ -78,7 +90,10 @@ class WritePair:
             return [(self.start, self.read, READS_FROM), (self.read, self.end, SAME_PROCESS)]
         if self.axiom is Axiom.READ_YOUR_WRITES:
             return [(self.start, self.read, SAME_PROCESS), (self.end, self.read, READS_FROM)]
-        reads: list[Tie] = [(self.start, self.before, READS_FROM), (self.before, self.read, SAME_PROCESS)]
+        reads: list[Tie] = [
+            (self.start, self.before, READS_FROM),
+            (self.before, self.read, SAME_PROCESS),
+        ]
         return [*reads, (self.end, self.read, READS_FROM)]
 
 

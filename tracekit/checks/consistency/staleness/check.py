@@ -43,7 +43,9 @@ def _declared(execution: Execution) -> bool:
 
 def _why_not(execution: Execution) -> str:
     if applies(execution) and not _declared(execution):
-        return f"no bound is declared: set {VERSIONS} or {TIME} under bounds in the run's declarations"
+        return (
+            f"no bound is declared: set {VERSIONS} or {TIME} under bounds in the run's declarations"
+        )
     return why_not(execution)
 
 
@@ -62,7 +64,9 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     real_time = execution.operations.real_time
     staleness = execution.derive(staleness_of)
     over = _over_bound(staleness, bounds.get(VERSIONS), bounds.get(TIME))
-    if real_time.skew_ns is None and not (_declared(execution) and len(over) + len(staleness.early)):
+    if real_time.skew_ns is None and not (
+        _declared(execution) and len(over) + len(staleness.early)
+    ):
         why = f"reads and writes of different clients cannot be compared ({real_time.text})"
         tried = (GIVE_SKEW,) if real_time.refuted else ()
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),), tried=tried)
@@ -73,17 +77,27 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
         measured = CheckResult(applicable=False, facts=facts, method=method, rests_on=rests_on)
         return replace(measured, remark=_remark(staleness), remarkable=bool(len(staleness.stale)))
     broken: list[Callable[[], Violation]] = [
-        partial(_describe_early_read, staleness, entry) for entry in staleness.early[: options.listed].tolist()
+        partial(_describe_early_read, staleness, entry)
+        for entry in staleness.early[: options.listed].tolist()
     ]
-    broken += [partial(_describe_stale_read, staleness, at, bounds) for at in over[: options.listed].tolist()]
+    broken += [
+        partial(_describe_stale_read, staleness, at, bounds)
+        for at in over[: options.listed].tolist()
+    ]
     total = len(staleness.early) + len(over)
     reasons = _why_time_unknown(staleness, bounds)
     if not total and (coarse := why_no_real_time(execution.operations)):
         reasons = (*reasons, coarse)
-    judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
+    judged = SessionFindings(
+        broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on
+    )
     result = result_of(history, judged, "writes that each read certainly missed")
     initial = isin(history.sessions.operation[staleness.early], reads_of_initial_values(history))
-    return doubt_empty_start(result, history) if 0 < result.violations_total == initial.sum() else result
+    return (
+        doubt_empty_start(result, history)
+        if 0 < result.violations_total == initial.sum()
+        else result
+    )
 
 
 def _over_bound(staleness: Staleness, versions: int | None, time_ns: int | None) -> Int64:
@@ -94,7 +108,9 @@ def _over_bound(staleness: Staleness, versions: int | None, time_ns: int | None)
     if time_ns is not None:
         over |= staleness.behind_ns > time_ns
     places = np.flatnonzero(over)
-    return places[order_by(-staleness.versions[staleness.stale[places]], -staleness.behind_ns[places], places)]
+    return places[
+        order_by(-staleness.versions[staleness.stale[places]], -staleness.behind_ns[places], places)
+    ]
 
 
 def _why_time_unknown(staleness: Staleness, bounds: Any) -> tuple[Statement, ...]:
@@ -102,9 +118,14 @@ def _why_time_unknown(staleness: Staleness, bounds: Any) -> tuple[Statement, ...
     if TIME not in bounds:
         return ()
     if staleness.clock is None:
-        return (Statement(Why.FIELD_MISSING, "a bound on time is declared, but no time was recorded"),)
+        return (
+            Statement(Why.FIELD_MISSING, "a bound on time is declared, but no time was recorded"),
+        )
     unknown = int((staleness.behind_ns < 0).sum())
-    why = f"{staleness.clock} is missing for {count(unknown, 'stale read')}, or for the writes that were missed"
+    why = (
+        f"{staleness.clock} is missing for {count(unknown, 'stale read')}, "
+        "or for the writes that were missed"
+    )
     return (Statement(Why.FIELD_MISSING, why),) if unknown else ()
 
 
@@ -112,7 +133,11 @@ def _facts(staleness: Staleness) -> dict[str, Any]:
     versions = staleness.versions
     stale = staleness.stale
     counts = np.bincount(np.minimum(versions, HISTOGRAM_SIZE)).tolist() if len(versions) else []
-    by_k = {str(k) if k < HISTOGRAM_SIZE else f"{k} or more": count for k, count in enumerate(counts) if count}
+    by_k = {
+        str(k) if k < HISTOGRAM_SIZE else f"{k} or more": count
+        for k, count in enumerate(counts)
+        if count
+    }
     facts: dict[str, Any] = {
         "reads": len(versions),
         "stale_reads": len(stale),
@@ -137,7 +162,10 @@ def _facts(staleness: Staleness) -> dict[str, Any]:
 def _quantiles(values: Int64) -> dict[str, int]:
     """For each quantile, the value that this share of all values does not exceed."""
     ordered = np.sort(values)
-    return {f"{q:g}": int(ordered[min(len(ordered) - 1, int(np.ceil(q * len(ordered))) - 1)]) for q in QUANTILES}
+    return {
+        f"{q:g}": int(ordered[min(len(ordered) - 1, int(np.ceil(q * len(ordered))) - 1)])
+        for q in QUANTILES
+    }
 
 
 def _remark(staleness: Staleness) -> str:
@@ -147,7 +175,10 @@ def _remark(staleness: Staleness) -> str:
     versions = count(int(staleness.versions.max()), "version")
     worst = int(staleness.behind_ns.max())
     lag = f"{duration(worst)}, {versions}" if worst >= 0 else versions
-    return f"{count(len(staleness.stale), 'stale read')} ({'worst lag' if len(staleness.stale) > 1 else 'lag'}: {lag})"
+    return (
+        f"{count(len(staleness.stale), 'stale read')} "
+        f"({'worst lag' if len(staleness.stale) > 1 else 'lag'}: {lag})"
+    )
 
 
 def _describe_early_read(staleness: Staleness, entry: int) -> Violation:
@@ -171,11 +202,14 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
     declared += [duration(bounds[TIME])] if TIME in bounds else []
     since = f" at least {duration(behind)} earlier" if behind >= 0 else ""
     text = (
-        f"{history.did(read)}, which was {count(versions, 'version')} old, since {history.who(newer)} had written "
-        f"{history.value(newer)}{since}. The declared bound is {' and '.join(declared)}."
+        f"{history.did(read)}, which was {count(versions, 'version')} old, "
+        f"since {history.who(newer)} had written {history.value(newer)}{since}. "
+        f"The declared bound is {' and '.join(declared)}."
     )
     proof = of[staleness.done_by[replaced_by]]  # This is the write itself, or a read that saw it.
-    ties: list[Tie] = [(proof, read, BEFORE)] + ([(newer, proof, READS_FROM)] if proof != newer else [])
+    ties: list[Tie] = [(proof, read, BEFORE)] + (
+        [(newer, proof, READS_FROM)] if proof != newer else []
+    )
     if source >= 0:
         first = of[staleness.done_by[source]]
         ties += [(first, newer, BEFORE), (of[source], read, READS_FROM)]

@@ -26,10 +26,12 @@ MAX_STEPS = 50
 
 @immutable
 class Staleness:
-    """For every read whose write is known, the writes that had certainly replaced its value when it began.
+    """For every read whose write is known, the writes that had certainly replaced its value when it
+    began.
 
-    A write is *done* as soon as it has ended or a read of its value has. A read is behind by those writes of its key
-    that began after its own write was done, and that were done before the read began.
+    A write is *done* as soon as it has ended or a read of its value has. A read is behind by those
+    writes of its key that began after its own write was done, and that were done before the read
+    began.
 
     Attributes
     ----------
@@ -37,10 +39,12 @@ class Staleness:
     versions: shape (m,): how many writes each read is certainly behind.
     replaced_by: shape (m,): the entry of the first of those writes to be done, or -1.
     done_by: shape (n,): for each write, the entry whose end shows that it was done, or -1.
-    start, end, done: shape (n,): the times of the entries. `done` is `NEVER` for reads and if nothing shows it.
+    start, end, done: shape (n,): the times of the entries. `done` is `NEVER` for reads and if
+        nothing shows it.
     early: the reads that ended before their write began, which no order explains.
     clock: the column by which `behind_ns` is measured; None if no time was recorded.
-    skew_ns: how far clocks may differ. If it is None, each read is compared with its own client's writes only.
+    skew_ns: how far clocks may differ. If it is None, each read is compared with its own client's
+        writes only.
     """
 
     history: SessionHistory
@@ -62,7 +66,9 @@ class Staleness:
 
     @cached_property
     def behind_ns(self) -> Int64:
-        """Shape (stale reads,): the least time for which the value had been replaced when the read began, or -1."""
+        """Shape (stale reads,): the least time for which the value had been replaced when the read
+        began, or -1.
+        """
         column = None if self.clock is None else self.history.execution.trace.get(self.clock)
         if column is None:
             return np.full(len(self.stale), -1)
@@ -82,7 +88,9 @@ class Staleness:
 
     @cached_property
     def operations_behind(self) -> Int64:
-        """Shape (stale reads,): how many operations the reader began since the value was replaced, with the read."""
+        """Shape (stale reads,): how many operations the reader began since the value was replaced,
+        with the read.
+        """
         sessions = self.history.sessions
         base = np.minimum(self.start, NEVER - 1)
         order = order_by(sessions.session, base)
@@ -96,8 +104,8 @@ class Staleness:
     def most_versions(self) -> int | None:
         """A k such that some order of the operations gives every read one of the last k writes.
 
-        That order puts each write where it was first seen to be done, and each read as soon as it has begun and its
-        write is there. None if some reads cannot be placed. O(n log n).
+        That order puts each write where it was first seen to be done, and each read as soon as it
+        has begun and its write is there. None if some reads cannot be placed. O(n log n).
         """
         sessions = self.history.sessions
         # The write of these reads is unknown or does not exist.
@@ -111,16 +119,22 @@ class Staleness:
         source = sessions.source[self.reads].astype(np.int64)
         begins = _begins(sessions.key[order], len(sessions.names))[sessions.key[self.reads]]
         own = np.where(source >= 0, rank[source], begins - 1)
-        point = np.maximum(self.start[self.reads], np.where(source >= 0, self.done[source], self.start[self.reads]))
-        until = _after(sessions.key[order], self.done[order], sessions.key[self.reads], point, strictly=False)
+        point = np.maximum(
+            self.start[self.reads], np.where(source >= 0, self.done[source], self.start[self.reads])
+        )
+        until = _after(
+            sessions.key[order], self.done[order], sessions.key[self.reads], point, strictly=False
+        )
         return int(np.maximum(until - own, 1).max())
 
     @cached_property
     def k(self) -> tuple[int, int | None]:
-        """Lower and upper bounds on the least k for which the reads are k-atomic. They are equal if k is at most 2.
+        """Lower and upper bounds on the least k for which the reads are k-atomic.
 
-        The lower bound is the largest certain lag and the upper one comes from a greedy order. Exact tests for k = 1
-        and k = 2 tighten them. No polynomial algorithm is known for larger k.
+        They are equal if k is at most 2.
+
+        The lower bound is the largest certain lag and the upper one comes from a greedy order.
+        Exact tests for k = 1 and k = 2 tighten them. No polynomial algorithm is known for larger k.
         """
         least = 1 + int(self.versions.max(initial=0))
         most = self.most_versions
@@ -133,16 +147,27 @@ class Staleness:
 
     @property
     def rules_out_stale_reads(self) -> bool:
-        """Whether the recording shows that no read was stale. It is not enough that none is certainly stale.
+        """Whether the recording shows that no read was stale.
 
-        A read may be left out because its value was written twice, or be excused by clocks or an unknown start.
+        It is not enough that none is certainly stale.
+
+        A read may be left out because its value was written twice, or be excused by clocks or an
+        unknown start.
         """
         operations = self.history.operations
         is_timed = bool((operations.invoke >= 0).all()) and why_no_real_time(operations) is None
-        return is_timed and not len(self.stale) and not len(self.history.sessions.unclear) and self.k == (1, 1)
+        return (
+            is_timed
+            and not len(self.stale)
+            and not len(self.history.sessions.unclear)
+            and self.k == (1, 1)
+        )
 
     def _is_atomic(self, k: int) -> int:
-        """Whether the reads of every key are k-atomic. The initial value counts as a write before all others."""
+        """Whether the reads of every key are k-atomic.
+
+        The initial value counts as a write before all others.
+        """
         sessions = self.history.sessions
         keys = len(sessions.names)
         writes = np.flatnonzero(sessions.write)
@@ -189,18 +214,37 @@ def staleness_of(execution: Execution) -> Staleness:
     group = sessions.key
     reads = np.flatnonzero(source >= INITIAL)
     if bound is None:
-        reads = reads[(source[reads] == INITIAL) | (sessions.session[source[reads]] == sessions.session[reads])]
-        group = factorize(sessions.key.astype(np.int64) * sessions.count + sessions.session)[1].astype(np.int32)
+        reads = reads[
+            (source[reads] == INITIAL)
+            | (sessions.session[source[reads]] == sessions.session[reads])
+        ]
+        group = factorize(sessions.key.astype(np.int64) * sessions.count + sessions.session)[
+            1
+        ].astype(np.int32)
     too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
     early = reads[too_early]
     reads = reads[~too_early]
     done, done_by = _done(source, sessions.write, end, reads)
     versions, replaced_by = _behind(history, group, reads, start, done, skew)
-    return Staleness(history, reads, versions, replaced_by, done_by, start, end, done, early, _clock(execution), bound)
+    return Staleness(
+        history,
+        reads,
+        versions,
+        replaced_by,
+        done_by,
+        start,
+        end,
+        done,
+        early,
+        _clock(execution),
+        bound,
+    )
 
 
 def _clock(execution: Execution) -> str | None:
-    """The column for measuring time: the one that orders the history, or a clock recorded along with the index."""
+    """The column for measuring time: the one that orders the history, or a clock recorded along
+    with the index.
+    """
     own = execution.operations.real_time.column
     if own in CLOCKS:
         return own
@@ -220,7 +264,12 @@ def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, 
 
 
 def _behind(
-    history: SessionHistory, group: NDArray[np.int32], reads: Int64, start: Int64, done: Int64, skew: int
+    history: SessionHistory,
+    group: NDArray[np.int32],
+    reads: Int64,
+    start: Int64,
+    done: Int64,
+    skew: int,
 ) -> tuple[Int64, Int64]:
     """How many versions each read is behind, and the first of those writes to be done, or -1.
 
@@ -263,13 +312,22 @@ def _behind(
 
 
 def _later(time: Int64, skew: int) -> Int64:
-    return np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew)) if skew else time
+    return (
+        np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew))
+        if skew
+        else time
+    )
 
 
 def _after(
-    group: NDArray[np.int32], time: Int64, wanted: NDArray[np.int32], when: Int64, strictly: bool = True
+    group: NDArray[np.int32],
+    time: Int64,
+    wanted: NDArray[np.int32],
+    when: Int64,
+    strictly: bool = True,
 ) -> Int64:
-    """In a list sorted by group and time, the first position of the wanted group after `when`, or the group's end.
+    """In a list sorted by group and time, the first position of the wanted group after `when`, or
+    the group's end.
 
     strictly: if false, a time equal to `when` also counts as after it.
     """
@@ -288,7 +346,10 @@ def _begins(group: NDArray[np.signedinteger[Any]], groups: int) -> Int64:
 
 
 def _first_done(key: NDArray[np.int32], done: Int64) -> Int64:
-    """For each position, the write that is done first among those from there to the end of its key. O(n log n)."""
+    """For each position, the write that is done first among those from there to the end of its key.
+
+    O(n log n).
+    """
     n = len(done)
     rank = inverse_permutation(order_by(done))
     # Take suffix minima of the ranks. An offset that grows with the key keeps the keys apart.

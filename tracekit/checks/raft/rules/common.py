@@ -32,14 +32,18 @@ ELECTION_RULES = ("raft.election-safety", "raft.one-vote-per-term", "raft.term-m
 ACROSS_WIPES = ("raft.election-safety", "raft.one-vote-per-term", "raft.state-machine-safety")
 """The rules that a server breaks even if it does so because it was wiped."""
 OTHER_CHANGES = Statement(
-    Why.EVENTS_MISSING, "some changes of that log are not recorded (raft.log_from at every event that changes it)"
+    Why.EVENTS_MISSING,
+    "some changes of that log are not recorded (raft.log_from at every event that changes it)",
 )
 
 
-def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Callable[[Raft], Finding]], CheckFunction]:
+def raft_rule(
+    name: str, unit: str, *needs: str, **more: Any
+) -> Callable[[Callable[[Raft], Finding]], CheckFunction]:
     """Registers a rule, which judges each Raft group on its own. See `rule` for the parameters.
 
-    Its view may hold several groups, so it must follow `tracekit.checks.rules.sections`. It describes only one.
+    Its view may hold several groups, so it must follow `tracekit.checks.rules.sections`. It
+    describes only one.
     A rule that judges leaders in their terms lists the role in `reads`.
     """
     needs_logs = LOG in needs or COMMIT in needs
@@ -47,23 +51,34 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
 
     def applies(execution: Execution) -> bool:
         trace = execution.trace
-        never_recorded = name not in ELECTION_RULES and trace.run.may_not_decide(name) and has_only_elections(trace)
+        never_recorded = (
+            name not in ELECTION_RULES
+            and trace.run.may_not_decide(name)
+            and has_only_elections(trace)
+        )
         return has_events(execution) and not never_recorded
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
     spans_wipes = name in ACROSS_WIPES
     if ROLE in more.get("reads", ()):
-        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs, spans_wipes=spans_wipes))
+        return lambda judge: register(
+            in_each_group(_require_terms(judge), needs_logs, spans_wipes=spans_wipes)
+        )
     return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=spans_wipes))
 
 
 def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
-    """Keeps a rule about leaders from passing over one whose term is neither recorded nor implied."""
+    """Keeps a rule about leaders from passing over one whose term is neither recorded nor
+    implied.
+    """
 
     @wraps(judge)
     def judge_leaders(raft: Raft) -> Finding:
         finding = judge(raft)
-        reasons = (describe_missing(raft.execution, TERM, int(raft.rows[at])) for at in raft.leads_unknown_term[:1])
+        reasons = (
+            describe_missing(raft.execution, TERM, int(raft.rows[at]))
+            for at in raft.leads_unknown_term[:1]
+        )
         return replace(finding, reasons=(*finding.reasons, *reasons))
 
     return judge_leaders
@@ -72,6 +87,8 @@ def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding
 def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
     """A reason if commands are not recorded, because entries of the same term may still differ."""
     without = int((commands < 0).sum())
-    what = "the commands" if without == len(commands) else f"the commands of {count(without, 'entry')}"
+    what = (
+        "the commands" if without == len(commands) else f"the commands of {count(without, 'entry')}"
+    )
     sentence = f"terms agree, but {what} are not recorded ({', '.join(names)})"
     return (Statement(Why.FIELD_MISSING, sentence),) if without else ()

@@ -25,7 +25,9 @@ from tracekit.results import Violation
     "raft.snapshot_index",
     COMMIT,
     applies=occurs(("raft.snapshot_index",), "raft.take_snapshot"),
-    method="each snapshot against the commit indexes before it, committed entries and other snapshots",
+    method=(
+        "each snapshot against the commit indexes before it, committed entries and other snapshots"
+    ),
     reads=("raft.snapshot_*", "raft.apply_index", "raft.apply_term"),
 )
 def snapshot_safety(raft: Raft) -> Finding:
@@ -62,18 +64,32 @@ def snapshot_safety(raft: Raft) -> Finding:
         if anomaly == "snapshot-goes-back":
             at = int(progress.at[case])
             reached = progress.reached[case]
-            shows = f"applies entry {reached}" if progress.applied[case] else f"commits up to {raft.commit[at]}"
-            why = f"although it had already {'applied' if progress.applied[case] else 'committed'} entry {reached}"
+            shows = (
+                f"applies entry {reached}"
+                if progress.applied[case]
+                else f"commits up to {raft.commit[at]}"
+            )
+            why = (
+                f"although it had already {'applied' if progress.applied[case] else 'committed'} "
+                f"entry {reached}"
+            )
         elif anomaly == "snapshot-of-uncommitted" and taken:
-            why = f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be committed"
+            why = (
+                f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be "
+                "committed"
+            )
         elif anomaly == "snapshot-contradicts-log":
-            other = np.flatnonzero((claims.index == index) & (claims.term >= 0) & (claims.term != term))[0]
+            other = np.flatnonzero(
+                (claims.index == index) & (claims.term >= 0) & (claims.term != term)
+            )[0]
             at = int(claims.at[other])
             shows = f"has entry {index} of term {claims.term[other]}"
             why = f"but {raft.name(at)} {shows}"
         elif anomaly == "snapshots-differ":
             other = np.flatnonzero(
-                (snapshots.index == index) & (snapshots.state >= 0) & (snapshots.state != snapshots.state[case])
+                (snapshots.index == index)
+                & (snapshots.state >= 0)
+                & (snapshots.state != snapshots.state[case])
             )[0]
             at = int(snapshots.at[other])
             shows = f"has a different state after entry {index}"
@@ -91,7 +107,11 @@ def snapshot_safety(raft: Raft) -> Finding:
         snapshots,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"),
+        Statement(
+            Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"
+        ),
         certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
-        rests_on=raft.logs.past.rests_on if raft.sections.any(snapshots.at[~snapshots.taken]) else (),
+        rests_on=raft.logs.past.rests_on
+        if raft.sections.any(snapshots.at[~snapshots.taken])
+        else (),
     )

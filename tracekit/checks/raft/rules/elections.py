@@ -36,9 +36,13 @@ def term_monotonic(raft: Raft) -> Finding:
         again = bool(raft.restart[at])
         return raft.violation(
             "term-decreased",
-            f"{name} went back from term {old[at]} to term {term[at]}{' at its restart' if again else ''}. "
+            f"{name} went back from term {old[at]} to term "
+            f"{term[at]}{' at its restart' if again else ''}. "
             "A term must never decrease, even across a restart.",
-            [(at - 1, f"in term {old[at]}"), (at, f"{'restarts ' if again else ''}in term {term[at]}")],
+            [
+                (at - 1, f"in term {old[at]}"),
+                (at, f"{'restarts ' if again else ''}in term {term[at]}"),
+            ],
             facts={"process": name, "from": old[at], "to": term[at], "restart": again},
         )
 
@@ -54,7 +58,11 @@ def election_safety(raft: Raft) -> Finding:
 
     def led(at: int, leader: int, term: int) -> str:
         is_own = leader == raft.process[at]
-        return f"leads term {term}" if is_own else f"knows {raft.names[leader]} as leader of term {term}"
+        return (
+            f"leads term {term}"
+            if is_own
+            else f"knows {raft.names[leader]} as leader of term {term}"
+        )
 
     def describe(leaders: Leaders) -> Violation:
         names = [raft.names[leader] for leader in leaders.process]
@@ -63,8 +71,12 @@ def election_safety(raft: Raft) -> Finding:
             leaders = leaders[order_by(raft.time_rank[leaders.at])]
         return raft.violation(
             "two-leaders-in-term",
-            f"{listed(names)} {'both' if len(names) == 2 else 'all'} led term {term}. A term has at most one leader.",
-            [(at, led(at, leader, term)) for at, leader in zip(leaders.at, leaders.process, strict=True)],
+            f"{listed(names)} {'both' if len(names) == 2 else 'all'} led term {term}. "
+            "A term has at most one leader.",
+            [
+                (at, led(at, leader, term))
+                for at, leader in zip(leaders.at, leaders.process, strict=True)
+            ],
             facts={"term": term, "leaders": names},
             rivals=leaders.at,
         )
@@ -84,7 +96,10 @@ def election_safety(raft: Raft) -> Finding:
 
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term", reads=())
 def one_vote_per_term(raft: Raft) -> Finding:
-    """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
+    """5.2: each server votes for at most one candidate in a given term.
+
+    A candidate votes for itself.
+    """
     own, unclear = raft.own_votes
     received = raft.received_votes
     votes = raft.votes + own + received
@@ -106,17 +121,32 @@ def one_vote_per_term(raft: Raft) -> Finding:
         candidates = [raft.names[c] for c in votes.candidate]
         restarts = first + 1 + np.flatnonzero(raft.restart[first + 1 : second + 1])
         restarts = restarts[raft.process[restarts] == votes.voter[0]]
-        forgot = f" It restarted in between ({raft.event(restarts[0])}) and forgot its vote." if len(restarts) else ""
-        events = [(at, voted(at, name, c, term)) for at, c in zip(votes.at, candidates, strict=True)]
+        forgot = (
+            f" It restarted in between ({raft.event(restarts[0])}) and forgot its vote."
+            if len(restarts)
+            else ""
+        )
+        events = [
+            (at, voted(at, name, c, term)) for at, c in zip(votes.at, candidates, strict=True)
+        ]
         events[1:1] = [(at, raft.text(at)) for at in restarts[:1] if at != second]
         return raft.violation(
             "two-votes-in-term",
-            f"{name} voted for {listed(candidates)} in term {term}. A server may vote only once per term.{forgot}",
+            f"{name} voted for {listed(candidates)} in term {term}. "
+            f"A server may vote only once per term.{forgot}",
             events,
-            facts={"process": name, "term": term, "candidates": candidates, "restarted": len(restarts) > 0},
+            facts={
+                "process": name,
+                "term": term,
+                "candidates": candidates,
+                "restarted": len(restarts) > 0,
+            },
         )
 
-    why = "it is a candidate in a term in which it votes for another server, but it may only be asking for pre-votes"
+    why = (
+        "it is a candidate in a term in which it votes for another server, "
+        "but it may only be asking for pre-votes"
+    )
     return one(
         "candidate",
         per=["term", "voter"],
@@ -124,17 +154,26 @@ def one_vote_per_term(raft: Raft) -> Finding:
         describe=describe,
         certain=votes.stated,
         undecided=unclear,
-        why=Statement(Why.AMBIGUOUS, f"{why}, or be about to enter the next term (raft.role, raft.term)"),
+        why=Statement(
+            Why.AMBIGUOUS, f"{why}, or be about to enter the next term (raft.role, raft.term)"
+        ),
     )
 
 
 @raft_rule("raft.leader-quorum", "election", ROLE, VOTE, reads=())
 def leader_quorum(raft: Raft) -> Finding:
-    """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
+    """5.2: a candidate wins an election if it receives votes from a majority of the servers for the
+    same term.
+    """
     won = raft.leaders[raft.leaders.won].by("term")
     if raft.sections.agree(raft.sections.having(raft.leaders.at) & ~raft.sections.having(won.at)):
         return Finding(
-            0, reasons=(Statement(Why.EVENTS_MISSING, "every leader was already leading when its log began"),)
+            0,
+            reasons=(
+                Statement(
+                    Why.EVENTS_MISSING, "every leader was already leading when its log began"
+                ),
+            ),
         )
     by_messages = records_vote_messages(raft)
     if by_messages:
@@ -164,15 +203,23 @@ def leader_quorum(raft: Raft) -> Finding:
                 (at, f"leads term {term} with {count(len(names), 'vote')} of {len(group.members)}"),
             ],
             facts={"term": term, "leader": name, "votes": names, "needed": group.needed},
-            missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
+            missing=f"another server votes for {name} in term {term}"
+            if len(names) + 1 == group.needed
+            else "",
         )
 
     if by_messages:
         why = Statement(Why.EVENTS_MISSING, "the votes are not recorded")
-        return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")
+        return raft.by_quorum(
+            won, voted, raft.past_votes, describe, why, method="votes before each election"
+        )
     if raft.voters.reason and raft.sections.any(won.at):
         return Finding(0, reasons=(raft.voters.reason,))
     answers = raft.unless_deferred(won.at, raft.voters.quorum(won.at, voted))
-    why = Statement(Why.EVENTS_MISSING, "the votes are missing, follow the election, or name no known server")
+    why = Statement(
+        Why.EVENTS_MISSING, "the votes are missing, follow the election, or name no known server"
+    )
     rests_on = (*raft.voters.rests_on, VOTES_ARRIVED)
-    return every(won, answers, describe, why, rests_on=rests_on, method="votes that the servers' states show")
+    return every(
+        won, answers, describe, why, rests_on=rests_on, method="votes that the servers' states show"
+    )

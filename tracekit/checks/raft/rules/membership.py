@@ -25,22 +25,25 @@ from tracekit.results import Violation
 
 
 class Change(IntEnum):
-    """How the voters change: not at all, by a single one, through joint consensus, or by too many at once."""
+    """How the voters change: not at all, by a single one, through joint consensus, or by too many
+    at once.
+    """
 
     NONE, SINGLE, JOINT, APART, UNKNOWN = range(5)
 
 
 UNSAFE_CHANGES = {
     "change-before-last-committed": (
-        "before the last change (entry {}) was committed. Only one change may be in progress at a time."
+        "before the last change (entry {}) was committed. "
+        "Only one change may be in progress at a time."
     ),
     "configurations-apart": (
-        "in one step. A majority of the old voters and a majority of the new voters need not overlap, so each could "
-        "decide on its own."
+        "in one step. A majority of the old voters and a majority of the new voters need not "
+        "overlap, so each could decide on its own."
     ),
     "change-before-own-term-committed": (
-        "before an entry of its own term was committed. It may not know about another leader's change, and the two "
-        "majorities need not overlap."
+        "before an entry of its own term was committed. "
+        "It may not know about another leader's change, and the two majorities need not overlap."
     ),
 }
 """The ways in which a change of voters can break the rules, and why each is unsafe."""
@@ -56,7 +59,10 @@ UNSAFE_CHANGES = {
     reads=(ROLE, *ENTRIES),
 )
 def configuration_change(raft: Raft) -> Finding:
-    """6: the old and the new majority must not decide independently. Thesis 4.1: one change at a time."""
+    """6: the old and the new majority must not decide independently.
+
+    Thesis 4.1: one change at a time.
+    """
     voters = raft.voters
     logs = raft.logs
     changes = raft.voters.appended
@@ -67,10 +73,15 @@ def configuration_change(raft: Raft) -> Finding:
     silent = ~raft.records_commits[changes.at] | (commit < 0)
     alone = unless(silent & (last != 0), answer((last == 0) | (last <= commit), last >= 0))
     own = equal(logs.term_of(logs.entries(changes.at, commit)), raft.term[changes.at])
-    own = unless(silent, np.where(commit > 0, own, NO))  # whether an entry of its own term is committed
+    # whether an entry of its own term is committed
+    own = unless(silent, np.where(commit > 0, own, NO))
     pairs = zip(old, changes.new, strict=True)
     step = np.array(
-        [_classify_change(voters.known[a], voters.known[b]) if a > 0 else Change.UNKNOWN for a, b in pairs], np.int8
+        [
+            _classify_change(voters.known[a], voters.known[b]) if a > 0 else Change.UNKNOWN
+            for a, b in pairs
+        ],
+        np.int8,
     )
     overlap = answer(step != Change.APART, (step != Change.UNKNOWN) & logs.sure[changes.at])
 
@@ -84,29 +95,44 @@ def configuration_change(raft: Raft) -> Finding:
         anomaly, why = list(UNSAFE_CHANGES.items())[(alone[case], overlap[case], NO).index(NO)]
         return raft.violation(
             anomaly,
-            f"{name}, leader of term {term}, changed the voters from {before} to {new} (entry {index}) "
-            + why.format(last[case]),
+            f"{name}, leader of term {term}, changed the voters from {before} to {new} (entry "
+            f"{index}) " + why.format(last[case]),
             [
                 *((p, f"leads term {term}") for p in raft.took_lead(at) if p != at),
-                (at, f"appends entry {index}, configuration {new}; commit index {max(int(raft.commit[at]), 0)}"),
+                (
+                    at,
+                    (
+                        f"appends entry {index}, configuration {new}; commit index "
+                        f"{max(int(raft.commit[at]), 0)}"
+                    ),
+                ),
             ],
             facts={"leader": name, "term": term, "index": index, "before": before},
         )
 
-    # A change that takes effect only when applied is itself an entry of the term, committed by the old voters.
-    answers = np.minimum.reduce([alone, overlap, np.where((step == Change.SINGLE) & (not voters.late), own, YES)])
+    # A change that takes effect only when applied is itself an entry of the term, committed by the
+    # old voters.
+    answers = np.minimum.reduce(
+        [alone, overlap, np.where((step == Change.SINGLE) & (not voters.late), own, YES)]
+    )
     return every(
         changes,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "the previous configuration or the commit index is not recorded"),
+        Statement(
+            Why.EVENTS_MISSING, "the previous configuration or the commit index is not recorded"
+        ),
     )
 
 
 def _classify_change(old: Configuration, new: Configuration) -> Change:
     """Classifies the step from one configuration to the next."""
     if new.outgoing:
-        return Change.JOINT if new == old or (not old.outgoing and new.outgoing == old.voters) else Change.APART
+        return (
+            Change.JOINT
+            if new == old or (not old.outgoing and new.outgoing == old.voters)
+            else Change.APART
+        )
     if old.outgoing:
         return Change.JOINT if new.voters == old.voters else Change.APART
     return (Change.NONE, Change.SINGLE, Change.APART)[min(len({*old.voters} ^ {*new.voters}), 2)]
@@ -121,7 +147,9 @@ def _classify_change(old: Configuration, new: Configuration) -> Change:
     reads=(ROLE, *ENTRIES),
 )
 def configuration_in_use(raft: Raft) -> Finding:
-    """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
+    """6: a server always uses the latest configuration in its log, regardless of whether the entry
+    is committed.
+    """
     voters = raft.voters
     late = raft.voters.late
     if voters.reason or not voters.are_logged:
@@ -141,13 +169,19 @@ def configuration_in_use(raft: Raft) -> Finding:
         wanted = voters.text(voters.of(np.array([node]), raft.process[[at]])[0])
         used = voters.text(voters.used[at - 1])
         index = int(raft.logs.index_of(np.array([max(node, 0)]))[0])
-        did = f"won the election of term {term}" if at in won else f"committed up to entry {raft.commit[at]}"
+        did = (
+            f"won the election of term {term}"
+            if at in won
+            else f"committed up to entry {raft.commit[at]}"
+        )
         but = (
-            f"the latest configuration in its log is {wanted} (entry {index}). A server must use its latest "
-            "configuration immediately."
+            f"the latest configuration in its log is {wanted} (entry {index}). "
+            "A server must use its latest configuration immediately."
         )
         if late:
-            but = "it did not know that this configuration was committed, or had applied a later one."
+            but = (
+                "it did not know that this configuration was committed, or had applied a later one."
+            )
         return raft.violation(
             "wrong-configuration-in-use",
             f"{name} {did} with the voters {used}, but {but}",
@@ -166,6 +200,12 @@ def configuration_in_use(raft: Raft) -> Finding:
         decisions,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, f"the configuration in the log, or the one in use, is not recorded{unstated}"),
-        method=f"configuration in use at each decision; in effect once {'applied' if late else 'in the log'}",
+        Statement(
+            Why.EVENTS_MISSING,
+            f"the configuration in the log, or the one in use, is not recorded{unstated}",
+        ),
+        method=(
+            "configuration in use at each decision; in effect once "
+            f"{'applied' if late else 'in the log'}"
+        ),
     )

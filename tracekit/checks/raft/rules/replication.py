@@ -59,8 +59,8 @@ def leader_append_only(raft: Raft) -> Finding:
         old, what, new = logs.rewritten(at, index)
         return raft.violation(
             "leader-rewrote-log",
-            f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while it led term {term}. "
-            "A leader may only append.",
+            f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while "
+            f"it led term {term}. A leader may only append.",
             [
                 *((p, f"leads term {term}") for p in raft.took_lead(at)),
                 *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
@@ -70,7 +70,10 @@ def leader_append_only(raft: Raft) -> Finding:
         )
 
     may_omit_entries = changes.at[~raft.flags(OBSERVED)[changes.at]]
-    unstated = (raft.sections.having(may_omit_entries) & ~raft.sections.having(changes.at[changes.listed > 0])).any()
+    unstated = (
+        raft.sections.having(may_omit_entries)
+        & ~raft.sections.having(changes.at[changes.listed > 0])
+    ).any()
     return every(
         rewrites,
         answer(False, own | logs.kept(rewrites.at)),
@@ -80,7 +83,9 @@ def leader_append_only(raft: Raft) -> Finding:
         examined=int(changes.listed.sum()),
         reasons=(
             Statement(
-                Why.FIELD_MISSING, "leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)"
+                Why.FIELD_MISSING,
+                "leaders changed their logs, but what they wrote is not recorded "
+                "(raft.entry_terms)",
             ),
         )
         if unstated
@@ -96,12 +101,15 @@ def leader_append_only(raft: Raft) -> Finding:
     reads=ENTRIES,
 )
 def truncate_on_conflict(raft: Raft) -> Finding:
-    """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
-    terms), delete the existing entry and all that follow it."""
+    """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same
+    index but different terms), delete the existing entry and all that follow it.
+    """
     logs = raft.logs
     at = raft.logs.changes.at
     by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
-    changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]]
+    changes = logs.changes[
+        ~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]
+    ]
     removals = changes[changes.replaced > 0]
     conflict = logs.entries(removals.at, removals.replaced) != SHORT
     # If the entries before the first removed one are not recorded, the conflict may be among them.
@@ -119,7 +127,10 @@ def truncate_on_conflict(raft: Raft) -> Finding:
             "removed-without-conflict",
             f"{name} removed {removed}, although it was sent no conflicting entry. "
             "A server may remove entries only on a conflict.",
-            [*((p, f"stores {what}") for p in logs.stored(old, raft.process[at])), (at, raft.text(at))],
+            [
+                *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
+                (at, raft.text(at)),
+            ],
             facts={"process": name, "index": index, "removed": others + 1, "term": raft.term[at]},
         )
 
@@ -136,8 +147,9 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     reads=ENTRIES,
 )
 def log_matching(raft: Raft) -> Finding:
-    """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
-    logs are identical in all preceding entries."""
+    """5.3: if two entries in different logs have the same index and term, then they store the same
+    command, and the logs are identical in all preceding entries.
+    """
     entries = raft.logs.all
     same_entry = ["group", "index", "term"]
 
@@ -151,18 +163,27 @@ def log_matching(raft: Raft) -> Finding:
         words = [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
         if which == "previous_term":
             how = "different entries before"
-            words = [f"after an entry of term {term}" if term else "as the first entry" for term in pair.previous_term]
+            words = [
+                f"after an entry of term {term}" if term else "as the first entry"
+                for term in pair.previous_term
+            ]
         return raft.violation(
             "same-entry-different-command" if which == "command" else "same-entry-different-prefix",
             f"{both(names)} had {how} entry {index} of term {term}. "
-            "Entries with the same index and term must be the same, and so must all earlier entries.",
-            [(at, f"stores entry {index} of term {term}, {text}") for at, text in zip(pair.at, words, strict=True)],
+            "Entries with the same index and term must be the same, and so must all earlier "
+            "entries.",
+            [
+                (at, f"stores entry {index} of term {term}, {text}")
+                for at, text in zip(pair.at, words, strict=True)
+            ],
             facts={"index": index, "term": term, "processes": names},
             rivals=pair.at,
         )
 
     def proven() -> list[Entries]:
-        """Different commands are always certain; different predecessors only if the same events list them."""
+        """Different commands are always certain; different predecessors only if the same events
+        list them.
+        """
         inner = entries[entries.inner]
         return [
             *one("command", per=same_entry, of=entries, describe=describe).broken,
@@ -170,13 +191,27 @@ def log_matching(raft: Raft) -> Finding:
         ]
 
     reasons = without_commands(entries.command, "raft.entry_digests")
-    finding = one("command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons)
+    finding = one(
+        "command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons
+    )
     changed = raft.logs.changes.at
-    several_logs = raft.sections.agree(raft.sections.count_distinct(raft.process[changed], changed) > 1)
-    return replace(finding, certain=proven, examined=finding.examined if several_logs or len(finding.broken) else 0)
+    several_logs = raft.sections.agree(
+        raft.sections.count_distinct(raft.process[changed], changed) > 1
+    )
+    return replace(
+        finding,
+        certain=proven,
+        examined=finding.examined if several_logs or len(finding.broken) else 0,
+    )
 
 
-@raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order", reads=())
+@raft_rule(
+    "raft.commit-index-monotonic",
+    "commit",
+    COMMIT,
+    method="recorded commit indexes in program order",
+    reads=(),
+)
 def commit_index_monotonic(raft: Raft) -> Finding:
     """Figure 2: commitIndex increases monotonically; it is volatile."""
     old = raft.before(raft.commit)
@@ -197,15 +232,17 @@ def commit_index_monotonic(raft: Raft) -> Finding:
         )
 
     commits = np.flatnonzero((judged & (new != old)) | ((old < 0) & (new > 0)))
-    went_on = raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
+    went_on = (
+        raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
+    )
     return every(
         falls,
         answer(False, went_on | ~raft.may_have_restarted(falls.at)),
         describe,
         Statement(
             Why.EVENTS_MISSING,
-            "the commit index fell, but the process may have restarted (record raft.init or raft.restart at every "
-            "start)",
+            "the commit index fell, but the process may have restarted (record raft.init or "
+            "raft.restart at every start)",
         ),
         certain=went_on,
         examined=int(raft.sections.count(commits)[raft.sections.having(judged)].sum()),
@@ -242,13 +279,22 @@ def commit_stability(raft: Raft) -> Finding:
         knew = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
         return raft.violation(
             "committed-entry-lost",
-            f"{name} {'replaced' if new else 'removed'} {what}, which it knew to be committed (commit index "
-            f"{committed[case]}). Committed entries never change.",
-            [(knew, f"commits up to {raft.commit[knew]}"), (at, f"{raft.text(at)}: entry {index} is lost")],
-            facts={"process": name, "index": index, "commit": committed[case], "term": raft.term[at]},
+            f"{name} {'replaced' if new else 'removed'} {what}, which it knew to be committed "
+            f"(commit index {committed[case]}). Committed entries never change.",
+            [
+                (knew, f"commits up to {raft.commit[knew]}"),
+                (at, f"{raft.text(at)}: entry {index} is lost"),
+            ],
+            facts={
+                "process": name,
+                "index": index,
+                "commit": committed[case],
+                "term": raft.term[at],
+            },
         )
 
-    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)  # Wrong whatever the log held before.
+    # Wrong whatever the log held before.
+    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)
     return every(
         losses,
         answer(False, shorter | logs.kept(losses.at)),
@@ -262,9 +308,13 @@ def commit_stability(raft: Raft) -> Finding:
 
 @raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG, reads=(ROLE, *ENTRIES))
 def commit_quorum(raft: Raft) -> Finding:
-    """5.3: a log entry is committed once the leader that created it has replicated it on a majority of the servers."""
+    """5.3: a log entry is committed once the leader that created it has replicated it on a majority
+    of the servers.
+    """
     commits = raft.logs.commits
-    by_states = bool(raft.logs.past.why_no_order) and not raft.voters.reason and are_logs_observed(raft)
+    by_states = (
+        bool(raft.logs.past.why_no_order) and not raft.voters.reason and are_logs_observed(raft)
+    )
     past = PastByValue(raft, raft.term) if by_states else raft.logs.past
     stored = _find_replicas(raft, past)
 
@@ -280,13 +330,19 @@ def commit_quorum(raft: Raft) -> Finding:
         events = np.array(raft.logs.stored(entry))
         return raft.violation(
             "committed-without-quorum",
-            f"{name}, leader of term {term}, committed {what} when only {listed(names)} had stored it; "
-            f"it needs {group.needs(raft.names)}.",
+            f"{name}, leader of term {term}, committed {what} when only {listed(names)} had "
+            f"stored it; it needs {group.needs(raft.names)}.",
             [
                 *((p, f"stores {what}") for p in events[past.includes(events, at)]),
                 (at, f"commits up to {index}"),
             ],
-            facts={"leader": name, "term": term, "index": index, "stored_on": names, "needed": group.needed},
+            facts={
+                "leader": name,
+                "term": term,
+                "index": index,
+                "stored_on": names,
+                "needed": group.needed,
+            },
         )
 
     if by_states and raft.sections.any(commits.at):
@@ -296,29 +352,37 @@ def commit_quorum(raft: Raft) -> Finding:
             describe,
             Statement(
                 Why.ORDER_UNKNOWN,
-                "too few servers show the entry before its commit (record each state before the response leaves, "
-                "or record the messages)",
+                "too few servers show the entry before its commit (record each state before the "
+                "response leaves, or record the messages)",
             ),
             rests_on=(*raft.voters.rests_on, ENTRIES_ACKNOWLEDGED),
             method="entries that the servers' states show",
         )
-    why = Statement(Why.EVENTS_MISSING, "the logs of too many voters are not recorded at that point")
-    return raft.by_quorum(commits, stored, past, describe, why, method="entries stored before each commit")
+    why = Statement(
+        Why.EVENTS_MISSING, "the logs of too many voters are not recorded at that point"
+    )
+    return raft.by_quorum(
+        commits, stored, past, describe, why, method="entries stored before each commit"
+    )
 
 
 def _find_replicas(raft: Raft, past: Past) -> Answers:
     """Shape (commits, names): who had stored the entry in the past of each commit."""
     commits = raft.logs.commits
     stored = raft.logs.stored_before(commits, past)
-    raft.logs.add_removed_entries(stored, commits, raft.voters.quorum(commits.at, stored) != YES, past)
-    return raft.logs.add_acknowledgements(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
+    raft.logs.add_removed_entries(
+        stored, commits, raft.voters.quorum(commits.at, stored) != YES, past
+    )
+    return raft.logs.add_acknowledgements(
+        stored, commits, raft.voters.quorum(commits.at, stored) != YES
+    )
 
 
 def _judge_by_states(raft: Raft, stored_in_term: Answers) -> Answers:
     """Whether each commit had a quorum, if no messages order the events.
 
-    Clocks may differ, so timestamps prove no violation. Terms do: a server that left the leader's term without the
-    entry never acknowledged it.
+    Clocks may differ, so timestamps prove no violation. Terms do: a server that left the leader's
+    term without the entry never acknowledged it.
     """
     at = raft.logs.commits.at
     stored_in_time = _find_replicas(raft, PastByValue(raft, raft.numbers("time_ns")))

@@ -26,20 +26,40 @@ from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
 
 
-@raft_rule("raft.vote-up-to-date", "vote", VOTE, method="last term, then last index, at each vote", reads=ENTRIES)
+@raft_rule(
+    "raft.vote-up-to-date",
+    "vote",
+    VOTE,
+    method="last term, then last index, at each vote",
+    reads=ENTRIES,
+)
 def vote_up_to_date(raft: Raft) -> Finding:
-    """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the candidate."""
+    """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the
+    candidate.
+    """
     votes = raft.votes[(raft.votes.candidate != raft.votes.voter) & raft.votes.cast].by("term")
     logs = raft.logs
     candidacy = candidacies(raft.logs, votes)
     granted = candidacy.asked & (candidacy.at == votes.at)
     # Granting a request does not change the log. Any other event changes it only after the vote.
-    own = votes.at - 1 + (granted & ~raft.present(LOG)[votes.at] & (np.minimum(*logs.ends)[votes.at] >= 0))
+    own = (
+        votes.at
+        - 1
+        + (granted & ~raft.present(LOG)[votes.at] & (np.minimum(*logs.ends)[votes.at] >= 0))
+    )
     term = logs.last_term[own]
     index = logs.last_index[own]
-    steady = (term == logs.last_term[votes.at]) & (index == logs.last_index[votes.at]) & (term < votes.term)
-    known = (np.minimum.reduce([term, index, candidacy.last_term, candidacy.last_index]) >= 0) & logs.ends_there[own]
-    behind = (candidacy.last_term < term) | ((candidacy.last_term == term) & (candidacy.last_index < index))
+    steady = (
+        (term == logs.last_term[votes.at])
+        & (index == logs.last_index[votes.at])
+        & (term < votes.term)
+    )
+    known = (
+        np.minimum.reduce([term, index, candidacy.last_term, candidacy.last_index]) >= 0
+    ) & logs.ends_there[own]
+    behind = (candidacy.last_term < term) | (
+        (candidacy.last_term == term) & (candidacy.last_index < index)
+    )
 
     def describe(case: int) -> Violation:
         at = votes.at[case]
@@ -53,8 +73,9 @@ def vote_up_to_date(raft: Raft) -> Finding:
         last = raft.since(logs.last_index, own[case])
         return raft.violation(
             "vote-for-stale-candidate",
-            f"{voter} voted for {candidate} in term {of}, although its own log is more up to date. Its log "
-            f"{ends(*mine)}, and {candidate}'s {ends(*theirs)}. Such a leader may lack committed entries.",
+            f"{voter} voted for {candidate} in term {of}, although its own log is more up to "
+            f"date. Its log {ends(*mine)}, and {candidate}'s {ends(*theirs)}. "
+            "Such a leader may lack committed entries.",
             [
                 *[(last, f"its log {ends(*mine)}")] * int(last != at),
                 *[(shown, f"its log {ends(*theirs)}")] * int(shown != at),
@@ -71,7 +92,8 @@ def vote_up_to_date(raft: Raft) -> Finding:
 
     why = Statement(
         Why.FIELD_MISSING,
-        "the last log entry of the voter or the candidate is not recorded (raft.last_index, raft.last_term)",
+        "the last log entry of the voter or the candidate is not recorded (raft.last_index, "
+        "raft.last_term)",
     )
     return every(votes, answer(~behind, known & (granted | steady)), describe, why)
 
@@ -101,21 +123,36 @@ def commit_current_term(raft: Raft) -> Finding:
         stored = stored[raft.logs.past.includes(stored, at)]
         created = (raft.term[stored] == old[case]) & raft.leads[stored]
         events = {
-            p: f"{'appends' if own else 'stores'} {what}" for p, own in zip(stored.tolist(), created, strict=True)
+            p: f"{'appends' if own else 'stores'} {what}"
+            for p, own in zip(stored.tolist(), created, strict=True)
         }
         holders = [raft.names[p] for p in sorted(raft.process[stored])]
         if len(holders) > 1:
-            events[max((p for p in events if p != at), key=lambda p: raft.rows[p])] += f": {listed(holders)} have it"
+            events[max((p for p in events if p != at), key=lambda p: raft.rows[p])] += (
+                f": {listed(holders)} have it"
+            )
         return raft.violation(
             "older-term-committed-by-counting",
             f"{name}, leader of term {term}, committed {what} by counting replicas. "
             "Only entries of the leader's own term may be committed that way.",
-            [*events.items(), *((p, f"leads term {term}") for p in raft.took_lead(at)), (at, f"commits {what}")],
-            facts={"leader": name, "term": term, "index": index, "entry_term": old[case], "stored_on": holders},
+            [
+                *events.items(),
+                *((p, f"leads term {term}") for p in raft.took_lead(at)),
+                (at, f"commits {what}"),
+            ],
+            facts={
+                "leader": name,
+                "term": term,
+                "index": index,
+                "entry_term": old[case],
+                "stored_on": holders,
+            },
             damage=damage_of(raft, at, entry),
         )
 
-    answers = answer(old == commits.term, (old == commits.term) | ((old >= 0) & raft.logs.sure[commits.at]))
+    answers = answer(
+        old == commits.term, (old == commits.term) | ((old >= 0) & raft.logs.sure[commits.at])
+    )
     return every(
         commits,
         answers,
@@ -133,7 +170,9 @@ def commit_current_term(raft: Raft) -> Finding:
     reads=(ROLE, *ENTRIES),
 )
 def leader_completeness(raft: Raft) -> Finding:
-    """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all higher terms."""
+    """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all
+    higher terms.
+    """
     logs = raft.logs
     leaders = raft.leaders.by("group", "term")
     known = logs.committed[raft.term[logs.committed.at] >= 0].by("group", "term")
@@ -157,8 +196,9 @@ def leader_completeness(raft: Raft) -> Finding:
         instead = f"; it has {logs.text(own)} instead" if own >= 0 else ""
         return raft.violation(
             "committed-entry-missing",
-            f"{name}, leader of term {term}, lacks {what}{instead}. {raft.name(knew)} knew that entry to be committed "
-            f"in term {before}, and every later leader must have it.",
+            f"{name}, leader of term {term}, lacks {what}{instead}. "
+            f"{raft.name(knew)} knew that entry to be committed in term {before}, "
+            "and every later leader must have it.",
             [
                 (logs.writer(entry), f"stores {what}"),
                 (knew, f"commits up to {raft.commit[knew]}, in term {before}"),
@@ -179,7 +219,8 @@ def leader_completeness(raft: Raft) -> Finding:
         describe,
         Statement(
             Why.EVENTS_MISSING,
-            "the leader's log is not fully recorded (raft.log_from, or raft.last_index and raft.last_term)",
+            "the leader's log is not fully recorded (raft.log_from, or raft.last_index and "
+            "raft.last_term)",
         ),
         reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),)
         if full
@@ -188,13 +229,21 @@ def leader_completeness(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.state-machine-safety", "applied entry", COMMIT, LOG, reads=(*ENTRIES, "raft.apply_index"))
+@raft_rule(
+    "raft.state-machine-safety", "applied entry", COMMIT, LOG, reads=(*ENTRIES, "raft.apply_index")
+)
 def state_machine_safety(raft: Raft) -> Finding:
-    """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
+    """5.4.3: if a server has applied a log entry at a given index, no other server ever applies
+    another one there.
+    """
     applied = is_recorded(raft.execution, "raft.apply_index")
     in_other_parts = raft.sample is not None and raft.appliers > 1
     indexes = raft.sections.count_distinct(raft.applied.index, raft.applied.at)
-    if applied and not in_other_parts and raft.sections.agree(indexes == raft.sections.count(raft.applied.at)):
+    if (
+        applied
+        and not in_other_parts
+        and raft.sections.agree(indexes == raft.sections.count(raft.applied.at))
+    ):
         # No two applications can be compared.
         applied = not raft.sections.any(raft.logs.committed_entries.at)
     entries = raft.applied if applied else raft.logs.committed_entries
@@ -214,15 +263,17 @@ def state_machine_safety(raft: Raft) -> Finding:
         did, does = ("applied", "applies") if applied else ("committed", "commits")
         return raft.violation(
             f"different-entries-{did}",
-            f"{both(names)} {did} different entries at index {index}, one {texts[0]} and one {texts[1]}. "
-            "All servers must apply the same entry there.",
+            f"{both(names)} {did} different entries at index {index}, "
+            f"one {texts[0]} and one {texts[1]}. All servers must apply the same entry there.",
             [(at, f"{does} entry {index} {text}") for at, text in zip(pair.at, texts, strict=True)],
             facts={"index": index, "processes": names},
             rivals=pair.at,
         )
 
     if raft.sections.any(entries.at[entries.command < 0]):
-        reasons = without_commands(entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest")
+        reasons = without_commands(
+            entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest"
+        )
     else:
         reasons = raft.merely_counts("raft.apply_digest", "raft.apply_index")
     return one(

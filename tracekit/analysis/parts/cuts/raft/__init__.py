@@ -1,9 +1,9 @@
 """Cuts for the rules of Raft.
 
-In time, a window hands on the last few terms (`elections`), the end of each log (`logs`), and the messages that tell
-who knew of these (`messages`). `handover` has what the three share, and `forgotten` says which rules can do without
-the rest. Entries that are applied again much later are compared by index instead. Several groups in one run are only
-judged whole.
+In time, a window hands on the last few terms (`elections`), the end of each log (`logs`), and the
+messages that tell who knew of these (`messages`). `handover` has what the three share, and
+`forgotten` says which rules can do without the rest. Entries that are applied again much later are
+compared by index instead. Several groups in one run are only judged whole.
 """
 
 from __future__ import annotations
@@ -37,7 +37,10 @@ def _fields(trace: Trace, *prefixes: str) -> set[str]:
 
 
 def _without_calls(piece: Trace) -> Bool:
-    """All rows but the clients' calls. Their messages stay, because they may order the servers' events."""
+    """All rows but the clients' calls.
+
+    Their messages stay, because they may order the servers' events.
+    """
     return ~client_rows(piece) | having(piece, *_fields(piece, "raft."))
 
 
@@ -55,7 +58,9 @@ def _ignores_vector_clocks(sample: Execution) -> bool:
 
 
 def _is_one_group(sample: Execution) -> bool:
-    """A sign of several clusters may be spread over the run, so only a run that cannot have one is cut."""
+    """A sign of several clusters may be spread over the run, so only a run that cannot have one is
+    cut.
+    """
     trace = sample.trace
     if CLUSTER in trace or MEMBERS in trace or BOOTSTRAP in trace.names or sample.derive(groups_of):
         return False
@@ -65,7 +70,9 @@ def _is_one_group(sample: Execution) -> bool:
 def _fits_windows(sample: Execution) -> bool:
     """Messages that are matched by their position on a channel cannot be left out."""
     channels = sample.trace.run.channels
-    by_position = "message" not in sample.trace and channels.get("fifo") and channels.get("reliable")
+    by_position = (
+        "message" not in sample.trace and channels.get("fifo") and channels.get("reliable")
+    )
     return _is_one_group(sample) and _ignores_vector_clocks(sample) and not by_position
 
 
@@ -89,7 +96,9 @@ def _compares_applied(sample: Execution) -> bool:
 
 
 def _index_columns(sample: Trace) -> set[str]:
-    return _fields(sample, "raft.apply_", "raft.snapshot_") | (sample.columns.keys() & {GROUP, *FOR_WITNESSES})
+    return _fields(sample, "raft.apply_", "raft.snapshot_") | (
+        sample.columns.keys() & {GROUP, *FOR_WITNESSES}
+    )
 
 
 def _label_by_index(piece: Trace, final: bool) -> Labels:
@@ -103,7 +112,10 @@ def _label_by_index(piece: Trace, final: bool) -> Labels:
 def _without_heartbeats(piece: Trace) -> Bool:
     """The rows that change a server's state or show it, and the rare messages."""
     frequent = piece.named(
-        CARRY_ENTRIES[0], f"{CARRY_ENTRIES[0]}_response", "raft.client_request", "raft.client_response"
+        CARRY_ENTRIES[0],
+        f"{CARRY_ENTRIES[0]}_response",
+        "raft.client_request",
+        "raft.client_response",
     )
     shows_state = having(piece, *STATE, SNAPSHOT, "raft.log_known_from")
     announces = piece.is_kind(Kind.SEND) & having(piece, "raft.message_commit")
@@ -111,13 +123,20 @@ def _without_heartbeats(piece: Trace) -> Bool:
 
 
 def _records_changes_at_receipts(sample: Execution) -> bool:
-    """Whether every server has a whole log that shows entries at their arrival. Other messages then add nothing."""
+    """Whether every server has a whole log that shows entries at their arrival.
+
+    Other messages then add nothing.
+    """
     trace = sample.trace
     raft = sample.derive(Raft)
     receives = trace.named(CARRY_ENTRIES[0]) & trace.is_kind(Kind.RECEIVE)
     changes = receives & having(trace, "raft.log_from")
     is_whole = trace.complete and bool(raft.among(raft.gaps.declared_whole)[raft.members].all())
-    return is_whole and _is_one_group(sample) and bool(isin(trace.process[receives], trace.process[changes]).all())
+    return (
+        is_whole
+        and _is_one_group(sample)
+        and bool(isin(trace.process[receives], trace.process[changes]).all())
+    )
 
 
 CUTS = (
@@ -155,5 +174,11 @@ CUTS = (
         lambda sample: _columns(sample) - {"message"},
         _records_changes_at_receipts,
     ),
-    Cut("in one part, using only Raft's events", ("raft.*",), _without_calls, _columns, _ignores_vector_clocks),
+    Cut(
+        "in one part, using only Raft's events",
+        ("raft.*",),
+        _without_calls,
+        _columns,
+        _ignores_vector_clocks,
+    ),
 )

@@ -1,4 +1,7 @@
-"""Collects what one window of a Raft run hands on. Everything here is by position in the timeline, and not by row."""
+"""Collects what one window of a Raft run hands on.
+
+Everything here is by position in the timeline, and not by row.
+"""
 
 from __future__ import annotations
 
@@ -61,15 +64,23 @@ class Handover:
             self.kept[some] = self.known_by[some] = True
 
     def keep_context(self, changes: Bool) -> None:
-        """Hands on, for each kept event, the latest of these changes. Its state then stays what it was."""
+        """Hands on, for each kept event, the latest of these changes.
+
+        Its state then stays what it was.
+        """
         self.keep(self.latest(changes, np.flatnonzero(self.kept)))
 
     def keep_causes(self) -> None:
-        """Adds the sends of the kept receives, and the events that give all kept ones their state. Call it last."""
+        """Adds the sends of the kept receives, and the events that give all kept ones their state.
+
+        Call it last.
+        """
         raft = self.raft
         self.keep(self.send_of[self.kept & (self.send_of >= 0)])
         needs_commit = self.kept & (
-            ~raft.kind(Kind.SEND) | raft.present("raft.commit") | raft.named("raft.install_snapshot")
+            ~raft.kind(Kind.SEND)
+            | raft.present("raft.commit")
+            | raft.named("raft.install_snapshot")
         )
         self.keep(self.latest(self.changes(raft.commit), np.flatnonzero(needs_commit)))
         for changes in (raft.restart, self.changes(raft.role), self.changes(raft.term)):
@@ -77,7 +88,10 @@ class Handover:
         self.keep(self.send_of[self.kept & (self.send_of >= 0)])
 
     def latest(self, events: Bool, at: Int64 | None = None) -> Int64:
-        """The last of `events` in the process of each of `at`, up to that position. By default, up to its end."""
+        """The last of `events` in the process of each of `at`, up to that position.
+
+        By default, up to its end.
+        """
         at = self.last if at is None else at
         among = np.flatnonzero(events)
         found = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
@@ -98,10 +112,14 @@ class Handover:
         return changes
 
     def highest(self, values: Int64, events: Bool | None = None) -> Int64:
-        """Shape (names,): each process's highest value, at these events or at all; -1 if it has none."""
+        """Shape (names,): each process's highest value, at these events or at all; -1 if it has
+        none.
+        """
         values = values if events is None else np.where(events, values, -1)
         highest = np.full(len(self.raft.names), -1)
-        highest[self.raft.process[self.last]] = np.maximum.reduceat(values, np.flatnonzero(self.raft.first))
+        highest[self.raft.process[self.last]] = np.maximum.reduceat(
+            values, np.flatnonzero(self.raft.first)
+        )
         return highest
 
     def doubt(self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()) -> None:
@@ -112,10 +130,17 @@ class Handover:
         at = at[self.new[at]]
         if len(at):
             forgotten = replace(forgotten, exempt=(*forgotten.exempt, *also_exempt))
-            self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))[self.raft.rows[at]] = True
+            self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))[
+                self.raft.rows[at]
+            ] = True
 
-    def doubt_forgotten(self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()) -> None:
-        """Like `doubt`, for events that refer to something old. It cannot be missing before anything is forgotten."""
+    def doubt_forgotten(
+        self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()
+    ) -> None:
+        """Like `doubt`, for events that refer to something old.
+
+        It cannot be missing before anything is forgotten.
+        """
         if self.window.forgot:
             self.doubt(forgotten, at, also_exempt)
 
@@ -124,7 +149,9 @@ class Handover:
         self._doubts |= {rule: Statement(Why.OTHER_PART, why) for rule in rules}
 
     def retract(self, rules: Iterable[str], events: Bool | None = None) -> None:
-        """Notes that the new events may explain earlier violations of these rules: at some events, or anywhere."""
+        """Notes that the new events may explain earlier violations of these rules: at some events,
+        or anywhere.
+        """
         for rule in rules:
             if self._retract.get(rule, True) is not None:
                 self._retract[rule] = None if events is None else self._by_row(events)
@@ -133,7 +160,11 @@ class Handover:
         """The result, by row."""
         blank = {name: self._by_row(events & self.kept) for name, events in self.blank.items()}
         return Carry(
-            self._by_row(self.kept), touches=self._touches, blank=blank, retract=self._retract, doubts=self._doubts
+            self._by_row(self.kept),
+            touches=self._touches,
+            blank=blank,
+            retract=self._retract,
+            doubts=self._doubts,
         )
 
     def _by_row(self, events: Bool) -> Bool:

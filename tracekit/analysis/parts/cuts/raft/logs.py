@@ -1,7 +1,8 @@
 """Hands on the end of each server's log, and the entries that were applied last.
 
-All logs are cut off at the same index if possible, so that the checks rebuild them as one tree. A server that has
-fallen far behind keeps its own last entries, and holds back nothing else. Going on from there touches old entries.
+All logs are cut off at the same index if possible, so that the checks rebuild them as one tree. A
+server that has fallen far behind keeps its own last entries, and holds back nothing else. Going on
+from there touches old entries.
 """
 
 from __future__ import annotations
@@ -13,22 +14,32 @@ import numpy as np
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
 from tracekit.analysis.parts.cuts.raft import forgotten
 from tracekit.analysis.parts.cuts.raft.elections import leaders_known_from
-from tracekit.analysis.parts.cuts.raft.forgotten import COMPLETENESS, DECISIONS, MACHINES, OWN_LOG, SNAPSHOTS
+from tracekit.analysis.parts.cuts.raft.forgotten import (
+    COMPLETENESS,
+    DECISIONS,
+    MACHINES,
+    OWN_LOG,
+    SNAPSHOTS,
+)
 from tracekit.analysis.parts.cuts.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
 
-# How many committed entries are kept: at least this many, and one for every so many events of the horizon.
+# How many committed entries are kept: at least this many, and one for every so many events of the
+# horizon.
 MIN_ENTRIES = 100
 EVENTS_PER_ENTRY = 10
 MAX_UNCOMMITTED = 1000
-"""Entries this far from the end of the longest log are treated as old, whether they are committed or not."""
+"""Entries this far from the end of the longest log are treated as old, whether they are committed
+or not."""
 MAX_SINCE_CONFIGURATION = 4
-"""The logs are kept from their last configuration on, unless that adds more than this many times the usual entries."""
+"""The logs are kept from their last configuration on, unless that adds more than this many times
+the usual entries."""
 RECOMMITTED = 16
-"""For this many committed entries it stays known who has heard of them, since a deposed leader may commit them late."""
+"""For this many committed entries it stays known who has heard of them, since a deposed leader may
+commit them late."""
 LOG_FIELDS = ("log_from", "log_known_from", "snapshot_index", "last_index", "last_term")
 DEPEND_ON_LAG = ("raft.commit-stability", COMPLETENESS, MACHINES, SNAPSHOTS)
 TRUST_OWN_LOG = (*OWN_LOG, *DECISIONS, COMPLETENESS)
@@ -55,7 +66,8 @@ class LogEnds:
     entries: how many entries are kept before `top`.
     end: by position, the length of the log; -1 if unknown.
     moves: the events that change a log or record a snapshot.
-    top, old_top: how far the run has come, now and before the new events. The events that show it are always kept.
+    top, old_top: how far the run has come, now and before the new events. The events that show it
+        are always kept.
     forgotten: the index up to which earlier windows may have dropped entries.
     """
 
@@ -65,7 +77,9 @@ class LogEnds:
         self.logs = handover.raft.logs
         self.entries = max(MIN_ENTRIES, handover.window.horizon // EVENTS_PER_ENTRY)
         self.end = self.logs.index_of(self.logs.log)
-        self.moves = self.logs.changed & (handover.changes(self.logs.log) | handover.changes(self.logs.floor))
+        self.moves = self.logs.changed & (
+            handover.changes(self.logs.log) | handover.changes(self.logs.floor)
+        )
         self.moves[self.raft.snapshots.at] = True
         progress = np.maximum(self.raft.commit, self.end - MAX_UNCOMMITTED)
         old = ~handover.new
@@ -90,8 +104,12 @@ class LogEnds:
         commits = tail & handover.changes(raft.commit)
         voters = handover.changes(raft.voters.used)
         reach = np.minimum(raft.commit, self.end + 1)
-        handover.keep(tail & self.moves, first_of_each(commits, raft.process, logs.log, reach, logs.reached))
-        handover.keep(*(each(tail & voters, raft.process, logs.log) for each in (first_of_each, last_of_each)))
+        handover.keep(
+            tail & self.moves, first_of_each(commits, raft.process, logs.log, reach, logs.reached)
+        )
+        handover.keep(
+            *(each(tail & voters, raft.process, logs.log) for each in (first_of_each, last_of_each))
+        )
         for field in ("voters", *LOG_FIELDS):
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
         handover.keep(handover.latest(np.minimum(*logs.ends) >= 0), handover.latest(voters))
@@ -105,12 +123,18 @@ class LogEnds:
         handover.blank["name"] = outside & raft.named("raft.init") & raft.first
         lost = handover.latest(voters)
         lost = lost[(raft.voters.used[lost] < 0) & outside[lost]]
-        if not handover.window.final and len(lost):  # Later windows would trust the voters that were recorded before.
-            why = f"the voters of {raft.name(lost[0])} have not been recorded since {raft.event(lost[0])}"
+        # Later windows would trust the voters that were recorded before.
+        if not handover.window.final and len(lost):
+            why = (
+                f"the voters of {raft.name(lost[0])} have not been recorded since "
+                f"{raft.event(lost[0])}"
+            )
             handover.give_up(["raft.*-quorum", "raft.configuration-*"], why)
 
     def _bases(self) -> Int64:
-        """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its beginning."""
+        """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its
+        beginning.
+        """
         handover = self.handover
         raft = self.raft
         end = np.full(len(raft.names), -1)
@@ -123,7 +147,10 @@ class LogEnds:
         return np.where((bases > 0) | ((end < 0) & (shared > 0)), np.maximum(bases, 0), -1)
 
     def _before_configuration(self, base: int) -> int:
-        """Lowers a base to below the configuration that is in force there. Only an unbroken log shows which that is."""
+        """Lowers a base to below the configuration that is in force there.
+
+        Only an unbroken log shows which that is.
+        """
         logs = self.logs
         limit = MAX_SINCE_CONFIGURATION * self.entries
         if base <= 0:
@@ -146,7 +173,10 @@ class LogEnds:
         return low + int(free[-1]) if len(free) else base
 
     def _keep_lag(self, base: Int64, starts: Int64) -> Int64:
-        """Keeps the sign that logs are recorded late. Returns its events, or moves the start of a tail back to them."""
+        """Keeps the sign that logs are recorded late.
+
+        Returns its events, or moves the start of a tail back to them.
+        """
         handover = self.handover
         ahead = np.flatnonzero(self.logs.ahead)
         if len(ahead) and handover.new[ahead].all():
@@ -159,7 +189,9 @@ class LogEnds:
         return change
 
     def keep_commits(self) -> None:
-        """Keeps what is committed, and who has heard of the entries that a leader may still commit."""
+        """Keeps what is committed, and who has heard of the entries that a leader may still
+        commit.
+        """
         handover = self.handover
         raft = self.raft
         low = self.top - RECOMMITTED
@@ -185,9 +217,15 @@ class LogEnds:
         applied = self.raft.applied
         recent = applied[applied.index >= int(applied.index.max(initial=0)) - self.entries]
         index = raft.numbers("raft.apply_index")
-        handover.keep(recent.first("index", "term", "command").at, handover.latest(index >= 0), handover.peaks(index))
+        handover.keep(
+            recent.first("index", "term", "command").at,
+            handover.latest(index >= 0),
+            handover.peaks(index),
+        )
         restarted = handover.highest(np.arange(len(index)), raft.restart)
-        handover.keep(handover.peaks(np.where(np.arange(len(index)) >= restarted[raft.process], index, -1)))
+        handover.keep(
+            handover.peaks(np.where(np.arange(len(index)) >= restarted[raft.process], index, -1))
+        )
 
     # What cannot be judged
 
@@ -205,28 +243,44 @@ class LogEnds:
         handover.doubt_forgotten(forgotten.OWN_ENTRY, rewrites, self._ignore_logs)
         written = logs.all[logs.all.index <= self.forgotten + (self.forgotten > 0)]
         handover.doubt_forgotten(forgotten.ENTRY, written.at, self._ignore_logs)
-        handover.doubt_forgotten(forgotten.SNAPSHOT, raft.snapshots.at[raft.snapshots.index <= self.forgotten])
-        if "raft.entry_terms" in raft.trace and handover.is_cut:  # The entry's writer may be in another window.
+        handover.doubt_forgotten(
+            forgotten.SNAPSHOT, raft.snapshots.at[raft.snapshots.index <= self.forgotten]
+        )
+        # The entry's writer may be in another window.
+        if "raft.entry_terms" in raft.trace and handover.is_cut:
             handover.doubt(forgotten.PREFIX, self._detached, self._ignore_logs)
         if handover.is_cut:
-            handover.doubt(forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[logs.log[raft.leaders.at] < 0])
+            handover.doubt(
+                forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[logs.log[raft.leaders.at] < 0]
+            )
 
     @cached_property
     def _detached(self) -> Int64:
-        """The changes after which a log is known to end with some entry, but not which entries lead up to it."""
+        """The changes after which a log is known to end with some entry, but not which entries lead
+        up to it.
+        """
         logs = self.logs
         at = self.logs.changes.at
         start = logs.spans[:, LOG_FROM]
         snapshot = logs.spans[:, SNAPSHOT]
         floor = logs.floor[at]
-        term = np.where(snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at])
-        jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & ((snapshot >= 1) | (start < 1))
-        detached: Int64 = at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
+        term = np.where(
+            snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at]
+        )
+        jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & (
+            (snapshot >= 1) | (start < 1)
+        )
+        detached: Int64 = at[
+            jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))
+        ]
         return detached
 
     @property
     def _ignore_logs(self) -> tuple[str, ...]:
-        """The rule about state machines, if several servers record what they apply. It then compares only that."""
+        """The rule about state machines, if several servers record what they apply.
+
+        It then compares only that.
+        """
         return (MACHINES,) if self.raft.appliers > 1 else ()
 
     def doubt_old_commits(self) -> None:
@@ -234,7 +288,9 @@ class LogEnds:
         handover = self.handover
         raft = self.raft
         logs = self.logs
-        handover.doubt_forgotten(forgotten.REPLICAS, logs.commits.at[logs.commits.index <= self.old_top - RECOMMITTED])
+        handover.doubt_forgotten(
+            forgotten.REPLICAS, logs.commits.at[logs.commits.index <= self.old_top - RECOMMITTED]
+        )
         known = logs.committed
         leaders = raft.leaders[~handover.new[raft.leaders.at]]
         if not handover.window.forgot or not len(known):
@@ -253,9 +309,12 @@ class LogEnds:
         first = old[first_of_each(old.floor > 1, raft.process[old.at])]
         is_early = raft.leaders.term <= first.term.max(initial=-1)
         handover.doubt(forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[is_early])
-        # A server commits again what it had committed before its restart, and that has been compared.
+        # A server commits again what it had committed before its restart, and that has been
+        # compared.
         before = handover.highest(raft.commit, ~handover.new)[raft.process[new.at]]
-        is_old = (np.maximum(new.since, before + 1) <= np.minimum(index, self.forgotten)) & (before < self.forgotten)
+        is_old = (np.maximum(new.since, before + 1) <= np.minimum(index, self.forgotten)) & (
+            before < self.forgotten
+        )
         handover.doubt(forgotten.COMMITTED_ENTRY, new.at[is_old], self._ignore_logs)
         self._doubt_old_installs()
 
@@ -267,7 +326,9 @@ class LogEnds:
         if len(installs):
             sent = raft.execution.messages.send_of[raft.rows[installs.at]]
             known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
-            told = np.maximum(known[installs.at - 1], np.where(sent >= 0, known[raft.positions[sent]], -1))
+            told = np.maximum(
+                known[installs.at - 1], np.where(sent >= 0, known[raft.positions[sent]], -1)
+            )
             self.handover.doubt(forgotten.SNAPSHOT, installs.at[told < installs.index])
 
     def doubt_old_applied(self) -> None:
@@ -275,49 +336,76 @@ class LogEnds:
         handover = self.handover
         applied = self.raft.applied
         top = int(applied.index[~handover.new[applied.at]].max(initial=0))
-        handover.doubt_forgotten(forgotten.APPLIED_ENTRY, applied.at[applied.index < top - self.entries])
+        handover.doubt_forgotten(
+            forgotten.APPLIED_ENTRY, applied.at[applied.index < top - self.entries]
+        )
         # A snapshot must meet the entries applied at its index, whichever comes first.
         snapshots = self.raft.snapshots
-        handover.doubt_forgotten(forgotten.SNAPSHOT, snapshots.at[snapshots.index < top - self.entries])
+        handover.doubt_forgotten(
+            forgotten.SNAPSHOT, snapshots.at[snapshots.index < top - self.entries]
+        )
         handover.doubt_forgotten(forgotten.SNAPSHOT, applied.at[applied.index <= self.forgotten])
         again = (
             len(unique(applied.index)) < len(applied)
             or (applied.index < top - self.entries)[handover.new[applied.at]].any()
         )
-        if handover.is_cut and self.raft.appliers == 1 and again:  # The rule then compares applied entries only.
+        # The rule then compares applied entries only.
+        if handover.is_cut and self.raft.appliers == 1 and again:
             handover.retract([MACHINES])
-            why = "only one server records what it applies, and it applies some entries more than once"
+            why = (
+                "only one server records what it applies, and it applies some entries more than "
+                "once"
+            )
             handover.give_up([MACHINES], f"{why}, so the run cannot be split into time windows")
 
     def doubt_after_conflicts(self) -> None:
-        """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
+        """Logs that agree at their ends agree before, which lets windows forget.
+
+        A conflict ends that.
+        """
         handover = self.handover
         logs = self.logs
         written = logs.all.per("index", "term")
         committed = logs.committed_entries.per("index")
         mismatches = written.where(written.differ("command", "previous_term")).facts.index
-        conflicts = np.append(mismatches, committed.where(committed.differ("term", "command")).facts.index)
+        conflicts = np.append(
+            mismatches, committed.where(committed.differ("term", "command")).facts.index
+        )
         if len(conflicts) and self.top > self.entries and not handover.window.final:
-            why = f"logs conflict at entry {conflicts.min()}, which later parts of the run no longer have"
+            why = (
+                f"logs conflict at entry {conflicts.min()}, which later parts of the run no longer "
+                "have"
+            )
             handover.give_up([COMPLETENESS], why)
         if len(mismatches):  # Earlier windows took an index and a term for the name of one log.
-            for at in self._detached[~handover.new[self._detached] & (self.end[self._detached] >= mismatches.min())][
-                :1
-            ]:
-                why = f"logs conflict at entry {mismatches.min()}, so the log after {self.raft.event(at)} is not known"
+            for at in self._detached[
+                ~handover.new[self._detached] & (self.end[self._detached] >= mismatches.min())
+            ][:1]:
+                why = (
+                    f"logs conflict at entry {mismatches.min()}, so the log after "
+                    f"{self.raft.event(at)} is not known"
+                )
                 handover.give_up(TRUST_OWN_LOG, why)
 
     def doubt_refuted(self) -> None:
-        """Finds what earlier windows took for certain, and a new event shows to rest on an incomplete recording."""
+        """Finds what earlier windows took for certain, and a new event shows to rest on an
+        incomplete recording.
+        """
         handover = self.handover
         raft = self.raft
         logs = self.logs
         old = np.flatnonzero(~handover.new)
-        falls = old[(raft.commit[old] < raft.before(raft.commit)[old]) & (raft.commit[old] >= 0) & ~raft.restart[old]]
+        falls = old[
+            (raft.commit[old] < raft.before(raft.commit)[old])
+            & (raft.commit[old] >= 0)
+            & ~raft.restart[old]
+        ]
         falls = falls[raft.may_have_restarted(falls)]
         if len(falls):
             handover.retract(["raft.commit-index-monotonic"], isin(np.arange(len(self.end)), falls))
-        since = handover.highest(np.arange(len(self.end)), logs.changed & ~handover.new)[raft.process[old]]
+        since = handover.highest(np.arange(len(self.end)), logs.changed & ~handover.new)[
+            raft.process[old]
+        ]
         refuted = old[(old >= since) & (since >= 0) & logs.is_refuted(old)]
         if not len(refuted):
             return

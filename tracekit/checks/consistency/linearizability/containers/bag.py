@@ -1,4 +1,7 @@
-"""Bags with distinct elements. Each element is judged alone; only responses that the bag was empty connect them."""
+"""Bags with distinct elements.
+
+Each element is judged alone; only responses that the bag was empty connect them.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +10,17 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.checks.consistency.findings import Broken, Findings
-from tracekit.checks.consistency.linearizability.containers.elements import Elements, check_empty_responses
+from tracekit.checks.consistency.linearizability.containers.elements import (
+    Elements,
+    check_empty_responses,
+)
 from tracekit.checks.consistency.subhistories import Subhistories
 
 
 def with_receipts(subhistories: Subhistories) -> Subhistories:
-    """Treats an acknowledgment as the removal of its element, which may be received again until then."""
+    """Treats an acknowledgment as the removal of its element, which may be received again until
+    then.
+    """
     calls = subhistories.calls
     if "ack" not in calls.functions:
         return subhistories
@@ -21,7 +29,9 @@ def with_receipts(subhistories: Subhistories) -> Subhistories:
     answered = np.where(acks, calls.given, calls.answered)
     return replace(
         subhistories,
-        actions=replace(subhistories.actions, calls=replace(calls, functions=functions, answered=answered)),
+        actions=replace(
+            subhistories.actions, calls=replace(calls, functions=functions, answered=answered)
+        ),
     )
 
 
@@ -30,9 +40,14 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     calls = elements.subhistories.calls
     leave = elements.leave.copy()
     broken: dict[int, Broken] = {}
-    if "receive" in calls.functions:  # Once an element has been received, other clients need not find it.
-        received = np.flatnonzero((calls.function == calls.functions.index("receive")) & (elements.seen >= 0))
+    # Once an element has been received, other clients need not find it.
+    if "receive" in calls.functions:
+        received = np.flatnonzero(
+            (calls.function == calls.functions.index("receive")) & (elements.seen >= 0)
+        )
         of = elements.seen[received]
-        np.minimum.at(leave[:, 0], of, np.maximum(elements.line.start[received], elements.enter[of, 0]))
+        np.minimum.at(
+            leave[:, 0], of, np.maximum(elements.line.start[received], elements.enter[of, 0])
+        )
     check_empty_responses(replace(elements, leave=leave), broken)
     return Findings(broken)

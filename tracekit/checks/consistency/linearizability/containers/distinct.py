@@ -1,11 +1,11 @@
 """Queues, stacks, priority queues and sets into which no element is inserted twice, in O(n log n).
 
-The method follows Lee & Mathur, Efficient decrease-and-conquer linearizability monitoring, OOPSLA 2025 (arXiv
-2410.04581). It repeatedly removes an element whose operations fit into every linearization of the others, until none is
-left or none qualifies.
+The method follows Lee & Mathur, Efficient decrease-and-conquer linearizability monitoring, OOPSLA
+2025 (arXiv 2410.04581). It repeatedly removes an element whose operations fit into every
+linearization of the others, until none is left or none qualifies.
 
-Some keys are left to the search: those with open removals whose results are not guessed, with peeks at a stack, or with
-members that were added twice.
+Some keys are left to the search: those with open removals whose results are not guessed, with peeks
+at a stack, or with members that were added twice.
 """
 
 from __future__ import annotations
@@ -18,7 +18,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, isin, order_by
 from tracekit.checks.consistency.findings import Broken, Findings
 from tracekit.checks.consistency.linearizability.containers import bag, priority, queue, sets, stack
-from tracekit.checks.consistency.linearizability.containers.elements import Elements, elements_of, roles
+from tracekit.checks.consistency.linearizability.containers.elements import (
+    Elements,
+    elements_of,
+    roles,
+)
 from tracekit.checks.consistency.subhistories import Subhistories, select_entries
 from tracekit.history.models import ABSENT, UNANSWERED
 
@@ -31,7 +35,8 @@ METHODS = {
 """The method for each model. It is given elements that have no anomaly of their own."""
 
 LONG = 5000
-"""In longer histories, the results of open removals are guessed before a key is left to the search."""
+"""In longer histories, the results of open removals are guessed before a key is left to the
+search."""
 
 
 def decidable(subhistories: Subhistories) -> Bool:
@@ -58,7 +63,11 @@ def _sets(subhistories: Subhistories) -> Bool:
     unsupported = ~(role.adds | role.removes | role.there | role.absent)
     truths = [calls.values.codes[text] for text in ("true", "false") if text in calls.values.codes]
     unsupported |= isin(calls.given, truths)
-    return ~subhistories.having(unsupported) & ~_twice(subhistories, role.adds) & ~_twice(subhistories, role.removes)
+    return (
+        ~subhistories.having(unsupported)
+        & ~_twice(subhistories, role.adds)
+        & ~_twice(subhistories, role.removes)
+    )
 
 
 def _twice(subhistories: Subhistories, chosen: Bool) -> Bool:
@@ -83,31 +92,46 @@ def decide(subhistories: Subhistories, scale: int = 1) -> Findings:
     answered = select_entries(subhistories, ~unanswered)
     elements, anomalous = _sound_elements(answered)
     findings = METHODS[model](elements, scale)
-    needs_search = set(np.flatnonzero(subhistories.having(unanswered)).tolist()) & findings.broken.keys()
+    needs_search = (
+        set(np.flatnonzero(subhistories.having(unanswered)).tolist()) & findings.broken.keys()
+    )
     broken = {key: first for key, first in findings.broken.items() if key not in needs_search}
     if needs_search and model in ("queue", "stack") and len(subhistories.key) > LONG:
         needs_search -= _hold_with_guessed_removals(elements, subhistories, unanswered, scale)
         proven = _broken_without_lost_elements(elements, scale) if needs_search else {}
         broken |= {key: _as_searched(one) for key, one in proven.items() if key in needs_search}
         needs_search -= proven.keys()
-    return Findings({**anomalous, **broken}, orders=findings.orders, declined=frozenset(needs_search))
+    return Findings(
+        {**anomalous, **broken}, orders=findings.orders, declined=frozenset(needs_search)
+    )
 
 
 def _as_searched(broken: Broken) -> Broken:
-    """Gives a violation the name and the count that the search would, because baselines match on them."""
-    return Broken(broken.breaks, lambda budget: replace(broken.describe(budget), anomaly="no-linearization"))
+    """Gives a violation the name and the count that the search would, because baselines match on
+    them.
+    """
+    return Broken(
+        broken.breaks, lambda budget: replace(broken.describe(budget), anomaly="no-linearization")
+    )
 
 
 def _sound_elements(subhistories: Subhistories) -> tuple[Elements, dict[int, Broken]]:
-    """The elements of the keys on which no single element has an anomaly, and the violations of the other keys."""
+    """The elements of the keys on which no single element has an anomaly, and the violations of the
+    other keys.
+    """
     elements = elements_of(subhistories)
     if anomalous := elements.anomalies:
-        elements = elements_of(select_entries(subhistories, ~isin(subhistories.key, list(anomalous))))
+        elements = elements_of(
+            select_entries(subhistories, ~isin(subhistories.key, list(anomalous)))
+        )
     return elements, anomalous
 
 
-def _hold_with_guessed_removals(elements: Elements, whole: Subhistories, unanswered: Bool, scale: int) -> set[int]:
-    """The keys that hold if the open removals took the elements that never came out, the most urgent ones first.
+def _hold_with_guessed_removals(
+    elements: Elements, whole: Subhistories, unanswered: Bool, scale: int
+) -> set[int]:
+    """The keys that hold if the open removals took the elements that never came out, the most
+    urgent ones first.
 
     An open removal may have returned anything, so any guess that gives a linearization is a proof.
     """
@@ -124,16 +148,24 @@ def _hold_with_guessed_removals(elements: Elements, whole: Subhistories, unanswe
     partner = np.searchsorted(lost_key, key) + np.arange(len(key)) - np.searchsorted(key, key)
     paired = partner < np.searchsorted(lost_key, key, side="right")
     answered = whole.calls.answered.copy()
-    answered[removals[paired]] = elements.subhistories.calls.given[elements.insert[lost[partner[paired]]]]
+    answered[removals[paired]] = elements.subhistories.calls.given[
+        elements.insert[lost[partner[paired]]]
+    ]
     guessed = replace(whole, actions=replace(a, calls=replace(whole.calls, answered=answered)))
     again, _ = _sound_elements(select_entries(guessed, ~unanswered | (answered != UNANSWERED)))
-    return set(np.flatnonzero(again.subhistories.sizes).tolist()) - METHODS[model](again, scale).broken.keys()
+    return (
+        set(np.flatnonzero(again.subhistories.sizes).tolist())
+        - METHODS[model](again, scale).broken.keys()
+    )
 
 
 def _broken_without_lost_elements(elements: Elements, scale: int) -> Mapping[int, Broken]:
-    """The violations among the elements that came out. Whatever open removals took, it was none of those.
+    """The violations among the elements that came out.
 
-    Deleting all operations of an element from a linearization leaves a linearization, so these are real.
+    Whatever open removals took, it was none of those.
+
+    Deleting all operations of an element from a linearization leaves a linearization, so these are
+    real.
     """
     lost = np.append(elements.remove < 0, False)[elements.seen]
     rest = elements_of(select_entries(elements.subhistories, ~lost))

@@ -1,4 +1,6 @@
-"""Groups container operations by element, and puts the times of all keys on one line of positions."""
+"""Groups container operations by element, and puts the times of all keys on one line of
+positions.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,9 @@ ANOMALIES = {
 
 @immutable
 class Line:
-    """Times as dense positions 0, 1, ..., one key after another. Each key's last position means "never".
+    """Times as dense positions 0, 1, ..., one key after another.
+
+    Each key's last position means "never".
 
     Attributes
     ----------
@@ -66,14 +70,17 @@ def line_of(subhistories: Subhistories) -> Line:
 
 @immutable
 class Elements:
-    """The elements that were inserted. Operations are entries of `Subhistories.actions`, or -1 if there is none.
+    """The elements that were inserted.
+
+    Operations are entries of `Subhistories.actions`, or -1 if there is none.
 
     Attributes
     ----------
     insert, remove: shape (m,): the operations that inserted and removed each element.
-    first, last: shape (m,): among the operations that saw it at the head, the first to end and the last to begin.
-    enter, leave: shape (m, 2): the intervals in which it is inserted and removed, narrowed by the operations that saw
-        it. An element that stays leaves at "never".
+    first, last: shape (m,): among the operations that saw it at the head, the first to end and the
+        last to begin.
+    enter, leave: shape (m, 2): the intervals in which it is inserted and removed, narrowed by the
+        operations that saw it. An element that stays leaves at "never".
     seen: for each operation, the element that it saw or inserted, or -1.
     empties: the operations that found the container empty.
     anomalies: for each key, a violation that involves a single element.
@@ -101,12 +108,16 @@ class Elements:
 
     @property
     def first_seen(self) -> Int32:
-        """Shape (m,): the earliest end of an operation that saw each element at the head, or "never"."""
+        """Shape (m,): the earliest end of an operation that saw each element at the head, or
+        "never".
+        """
         return np.where(self.first >= 0, self.line.end[self.first], self.line.never[self.key])
 
     def name(self, element: int) -> str:
         """The element's value in a sentence."""
-        return self.subhistories.calls.values.text(int(self.subhistories.calls.given[self.insert[element]]))
+        return self.subhistories.calls.values.text(
+            int(self.subhistories.calls.given[self.insert[element]])
+        )
 
     def entered_by(self, element: int) -> int:
         """The operation whose completion first proves that an element has been inserted."""
@@ -132,7 +143,10 @@ def roles(subhistories: Subhistories) -> tuple[Bool, Bool, Bool]:
 
 
 def elements_of(subhistories: Subhistories) -> Elements:
-    """Finds the elements, given that none is inserted twice and every removal has a result. O(n log n)."""
+    """Finds the elements, given that none is inserted twice and every removal has a result.
+
+    O(n log n).
+    """
     calls = subhistories.calls
     line = line_of(subhistories)
     inserting, removing, empty = roles(subhistories)
@@ -156,15 +170,26 @@ def elements_of(subhistories: Subhistories) -> Elements:
     never = line.never[subhistories.key[inserts]]
     began = line.start[inserts]
     ended = line.end[inserts]
-    enter = np.stack([began, np.where(first >= 0, np.minimum(ended, line.end[first]), ended)], axis=1)
+    enter = np.stack(
+        [began, np.where(first >= 0, np.minimum(ended, line.end[first]), ended)], axis=1
+    )
     last_seen = np.where(last >= 0, np.maximum(began, line.start[last]), began)
-    leave = np.stack([np.where(remove >= 0, last_seen, never), np.where(remove >= 0, line.end[remove], never)], axis=1)
-    elements = Elements(subhistories, line, inserts, remove, first, last, enter, leave, seen, np.flatnonzero(empty))
-    _find_anomalies(elements, np.flatnonzero(~inserting & ~empty & ~matched), np.flatnonzero(matched), removing)
+    leave = np.stack(
+        [np.where(remove >= 0, last_seen, never), np.where(remove >= 0, line.end[remove], never)],
+        axis=1,
+    )
+    elements = Elements(
+        subhistories, line, inserts, remove, first, last, enter, leave, seen, np.flatnonzero(empty)
+    )
+    _find_anomalies(
+        elements, np.flatnonzero(~inserting & ~empty & ~matched), np.flatnonzero(matched), removing
+    )
     return elements
 
 
-def _find_anomalies(elements: Elements, never_inserted: Int64, heads: Int64, removing: Bool) -> None:
+def _find_anomalies(
+    elements: Elements, never_inserted: Int64, heads: Int64, removing: Bool
+) -> None:
     """Finds elements that were seen but never inserted, not yet inserted, or already removed."""
     subhistories = elements.subhistories
     line = elements.line
@@ -180,7 +205,9 @@ def _find_anomalies(elements: Elements, never_inserted: Int64, heads: Int64, rem
         key = int(subhistories.key[entry])
         first = elements.anomalies.get(key)
         elements.anomalies[key] = (
-            replace(first, count=first.count + 1) if first else _describe_anomaly(elements, entry, anomaly)
+            replace(first, count=first.count + 1)
+            if first
+            else _describe_anomaly(elements, entry, anomaly)
         )
 
 
@@ -189,7 +216,11 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
     of = elements.subhistories.actions.operation
     element = int(elements.seen[entry])
     slots = {"insert": elements.insert, "remove": elements.remove}
-    others = {name: int(slot[element]) for name, slot in slots.items() if element >= 0 and slot[element] >= 0}
+    others = {
+        name: int(slot[element])
+        for name, slot in slots.items()
+        if element >= 0 and slot[element] >= 0
+    }
     who = {name: history.who(of[other]) for name, other in others.items()}
     acknowledged = "remove" in others and history.call(of[others["remove"]]) == "ack"
     removed = "acknowledged it" if acknowledged else "removed it"
@@ -202,20 +233,28 @@ def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[i
     placed = np.flatnonzero(at >= 0)
     placed = placed[order_by(subhistories.key[placed], at[placed], rank[placed])]
     parts = np.split(placed, np.flatnonzero(np.diff(subhistories.key[placed])) + 1)
-    return {int(subhistories.key[part[0]]): subhistories.actions.operation[part] for part in parts if len(part)}
+    return {
+        int(subhistories.key[part[0]]): subhistories.actions.operation[part]
+        for part in parts
+        if len(part)
+    }
 
 
 def next_possibly_empty(elements: Elements) -> Int32:
-    """Shape (positions + 1,): the next position, from each one on, at which the container may be empty."""
+    """Shape (positions + 1,): the next position, from each one on, at which the container may be
+    empty.
+    """
     following = np.zeros(elements.line.length + 1, np.int32)
     kernels("containers", work=len(following)).next_free(elements.enter, elements.leave, following)
     return following
 
 
 def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[int]:
-    """Picks a few elements that together keep the container occupied strictly between two positions.
+    """Picks a few elements that together keep the container occupied strictly between two
+    positions.
 
-    The `members` must be enough for that. Each element enters before the previous one leaves. O(m log m).
+    The `members` must be enough for that. Each element enters before the previous one leaves.
+    O(m log m).
     """
     inside = elements.enter[members, 1]
     outside = elements.leave[members, 0]
@@ -242,7 +281,8 @@ def describe_blocked(
     what: str,
     between: tuple[int, int] | None = None,
 ) -> Broken:
-    """The violation for an operation that was blocked by one of the `members` throughout its interval.
+    """The violation for an operation that was blocked by one of the `members` throughout its
+    interval.
 
     Parameters
     ----------
@@ -253,7 +293,8 @@ def describe_blocked(
     since, until = between or (int(line.start[entry]), int(line.end[entry]))
     covering = find_cover(elements, members, int(since) - 1, int(until) + 1)
     ties = []
-    # If the element that it saw narrows the interval, the operation itself is not the end of the edge.
+    # If the element that it saw narrows the interval, the operation itself is not the end of the
+    # edge.
     if line.start[entry] == since:
         ties.append((elements.entered_by(covering[0]), entry, BEFORE))
     for one, other in itertools.pairwise(covering):
@@ -266,14 +307,24 @@ def describe_blocked(
         core |= {int(e) for e in several if e >= 0}
     names = [elements.name(v) for v in covering]
     there = "was in it the whole time" if len(names) == 1 else "kept it occupied the whole time"
-    text = f"{what} {listed(names if len(names) <= 4 else [*names[:3], f'{len(names) - 3} more'])} {there}."
+    text = (
+        f"{what} {listed(names if len(names) <= 4 else [*names[:3], f'{len(names) - 3} more'])} "
+        f"{there}."
+    )
     return broken_by(
-        elements.subhistories, anomaly, text, core, breaks=entry, ties=ties, facts={"elements": names[:100]}
+        elements.subhistories,
+        anomaly,
+        text,
+        core,
+        breaks=entry,
+        ties=ties,
+        facts={"elements": names[:100]},
     )
 
 
 def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int32:
-    """For each operation that found its container empty, the first position from its start at which it may be.
+    """For each operation that found its container empty, the first position from its start at which
+    it may be.
 
     If that position lies after the operation's end, its key is added to `broken`.
     """
@@ -288,19 +339,30 @@ def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int3
             members = np.flatnonzero(elements.key == key)
             who = subhistories.history.who(subhistories.actions.operation[entry])
             what = f"{who} found {subhistories.name(key)} empty, but"
-            there = (elements.enter[members, 1] < line.start[entry]) & (elements.leave[members, 0] > line.end[entry])
+            there = (elements.enter[members, 1] < line.start[entry]) & (
+                elements.leave[members, 0] > line.end[entry]
+            )
             lost = members[there & (elements.remove[members] < 0)]
             if not len(lost):
-                broken[key] = describe_blocked(elements, "empty-while-occupied", entry, members, what)
+                broken[key] = describe_blocked(
+                    elements, "empty-while-occupied", entry, members, what
+                )
                 continue
             lost = lost[order_by(subhistories.calls.given[elements.insert[lost]])]
             names = [elements.name(v) for v in lost]
             which = listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
             many = which if len(names) == 1 else f"{len(names)} elements"
-            text = f"{what} {many} had been inserted and never removed{'' if len(names) == 1 else f': {which}'}."
-            core = {e for v in lost[:3] for e in (int(elements.insert[v]), elements.entered_by(v))} | {entry}
+            text = (
+                f"{what} {many} had been inserted and never "
+                f"removed{'' if len(names) == 1 else f': {which}'}."
+            )
+            core = {
+                e for v in lost[:3] for e in (int(elements.insert[v]), elements.entered_by(v))
+            } | {entry}
             facts = {"elements": names[:100]}
-            broken[key] = broken_by(subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts)
+            broken[key] = broken_by(
+                subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts
+            )
     return empty_at
 
 

@@ -21,9 +21,10 @@ from tracekit.kernels.engine import kernels
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key. O(n log n).
 
-    The lowest-priority element never blocks another, so the others can be ordered without it. Each operation that sees
-    it at the head needs a point at which no higher-priority element is certainly present, and at such a point none has
-    to be. This test is applied to each element in turn, from highest priority to lowest.
+    The lowest-priority element never blocks another, so the others can be ordered without it. Each
+    operation that sees it at the head needs a point at which no higher-priority element is
+    certainly present, and at such a point none has to be. This test is applied to each element in
+    turn, from highest priority to lowest.
     """
     line = elements.line
     choice = elements.subhistories.history.choice
@@ -36,8 +37,12 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     heads = heads[order_by(nth[elements.seen[heads]])]
     of = elements.seen[heads]
     taking = elements.remove[of] == heads
-    since = np.where(taking, elements.leave[of, 0], np.maximum(line.start[heads], elements.enter[of, 0]))
-    until = np.where(taking, elements.leave[of, 1], np.minimum(line.end[heads], elements.leave[of, 1]))
+    since = np.where(
+        taking, elements.leave[of, 0], np.maximum(line.start[heads], elements.enter[of, 0])
+    )
+    until = np.where(
+        taking, elements.leave[of, 1], np.minimum(line.end[heads], elements.leave[of, 1])
+    )
     unblocked = np.full((2, len(heads)), -1, np.int64)
     run = kernels("containers", work=8 * len(line.start) * scale)
     spans = np.stack([elements.enter[order, 1], elements.leave[order, 0]])
@@ -56,31 +61,43 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         else:
             better = np.flatnonzero((elements.key == key) & (nth < nth[v]))
             what = (
-                f"{elements.subhistories.history.did(elements.subhistories.actions.operation[entry])}, but the {word}"
+                f"{elements.subhistories.history.did(elements.subhistories.actions.operation[entry])}, "
+                f"but the {word}"
             )
             between = int(since[place]), int(until[place])
-            broken[key] = describe_blocked(elements, "priority-inversion", entry, better, what, between)
+            broken[key] = describe_blocked(
+                elements, "priority-inversion", entry, better, what, between
+            )
     empty_at = check_empty_responses(elements, broken)
-    return findings_of(elements, broken, lambda: _linearizations(elements, nth, heads, unblocked, empty_at))
+    return findings_of(
+        elements, broken, lambda: _linearizations(elements, nth, heads, unblocked, empty_at)
+    )
 
 
 def _priority(elements: Elements) -> Int64:
-    """A 64-bit number for each element with the same order as the values, which may be arbitrarily large."""
+    """A 64-bit number for each element with the same order as the values, which may be arbitrarily
+    large.
+    """
     calls = elements.subhistories.calls
     given = calls.given[elements.insert]
     values = calls.values
     if values.numbers is not None:
         return np.asarray(values.numbers, np.int64)[given - 1]
-    place = {number: nth for nth, number in enumerate(sorted({int(values.texts[code]) for code in given}))}
+    place = {
+        number: nth
+        for nth, number in enumerate(sorted({int(values.texts[code]) for code in given}))
+    }
     return np.array([place[int(values.texts[code])] for code in given], np.int64)
 
 
 def _linearizations(
     elements: Elements, nth: Int64, heads: Int64, unblocked: Int64, empty_at: Int32
 ) -> dict[int, Int64]:
-    """A linearization of each key, with removals as early as possible and peeks and inserts as late as possible.
+    """A linearization of each key, with removals as early as possible and peeks and inserts as late
+    as possible.
 
-    At one position, the elements that can have left by then come first, best first. The others follow, worst first.
+    At one position, the elements that can have left by then come first, best first. The others
+    follow, worst first.
     """
     m = len(elements)
     n = len(elements.subhistories.key)

@@ -21,17 +21,20 @@ from tracekit.kernels.engine import kernels
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key. O(n log n).
 
-    An element precedes another if it was enqueued before the other's enqueue began, or if it was seen at the head
-    before the other was last seen there. If these two orders together are acyclic, the elements can enter and leave in
-    one common order. Otherwise there is a cycle of at most three elements, or two without peeks (Henzinger, Sezgin &
-    Vafeiadis, CONCUR 2013).
+    An element precedes another if it was enqueued before the other's enqueue began, or if it was
+    seen at the head before the other was last seen there. If these two orders together are acyclic,
+    the elements can enter and leave in one common order. Otherwise there is a cycle of at most
+    three elements, or two without peeks (Henzinger, Sezgin & Vafeiadis, CONCUR 2013).
 
-    An operation can find the queue empty exactly if no element is certainly present at some point of its interval. The
-    elements that may have left by then are ordered before those that need not have entered.
+    An operation can find the queue empty exactly if no element is certainly present at some point
+    of its interval. The elements that may have left by then are ordered before those that need not
+    have entered.
     """
     m = len(elements)
     keys = len(elements.subhistories)
-    bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
+    bounds = np.stack(
+        [elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen]
+    )
     sorted_by = np.empty(bounds.shape, np.int32)
     for row, bound in zip(sorted_by, bounds, strict=True):
         row[:] = order_by(bound)
@@ -44,11 +47,15 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         for key in np.flatnonzero(stuck[:, 0] >= 0).tolist()
     }
     empty_at = check_empty_responses(elements, broken)
-    return findings_of(elements, broken, lambda: _linearizations(elements, order[:placed], empty_at))
+    return findings_of(
+        elements, broken, lambda: _linearizations(elements, order[:placed], empty_at)
+    )
 
 
 def _ties(elements: Elements, v: int, w: int) -> tuple[int, int] | None:
-    """Why v precedes w: two enqueues, or two operations at the head, of which one ended before the other began."""
+    """Why v precedes w: two enqueues, or two operations at the head, of which one ended before the
+    other began.
+    """
     if elements.enter[v, 1] < elements.enter[w, 0]:
         return elements.entered_by(v), int(elements.insert[w])
     if elements.first_seen[v] < elements.leave[w, 0]:
@@ -60,42 +67,60 @@ def _out_of_order(elements: Elements, key: int, among: list[int]) -> Broken:
     """The violation for a cycle of two elements, or else of three."""
     for size in (2, 3):
         for cycle in permutations(among, size):
-            ties = [_ties(elements, v, w) for v, w in zip(cycle, (*cycle[1:], cycle[0]), strict=True)]
+            ties = [
+                _ties(elements, v, w) for v, w in zip(cycle, (*cycle[1:], cycle[0]), strict=True)
+            ]
             if None not in ties:
-                return _describe_cycle(elements, key, cycle, [tie for tie in ties if tie is not None])
+                return _describe_cycle(
+                    elements, key, cycle, [tie for tie in ties if tie is not None]
+                )
     raise AssertionError("elements in each other's way have a cycle")
 
 
-def _describe_cycle(elements: Elements, key: int, cycle: tuple[int, ...], ties: list[tuple[int, int]]) -> Broken:
+def _describe_cycle(
+    elements: Elements, key: int, cycle: tuple[int, ...], ties: list[tuple[int, int]]
+) -> Broken:
     line = elements.line
     core = {e for tie in ties for e in tie if e >= 0}
     for v in cycle:
-        core |= {int(e) for e in (elements.insert[v], elements.first[v], elements.remove[v]) if e >= 0}
+        core |= {
+            int(e) for e in (elements.insert[v], elements.first[v], elements.remove[v]) if e >= 0
+        }
     names = [elements.name(v) for v in cycle]
     sentences = []
-    for (before, after), one, other, w in zip(ties, names, (*names[1:], names[0]), (*cycle[1:], cycle[0]), strict=True):
+    for (before, after), one, other, w in zip(
+        ties, names, (*names[1:], names[0]), (*cycle[1:], cycle[0]), strict=True
+    ):
         if after == elements.insert[w]:
             sentences.append(f"{one} was enqueued before {other}")
         else:
             sentences.append(
-                f"{one} was at the head before {other}" if after >= 0 else f"{one} was dequeued and {other} never was"
+                f"{one} was at the head before {other}"
+                if after >= 0
+                else f"{one} was dequeued and {other} never was"
             )
         assert after < 0 or line.end[before] < line.start[after]
-    text = f"FIFO order is violated in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
+    text = (
+        f"FIFO order is violated in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
+    )
     shown = [(before, after, BEFORE) for before, after in ties if after >= 0]
     facts = {"elements": names}
     return broken_by(elements.subhistories, "out-of-order", text, core, ties=shown, facts=facts)
 
 
 def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[int, Int64]:
-    """A linearization of each key, with everything as early as the order and the chosen empty points allow."""
+    """A linearization of each key, with everything as early as the order and the chosen empty
+    points allow.
+    """
     line = elements.line
     subhistories = elements.subhistories
     cuts = unique(empty_at)
     block = np.searchsorted(cuts, elements.leave[:, 0])
     order = order[order_by(block[order])]
     place = inverse_permutation(order)
-    after_cut = np.where(block[order] > 0, cuts[np.maximum(block[order], 1) - 1], 0) if len(cuts) else 0
+    after_cut = (
+        np.where(block[order] > 0, cuts[np.maximum(block[order], 1) - 1], 0) if len(cuts) else 0
+    )
     entering = np.maximum.accumulate(np.maximum(elements.enter[order, 0], after_cut))
     leaving = np.maximum.accumulate(np.maximum(entering, elements.leave[order, 0]))
     heading = np.maximum(entering, np.r_[0, leaving[:-1]])

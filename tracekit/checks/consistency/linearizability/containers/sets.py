@@ -19,11 +19,14 @@ FAR = 2**62
 
 @immutable
 class Roles:
-    """What each operation does or observes. An add or remove that reports no change only observes its member.
+    """What each operation does or observes.
+
+    An add or remove that reports no change only observes its member.
 
     Attributes
     ----------
-    adds, removes, there, absent: shape (k,). At most one is true for each operation; none if its result is invalid.
+    adds, removes, there, absent: shape (k,). At most one is true for each operation; none if its
+        result is invalid.
     took: the removes that report having found their member.
     """
 
@@ -41,7 +44,9 @@ def roles(subhistories: Subhistories) -> Roles:
         isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
         for name in ("add", "remove", "contains")
     )
-    yes, no = (calls.answered == calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false"))
+    yes, no = (
+        calls.answered == calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")
+    )
     return Roles(
         adds=add & ~no,
         removes=remove & ~no,
@@ -58,7 +63,8 @@ class _Members:
     Attributes
     ----------
     of: the member of each operation.
-    found_first, found_last: among the operations that found the member, the first to end and the last to begin.
+    found_first, found_last: among the operations that found the member, the first to end and the
+        last to begin.
     missed_last: the last to begin among those that did not find it.
     """
 
@@ -106,8 +112,8 @@ def _members(subhistories: Subhistories) -> _Members:
 def decide(subhistories: Subhistories) -> Findings:
     """Judges every key. O(n log n).
 
-    A member is absent, then present, then absent again, unless its remove came first and changed nothing. The add is
-    placed as late, and the remove as early, as the observations allow.
+    A member is absent, then present, then absent again, unless its remove came first and changed
+    nothing. The add is placed as late, and the remove as early, as the observations allow.
     """
     g = _members(subhistories)
     line = g.line
@@ -140,7 +146,9 @@ def decide(subhistories: Subhistories) -> Findings:
     ended = subhistories.history.operations.end
     for member in np.flatnonzero(~fine).tolist():
         key = int(g.key[member])
-        wrong = _contradiction(g, member, bool(has_add[member]), np.flatnonzero(inside & (g.of == member)))
+        wrong = _contradiction(
+            g, member, bool(has_add[member]), np.flatnonzero(inside & (g.of == member))
+        )
         others = broken.get(key, wrong)
         first = wrong if ended[wrong.breaks] < ended[others.breaks] else others
         broken[key] = replace(first, count=others.count + (key in broken))
@@ -152,7 +160,9 @@ def decide(subhistories: Subhistories) -> Findings:
     return Findings(orders=_linearizations(g, has_add, spans, added, out_from))
 
 
-def _linearizations(g: _Members, has_add: Bool, spans: Bool, added: Int64, removed: Int64) -> dict[int, Int64]:
+def _linearizations(
+    g: _Members, has_add: Bool, spans: Bool, added: Int64, removed: Int64
+) -> dict[int, Int64]:
     line = g.line
     of = g.of
     role = g.role
@@ -172,7 +182,10 @@ def _linearizations(g: _Members, has_add: Bool, spans: Bool, added: Int64, remov
     removes = role.removes & spans[of]
     at[removes] = out_at[removes]
     rank[removes] = 3
-    at[(role.adds & ~has_add[of]) | (role.removes & ~spans[of] & (g.subhistories.actions.end == NEVER))] = -1
+    at[
+        (role.adds & ~has_add[of])
+        | (role.removes & ~spans[of] & (g.subhistories.actions.end == NEVER))
+    ] = -1
     return by_key(g.subhistories, at, rank)
 
 
@@ -194,10 +207,16 @@ def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Br
     slots = (g.add, g.remove, g.found_first, g.found_last, g.missed_last)
     core = {int(slot[member]) for slot in slots if slot[member] >= 0} | set(inside[:1].tolist())
     if g.remove[member] >= 0:
-        text = f"{value} was added to {where} once and removed once, but no timing of the two explains every response."
+        text = (
+            f"{value} was added to {where} once and removed once, but no timing of the two "
+            "explains every response."
+        )
     elif g.found_first[member] >= 0 and line.end[g.found_first[member]] < line.start[g.add[member]]:
         text = f"{value} was found in {where} before it was added."
     else:
         missed = subhistories.history.who(subhistories.actions.operation[g.missed_last[member]])
-        text = f"{missed} did not find {value} in {where}, but it had been added and nobody had removed it."
+        text = (
+            f"{missed} did not find {value} in {where}, but it had been added and nobody had "
+            "removed it."
+        )
     return broken_by(subhistories, "contradicting-answers", text, core)

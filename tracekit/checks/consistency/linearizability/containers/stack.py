@@ -24,8 +24,8 @@ from tracekit.kernels.engine import kernels
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key on which no peek sees an element. O(n log n).
 
-    It repeatedly removes an element that can lie below all others (see the kernel `stack_order`). If there is none, a
-    few elements that keep the stack occupied throughout are enough to show it.
+    It repeatedly removes an element that can lie below all others (see the kernel `stack_order`).
+    If there is none, a few elements that keep the stack occupied throughout are enough to show it.
     """
     # If an element's push and pop overlap, they can be adjacent in any linearization of the others.
     lasting = np.flatnonzero(elements.enter[:, 1] < elements.leave[:, 0])
@@ -53,17 +53,23 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     broken: dict[int, Broken] = {}
     ended = elements.subhistories.history.operations.end
     for left, right in stuck[:count].tolist():
-        members = order[np.arange(first[left], first[right])[place[first[left] : first[right], 2] < 0]]
+        members = order[
+            np.arange(first[left], first[right])[place[first[left] : first[right], 2] < 0]
+        ]
         key = int(elements.key[members[0]])
         wrong = _no_bottom(elements, members, int(points[left]), int(points[right]))
         if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
             broken[key] = wrong
     empty_at = check_empty_responses(elements, broken)
-    return findings_of(elements, broken, lambda: _linearizations(elements, order, points, place, empty_at))
+    return findings_of(
+        elements, broken, lambda: _linearizations(elements, order, points, place, empty_at)
+    )
 
 
 def deadlines(elements: Elements, lost: Int64) -> Int32:
-    """For elements that were never popped, sorted by the end of their push: when each was in the way of a pop."""
+    """For elements that were never popped, sorted by the end of their push: when each was in the
+    way of a pop.
+    """
     line = elements.line
     popped = np.flatnonzero(elements.remove >= 0)
     empties = elements.empties
@@ -80,7 +86,9 @@ def _power(size: int) -> int:
 
 
 def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Broken:
-    """The violation for elements that keep the stack occupied although none of them can be at the bottom."""
+    """The violation for elements that keep the stack occupied although none of them can be at the
+    bottom.
+    """
     key = int(elements.key[members[0]])
     covering = find_cover(elements, members, left, right)
     first = covering[0]
@@ -103,19 +111,28 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     names = [elements.name(v) for v in covering]
     several = names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"]
     text = (
-        f"LIFO order is violated in {elements.subhistories.name(key)}. {listed(several)} were in it "
-        f"together, but none can have been at the bottom: {'; '.join(reasons[:4])}."
+        f"LIFO order is violated in {elements.subhistories.name(key)}. "
+        f"{listed(several)} were in it together, but none can have been at the bottom: "
+        f"{'; '.join(reasons[:4])}."
     )
-    return broken_by(elements.subhistories, "out-of-order", text, core, ties=ties, facts={"elements": names[:100]})
+    return broken_by(
+        elements.subhistories,
+        "out-of-order",
+        text,
+        core,
+        ties=ties,
+        facts={"elements": names[:100]},
+    )
 
 
 def _linearizations(
     elements: Elements, lasting: Int64, points: Int32, place: Int64, empty_at: Int32
 ) -> dict[int, Int64]:
-    """A linearization of each key, with every lasting element pushed at its first cut and popped at its last.
+    """A linearization of each key, with every lasting element pushed at its first cut and popped at
+    its last.
 
-    At one position, pops come first, inner elements before outer ones. Then come the elements that are pushed and
-    popped at once, and finally the pushes, outer elements first.
+    At one position, pops come first, inner elements before outer ones. Then come the elements that
+    are pushed and popped at once, and finally the pushes, outer elements first.
     """
     m = len(elements)
     n = len(elements.subhistories.key)

@@ -1,8 +1,10 @@
-"""A beam search for queues and stacks with repeated values: sweeps the events and tracks the possible orders.
+"""A beam search for queues and stacks with repeated values: sweeps the events and tracks the
+possible orders.
 
-`queues` and `stacks` each define their own compact configurations. A few configurations are usually enough, so only the
-most likely ones are followed. If they all fail, the sweep backs up and follows more until it gets past that point,
-limited only by the budget. It reports a violation only if no configuration was dropped on the way.
+`queues` and `stacks` each define their own compact configurations. A few configurations are usually
+enough, so only the most likely ones are followed. If they all fail, the sweep backs up and follows
+more until it gets past that point, limited only by the budget. It reports a violation only if no
+configuration was dropped on the way.
 """
 
 from __future__ import annotations
@@ -20,7 +22,8 @@ from tracekit.execution import Budget
 from tracekit.history.models import ABSENT
 from tracekit.history.operations import NEVER
 
-# The initial beam width, the number of events to back up, and the factor by which both grow after each failure.
+# The initial beam width, the number of events to back up, and the factor by which both grow after
+# each failure.
 BEAM_WIDTH = 32
 BACKUP_EVENTS = 16
 GROWTH = 4
@@ -39,7 +42,8 @@ class Sweep:
 
     Attributes
     ----------
-    events: (time, whether it is a completion, entry), sorted so that invocations come first at equal times.
+    events: (time, whether it is a completion, entry), sorted so that invocations come first at
+        equal times.
     place: the index of the current event.
     open: the operations that are open there, sorted by completion, each with its bit in masks.
     width: the beam width.
@@ -76,7 +80,9 @@ class Sweep:
         raise NotImplementedError
 
     def on_complete(self, configuration: Any, entry: int) -> Iterator[Any]:
-        """The configurations in which a completing operation has taken effect, with the fewest others first."""
+        """The configurations in which a completing operation has taken effect, with the fewest
+        others first.
+        """
         raise NotImplementedError
 
     def merge(self, configurations: dict[Any, None]) -> dict[Any, None]:
@@ -84,7 +90,9 @@ class Sweep:
         return configurations
 
     def describe_alternatives(self, configurations: Any) -> tuple[list[str], list[int]]:
-        """Describes what a failing operation could have found, and returns the inserts of those values."""
+        """Describes what a failing operation could have found, and returns the inserts of those
+        values.
+        """
         raise NotImplementedError
 
     def run(self) -> Broken | Undecided | None:
@@ -103,7 +111,9 @@ class Sweep:
             else:
                 taken = sum(self.open.values())
                 bit = ~taken & (taken + 1)
-                following = dict(sorted([*self.open.items(), (entry, bit)], key=lambda item: self.end[item[0]]))
+                following = dict(
+                    sorted([*self.open.items(), (entry, bit)], key=lambda item: self.end[item[0]])
+                )
                 self.open = following
                 after = {self.on_invoke(configuration, entry): None for configuration in before}
             if self.budget.left < 0:
@@ -132,7 +142,9 @@ class Sweep:
         return None
 
     def _advance(self, configurations: Iterable[Any], entry: int) -> dict[Any, None]:
-        """The successors of all configurations at a completion, taken round-robin until the beam is full."""
+        """The successors of all configurations at a completion, taken round-robin until the beam is
+        full.
+        """
         successors: dict[Any, None] = {}
         waiting = [self.on_complete(configuration, entry) for configuration in configurations]
         while waiting:
@@ -142,7 +154,9 @@ class Sweep:
                 break
             following = [next(one, None) for one in waiting]
             successors |= dict.fromkeys(after for after in following if after is not None)
-            waiting = [one for one, after in zip(waiting, following, strict=True) if after is not None]
+            waiting = [
+                one for one, after in zip(waiting, following, strict=True) if after is not None
+            ]
         return self.merge(successors)
 
     def _give_up(self, place: int) -> Undecided:
@@ -154,23 +168,45 @@ class Sweep:
         of = self.subhistories.actions.operation
         since = min(open_, key=lambda e: (self.start[e], e), default=entry)
         crashed = sum(self.end[e] == NEVER for e in open_)
-        return Undecided(self.budget.spent, int(of[entry]), int(of[since]), len(open_), crashed, place, advice=ADVICE)
+        return Undecided(
+            self.budget.spent,
+            int(of[entry]),
+            int(of[since]),
+            len(open_),
+            crashed,
+            place,
+            advice=ADVICE,
+        )
 
     def _describe_failure(self, configurations: Any, entry: int, place: int) -> Broken:
         """The violation for an operation that no order explains."""
         did = self.subhistories.history.did(self.subhistories.actions.operation[entry])
         describe_alternatives, beside = self.describe_alternatives(configurations)
-        text = f"{did}, but {either(describe_alternatives)} in every order that explains the other responses."
+        text = (
+            f"{did}, but {either(describe_alternatives)} in every order that explains the other "
+            "responses."
+        )
         inserted = [e for e in self.entries if self.given[e] == self.answer[entry] != ABSENT]
         core = dict.fromkeys([e for e in inserted if self.start[e] <= self.end[entry]][-2:])
         done = sum(completion for _, completion, _ in self.events[:place])
         facts = {"operations_before": done, "minimal": False, "open_then_total": len(self.open) - 1}
         core |= dict.fromkeys(beside)
-        return broken_by(self.subhistories, "no-linearization", text, {**core, entry: None}, breaks=entry, facts=facts)
+        return broken_by(
+            self.subhistories,
+            "no-linearization",
+            text,
+            {**core, entry: None},
+            breaks=entry,
+            facts=facts,
+        )
 
 
-def decide(subhistories: Subhistories, budget: Budget, sweep: Callable[[Subhistories, int, Budget], Sweep]) -> Findings:
-    """Judges every key, shortest first, so that an exhausted budget leaves as few as possible undecided."""
+def decide(
+    subhistories: Subhistories, budget: Budget, sweep: Callable[[Subhistories, int, Budget], Sweep]
+) -> Findings:
+    """Judges every key, shortest first, so that an exhausted budget leaves as few as possible
+    undecided.
+    """
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     sizes = subhistories.sizes

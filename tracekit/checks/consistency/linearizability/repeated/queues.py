@@ -1,21 +1,25 @@
-"""A sweep for queues with repeated values that fixes the order of members only when a dequeue reveals it.
+"""A sweep for queues with repeated values that fixes the order of members only when a dequeue
+reveals it.
 
-A search over queue states must choose an order for every two overlapping enqueues, long before anyone observes it. This
-sweep chooses nothing. The order of enqueues only has to extend real time, so any member may leave next unless another
-member's enqueue ended before its own began. A configuration is the set of remaining members, together with the open
-operations that have taken effect. Members are numbered by the end of their enqueue.
+A search over queue states must choose an order for every two overlapping enqueues, long before
+anyone observes it. This sweep chooses nothing. The order of enqueues only has to extend real time,
+so any member may leave next unless another member's enqueue ended before its own began. A
+configuration is the set of remaining members, together with the open operations that have taken
+effect. Members are numbered by the end of their enqueue.
 
-* A member may be present from the invocation of its enqueue, and is certainly present from its completion. Until
-  then, an operation may still find the queue empty.
-* Among equal members that may leave, the one whose enqueue ended first does. It blocks more of the others, so
-  whatever is possible with it remaining is also possible with the other one remaining.
-* A dequeue takes effect when its completion forces it. Other dequeues go first only to take members that must leave
-  earlier. Among those with the same result, the first to complete is used. One that never completes may have taken
-  anything, and is used only as a last resort.
-* A peek is satisfied by a member that leaves while the peek is open. Otherwise a member is chosen at the peek's
-  completion and stays at the head from then on. It may never leave, so any open dequeues may go before it.
-* An operation that found the queue empty is satisfied as soon as no member is certainly present. Before each
-  completion, the sweep also tries to reach that state by dequeuing all members that are.
+* A member may be present from the invocation of its enqueue, and is certainly present from its
+  completion. Until then, an operation may still find the queue empty.
+* Among equal members that may leave, the one whose enqueue ended first does. It blocks more of the
+  others, so whatever is possible with it remaining is also possible with the other one remaining.
+* A dequeue takes effect when its completion forces it. Other dequeues go first only to take members
+  that must leave earlier. Among those with the same result, the first to complete is used. One that
+  never completes may have taken anything, and is used only as a last resort.
+* A peek is satisfied by a member that leaves while the peek is open. Otherwise a member is chosen
+  at the peek's completion and stays at the head from then on. It may never leave, so any open
+  dequeues may go before it.
+* An operation that found the queue empty is satisfied as soon as no member is certainly present.
+  Before each completion, the sweep also tries to reach that state by dequeuing all members that
+  are.
 
 This is Python rather than a kernel, because sets of members are integers of arbitrary length.
 """
@@ -31,7 +35,8 @@ from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, UNANSWERED
 
 Configuration = tuple[int, int, frozenset[int]]
-"""The remaining members as bits, the member chosen as head or -1, and the open operations that took effect."""
+"""The remaining members as bits, the member chosen as head or -1, and the open operations that took
+effect."""
 
 Configurations = dict[Configuration, None]
 
@@ -46,7 +51,9 @@ class Queue(Sweep):
 
     def __init__(self, subhistories: Subhistories, key: int, budget: Budget) -> None:
         super().__init__(subhistories, key, budget)
-        self.enqueue = sorted((e for e in self.entries if self.function[e] == "enqueue"), key=lambda e: self.end[e])
+        self.enqueue = sorted(
+            (e for e in self.entries if self.function[e] == "enqueue"), key=lambda e: self.end[e]
+        )
         self.member = {e: number for number, e in enumerate(self.enqueue)}
         self.value = [self.given[e] for e in self.enqueue]
         self.holding: dict[int, int] = {}
@@ -96,7 +103,9 @@ class Queue(Sweep):
         self.takers = [e for e in self.open if e not in self.member]
 
     def _apply(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """The configurations in which an operation has taken effect, with only the other operations that it needs."""
+        """The configurations in which an operation has taken effect, with only the other operations
+        that it needs.
+        """
         value = self.answer[entry]
         members, head, done = configuration
         if entry in done:
@@ -109,11 +118,15 @@ class Queue(Sweep):
             yield from self._apply_peek(configuration, entry)
         else:
             for chosen in [head] if head >= 0 else self._bits(members & self.holding.get(value, 0)):
-                for ready in self._dequeue_all(configuration, self._blockers(configuration, chosen), entry):
+                for ready in self._dequeue_all(
+                    configuration, self._blockers(configuration, chosen), entry
+                ):
                     yield self._remove(ready, chosen, entry)
 
     def _apply_peek(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """The configurations in which a peek sees a member, after any open dequeues, since it may stay forever."""
+        """The configurations in which a peek sees a member, after any open dequeues, since it may
+        stay forever.
+        """
         visited = {configuration}
         waiting = [configuration]
         for members, head, done in waiting:
@@ -125,7 +138,11 @@ class Queue(Sweep):
             if entry in done:  # An equal member left while the peek was open.
                 yield ready
                 continue
-            allowed = [head] if head >= 0 else [m for m in self._bits(members) if not self._blockers(ready, m)]
+            allowed = (
+                [head]
+                if head >= 0
+                else [m for m in self._bits(members) if not self._blockers(ready, m)]
+            )
             first: dict[int, int] = {}
             for member in allowed:
                 first.setdefault(self.value[member], member)
@@ -135,14 +152,22 @@ class Queue(Sweep):
                 if taker in done or self.function[taker] != "dequeue":
                     continue
                 answer = self.answer[taker]
-                for member in first.values() if answer == UNANSWERED else [first[answer]] if answer in first else []:
+                for member in (
+                    first.values()
+                    if answer == UNANSWERED
+                    else [first[answer]]
+                    if answer in first
+                    else []
+                ):
                     after = self._remove(ready, member, taker)
                     if after not in visited:
                         visited.add(after)
                         waiting.append(after)
 
     def _blockers(self, configuration: Configuration, chosen: int) -> int:
-        """The remaining members that must leave before the chosen one, because their enqueue ended before its began."""
+        """The remaining members that must leave before the chosen one, because their enqueue ended
+        before its began.
+        """
         members, head, _ = configuration
         if head == chosen:
             return 0
@@ -154,8 +179,12 @@ class Queue(Sweep):
             ahead |= 1 << member
         return ahead
 
-    def _dequeue_all(self, configuration: Configuration, members: int, spared: int) -> Iterator[Configuration]:
-        """The configurations in which open dequeues other than `spared` have taken some members, earliest first."""
+    def _dequeue_all(
+        self, configuration: Configuration, members: int, spared: int
+    ) -> Iterator[Configuration]:
+        """The configurations in which open dequeues other than `spared` have taken some members,
+        earliest first.
+        """
         if not members:
             yield configuration
             return
@@ -163,12 +192,20 @@ class Queue(Sweep):
         for after in self._dequeue(configuration, first, spared):
             yield from self._dequeue_all(after, members & ~(1 << first), spared)
 
-    def _dequeue(self, configuration: Configuration, member: int, spared: int) -> Iterator[Configuration]:
-        """Lets an open dequeue take a member: one that returned its value, or else one that never completed."""
+    def _dequeue(
+        self, configuration: Configuration, member: int, spared: int
+    ) -> Iterator[Configuration]:
+        """Lets an open dequeue take a member: one that returned its value, or else one that never
+        completed.
+        """
         _, head, done = configuration
         if head >= 0 and head != member:
             return
-        takers = [e for e in self.takers if e not in done and e != spared and self.function[e] == "dequeue"]
+        takers = [
+            e
+            for e in self.takers
+            if e not in done and e != spared and self.function[e] == "dequeue"
+        ]
         for wanted in (self.value[member], UNANSWERED):
             for taker in takers:
                 if self.answer[taker] == wanted:
@@ -183,14 +220,18 @@ class Queue(Sweep):
         return self._satisfy_empty((members & ~(1 << member), -1, done | saw | {taker}))
 
     def _satisfy_empty(self, configuration: Configuration) -> Configuration:
-        """Satisfies the open operations that found the queue empty, if no member is certainly present."""
+        """Satisfies the open operations that found the queue empty, if no member is certainly
+        present.
+        """
         members, head, done = configuration
         if members & self.settled or head >= 0:
             return configuration
         return members, head, done | {e for e in self.takers if self.answer[e] == ABSENT}
 
     def _drain(self, configuration: Configuration) -> Iterator[Configuration]:
-        """If an open operation has yet to find the queue empty, dequeues all members that are certainly present."""
+        """If an open operation has yet to find the queue empty, dequeues all members that are
+        certainly present.
+        """
         members, head, done = configuration
         if all(e in done or self.answer[e] != ABSENT for e in self.takers):
             return
@@ -211,7 +252,11 @@ class Queue(Sweep):
     def describe_alternatives(self, configurations: Configurations) -> tuple[list[str], list[int]]:
         """See `Sweep`."""
         ordered = sorted(configurations, key=lambda c: (c[0], c[1]))[:50]
-        heads = dict.fromkeys(head if head >= 0 else next(self._bits(members), -1) for members, head, _ in ordered)
+        heads = dict.fromkeys(
+            head if head >= 0 else next(self._bits(members), -1) for members, head, _ in ordered
+        )
         text = self.subhistories.calls.values.text
-        clauses = [f"{text(self.value[m])} was at the head" if m >= 0 else "it was empty" for m in heads]
+        clauses = [
+            f"{text(self.value[m])} was at the head" if m >= 0 else "it was empty" for m in heads
+        ]
         return clauses, [self.enqueue[m] for m in heads if m >= 0][:3]

@@ -1,20 +1,23 @@
-"""A sweep for stacks with repeated values that fixes the order of members only when a pop reveals it.
+"""A sweep for stacks with repeated values that fixes the order of members only when a pop reveals
+it.
 
-Two overlapping pushes allow two orders, and a search would have to choose one long before anyone pops. Here each member
-keeps the interval of events in which it may have been pushed, and lies as high as it can:
+Two overlapping pushes allow two orders, and a search would have to choose one long before anyone
+pops. Here each member keeps the interval of events in which it may have been pushed, and lies as
+high as it can:
 
-* A push takes effect at its completion, on top of all others. The member may also have gone in earlier, right below
-  one that was pushed after its own invocation. It sinks there when that one is popped or seen first.
-* A pop may take effect at its completion, or right before the push of any member that went in after the pop's
-  invocation. Whatever lies right below such a member was on top then.
-* A member that can neither sink nor have come later must leave first, taken by another open pop. Among equivalent
-  pops, the one that completes first and was invoked last is used.
+* A push takes effect at its completion, on top of all others. The member may also have gone in
+  earlier, right below one that was pushed after its own invocation. It sinks there when that one is
+  popped or seen first.
+* A pop may take effect at its completion, or right before the push of any member that went in after
+  the pop's invocation. Whatever lies right below such a member was on top then.
+* A member that can neither sink nor have come later must leave first, taken by another open pop.
+  Among equivalent pops, the one that completes first and was invoked last is used.
 * An open push may be followed at once by the pop of its value, which nobody else notices.
-* A peek is satisfied by a member that is pushed, popped or uncovered while it is open. That fixes what lies below,
-  so any of the open pops may go first.
+* A peek is satisfied by a member that is pushed, popped or uncovered while it is open. That fixes
+  what lies below, so any of the open pops may go first.
 
-The only choices left are among equal members, and which open pops go first. A configuration is the top member, which
-links to those below it, together with the open operations that have taken effect.
+The only choices left are among equal members, and which open pops go first. A configuration is the
+top member, which links to those below it, together with the open operations that have taken effect.
 
 This is Python rather than a kernel, because stacks share their lower parts.
 """
@@ -45,7 +48,10 @@ BOTTOM: Tops = frozenset({0})
 
 
 class Member(NamedTuple):
-    """A pushed value. It was pushed after the event `after` and by the event `at`, onto one of `below`."""
+    """A pushed value.
+
+    It was pushed after the event `after` and by the event `at`, onto one of `below`.
+    """
 
     value: int
     after: int
@@ -54,20 +60,29 @@ class Member(NamedTuple):
 
 
 class Stack(Sweep):
-    """Judges one stack. It is exponential only in the pops of equal members, and in those that are open at once."""
+    """Judges one stack.
+
+    It is exponential only in the pops of equal members, and in those that are open at once.
+    """
 
     beginning: Mapping[Configuration, None] = {(BOTTOM, 0): None}
 
     def __init__(self, subhistories: Subhistories, key: int, budget: Budget) -> None:
         super().__init__(subhistories, key, budget)
-        self.called = {entry: place for place, (_, completion, entry) in enumerate(self.events) if not completion}
+        self.called = {
+            entry: place
+            for place, (_, completion, entry) in enumerate(self.events)
+            if not completion
+        }
         self.members = [Member(ABSENT, -1, -1, BOTTOM)]
         self.numbers: dict[Member, int] = {}
         self.calls: dict[tuple[str, int], list[tuple[int, int]]] = {}
         """For each function and value, the open operations as (index of the invocation, bit)."""
 
     def unlikelihood(self, configuration: Configuration) -> int:
-        """Counts the pops that took effect in the first half of their interval, or have not by the second half."""
+        """Counts the pops that took effect in the first half of their interval, or have not by the
+        second half.
+        """
         now = self.events[self.place][0]
         over = 0
         for entry, bit in self.open.items():
@@ -86,18 +101,28 @@ class Stack(Sweep):
         if mask & own:
             yield top, mask ^ own
         elif self.function[entry] == "push":
-            yield self._put(top, [Member(self.given[entry], self.called[entry], self.place, top)]), mask
+            yield (
+                self._put(top, [Member(self.given[entry], self.called[entry], self.place, top)]),
+                mask,
+            )
         else:
             self.calls = {}
             for e, bit in self.open.items():
                 value = self.given[e] if self.function[e] == "push" else self.answer[e]
                 self.calls.setdefault((self.function[e], value), []).append((self.called[e], bit))
-            for ready in self._before(top, mask | own) if self.function[entry] == "peek" else ((top, mask | own),):
+            for ready in (
+                self._before(top, mask | own)
+                if self.function[entry] == "peek"
+                else ((top, mask | own),)
+            ):
                 for after, happened in self._apply(*ready, entry):
                     yield after, happened ^ own
 
     def _before(self, top: Tops, mask: int) -> Iterator[Configuration]:
-        """The configurations that a peek may meet. It fixes what lies below, so any of the open pops may go first."""
+        """The configurations that a peek may meet.
+
+        It fixes what lies below, so any of the open pops may go first.
+        """
         visited = {(top, mask)}
         waiting = [(top, mask)]
         for ready in waiting:
@@ -111,14 +136,21 @@ class Stack(Sweep):
                 return
 
     def merge(self, configurations: Iterable[Configuration]) -> Configurations:
-        """Merges stacks in which the same operations took effect, and their top members if those are equal."""
+        """Merges stacks in which the same operations took effect, and their top members if those
+        are equal.
+        """
         tops: dict[int, dict[tuple[int, int, int], set[int]]] = {}
         for numbers, mask in configurations:
             by_member = tops.setdefault(mask, {})
             for value, after, at, below in (self.members[number] for number in numbers):
                 by_member.setdefault((value, after, at), set()).update(below)
         return {
-            (frozenset(self._number(Member(*top, frozenset(below))) for top, below in by_member.items()), mask): None
+            (
+                frozenset(
+                    self._number(Member(*top, frozenset(below))) for top, below in by_member.items()
+                ),
+                mask,
+            ): None
             for mask, by_member in tops.items()
         }
 
@@ -136,13 +168,18 @@ class Stack(Sweep):
         return tops
 
     def _apply(self, top: Tops, mask: int, entry: int) -> Iterator[Configuration]:
-        """The configurations after a pop or peek takes effect, with only the other operations that it needs."""
+        """The configurations after a pop or peek takes effect, with only the other operations that
+        it needs.
+        """
         called = self.called[entry]
         wanted = self.answer[entry]
         peeks = self.function[entry] == "peek"
         for begun, bit in self._free(mask, "push", wanted, self.place):
             if peeks:
-                yield self._put(top, [Member(wanted, max(called, begun), self.place, top)]), mask | bit
+                yield (
+                    self._put(top, [Member(wanted, max(called, begun), self.place, top)]),
+                    mask | bit,
+                )
             else:
                 yield top, self._satisfy_peeks(mask | bit, wanted, self.place)
         pops = {value: calls for (does, value), calls in self.calls.items() if does == "pop"}
@@ -163,11 +200,18 @@ class Stack(Sweep):
             for below in member.below if number else ():
                 deepest = self.members[below].at
                 blocking = [one.value for one in over if one.at <= called and one.after >= deepest]
-                if all(blocking.count(value) <= free.get(value, 0) + free.get(UNANSWERED, 0) for value in blocking):
+                if all(
+                    blocking.count(value) <= free.get(value, 0) + free.get(UNANSWERED, 0)
+                    for value in blocking
+                ):
                     ways.append((below, over))
 
-    def _uncover(self, number: int, above: tuple[Member, ...], mask: int, entry: int) -> Iterator[Configuration]:
-        """Uncovers a member or the bottom for an operation, either now or right before a later push."""
+    def _uncover(
+        self, number: int, above: tuple[Member, ...], mask: int, entry: int
+    ) -> Iterator[Configuration]:
+        """Uncovers a member or the bottom for an operation, either now or right before a later
+        push.
+        """
         member = self.members[number]
         called = self.called[entry]
         later = sum(one.at > called for one in above)
@@ -180,9 +224,14 @@ class Stack(Sweep):
                 stack.append(member._replace(after=member.at))
             stack += above[:kept][::-1]
             for happened in self._pop_all(blocking, mask, event):
-                yield self._put(member.below, stack), self._satisfy_peeks(happened, member.value, event)
+                yield (
+                    self._put(member.below, stack),
+                    self._satisfy_peeks(happened, member.value, event),
+                )
             # At a later point, more pops can help and more peeks can see it.
-            unseen = any(self.function[e] == "peek" and not mask & bit for e, bit in self.open.items())
+            unseen = any(
+                self.function[e] == "peek" and not mask & bit for e, bit in self.open.items()
+            )
             if not blocking and not unseen:
                 return
 
@@ -199,7 +248,9 @@ class Stack(Sweep):
         return masks
 
     def _free(self, mask: int, function: str, value: int, event: int) -> Iterator[tuple[int, int]]:
-        """The open pushes or pops of a value that can take effect at an event, without those that others dominate."""
+        """The open pushes or pops of a value that can take effect at an event, without those that
+        others dominate.
+        """
         latest = -1
         for wanted in (value, UNANSWERED) if function == "pop" else (value,):
             for called, bit in self.calls.get((function, wanted), ()):
@@ -228,5 +279,7 @@ class Stack(Sweep):
         for entry, place in self.called.items():
             if self.function[entry] == "push" and place < self.place and self.given[entry] in tops:
                 pushed[self.given[entry]] = entry
-        clauses = ["it was empty" if value == ABSENT else f"the top was {text(value)}" for value in tops]
+        clauses = [
+            "it was empty" if value == ABSENT else f"the top was {text(value)}" for value in tops
+        ]
         return clauses, [*pushed.values()][-3:]

@@ -1,15 +1,18 @@
 """Minimizes a counterexample to a *core*: a few operations that have no linearization on their own.
 
-The history is cut shortly before the violation. The part before the cut is summarized by the states that were possible
-there, and an operation that was open at the cut may take effect at any time or never. Among the later operations, those
-of the core keep their times and responses. The others are *relaxed*: they may take effect at any time or never, with
-any response. None is deleted, because a read would then be wrong merely for lack of its write.
+The history is cut shortly before the violation. The part before the cut is summarized by the states
+that were possible there, and an operation that was open at the cut may take effect at any time or
+never. Among the later operations, those of the core keep their times and responses. The others are
+*relaxed*: they may take effect at any time or never, with any response. None is deleted, because a
+read would then be wrong merely for lack of its write.
 
-The core has no linearization from any of those states, but would have one if any of its operations were relaxed too.
-The cut is the latest of a few candidates (16 events before the violation, 64, 256, ...) that still fails.
+The core has no linearization from any of those states, but would have one if any of its operations
+were relaxed too. The cut is the latest of a few candidates (16 events before the violation, 64,
+256, ...) that still fails.
 
-Relaxing never makes a history less linearizable, so an operation that one pass must keep is also needed later. Passes
-over halves, quarters and so on, down to single operations, therefore end with a minimal core.
+Relaxing never makes a history less linearizable, so an operation that one pass must keep is also
+needed later. Passes over halves, quarters and so on, down to single operations, therefore end with
+a minimal core.
 """
 
 from __future__ import annotations
@@ -24,7 +27,11 @@ from tracekit.base.immutable import immutable, immutable_value
 from tracekit.checks.consistency.linearizability.search.refinement import decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
 from tracekit.checks.consistency.linearizability.search.timeline import timeline
-from tracekit.checks.consistency.subhistories import Subhistories, select_entries, without_unobserved
+from tracekit.checks.consistency.subhistories import (
+    Subhistories,
+    select_entries,
+    without_unobserved,
+)
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED, States
 from tracekit.history.operations import BEGINNING, NEVER
@@ -40,7 +47,8 @@ SETUP_STEPS = 10_000
 """The budget steps charged for setting up an attempt."""
 
 STATES_STEPS = 200_000
-"""The steps for finding exactly which states were possible at the cuts, besides `STATES_STEPS_PER_EVENT`."""
+"""The steps for finding exactly which states were possible at the cuts, besides
+`STATES_STEPS_PER_EVENT`."""
 STATES_STEPS_PER_EVENT = 50
 
 MAX_STATES = 100
@@ -53,7 +61,8 @@ class Core:
 
     Attributes
     ----------
-    entries: the core, sorted by completion. The last one is the operation that could not be linearized.
+    entries: the core, sorted by completion. The last one is the operation that could not be
+        linearized.
     relaxed: the other operations that were open at the cut or began after it.
     states: the codes of the states that were possible at the cut.
     completed: the number of the key's operations that completed before the cut.
@@ -72,7 +81,8 @@ def core_of(
 ) -> Core | None:
     """The core of a violated key; None if the limits allow nothing smaller than the whole history.
 
-    scale: see `exhaustive.decide`. nearest: the distance of the first cut from the violation, in events.
+    scale: see `exhaustive.decide`. nearest: the distance of the first cut from the violation, in
+        events.
     """
     part, entries = _until(subhistories, stuck)
     events = timeline(part)
@@ -103,13 +113,16 @@ def core_of(
     return None
 
 
-def _states_at(subhistories: Subhistories, cuts: Sequence[int], budget: Budget, scale: int) -> dict[int, list[int]]:
+def _states_at(
+    subhistories: Subhistories, cuts: Sequence[int], budget: Budget, scale: int
+) -> dict[int, list[int]]:
     """The states of one key that are possible before some events, whatever its open operations do.
 
-    Where it is too much work to find exactly those, a register is given all its values, which only makes a core harder
-    to find.
+    Where it is too much work to find exactly those, a register is given all its values, which only
+    makes a core harder to find.
 
-    cuts: ascending indices into its `timeline`. Those that are out of reach or have too many states are left out.
+    cuts: ascending indices into its `timeline`. Those that are out of reach or have too many states
+        are left out.
     """
     sweep = Sweep.of_one_key(subhistories, MEMORY)
     initial = int(subhistories.initial[subhistories.key[0]])
@@ -132,13 +145,18 @@ def _states_at(subhistories: Subhistories, cuts: Sequence[int], budget: Budget, 
 def _until(subhistories: Subhistories, stuck: Stuck) -> tuple[Subhistories, Int64]:
     """The operations on the key that began by the time of the violation."""
     a = subhistories.actions
-    entries = np.flatnonzero((subhistories.key == subhistories.key[stuck.entry]) & (a.start <= a.end[stuck.entry]))
+    entries = np.flatnonzero(
+        (subhistories.key == subhistories.key[stuck.entry]) & (a.start <= a.end[stuck.entry])
+    )
     return select_entries(subhistories, entries), entries
 
 
 @immutable
 class _Window:
-    """The operations after a cut, and the states at the cut. `entries` indexes the history up to the violation."""
+    """The operations after a cut, and the states at the cut.
+
+    `entries` indexes the history up to the violation.
+    """
 
     subhistories: Subhistories
     entries: Int64
@@ -147,7 +165,9 @@ class _Window:
     scale: int
 
     def breaks(self, kept: Bool) -> bool:
-        """Whether there is still no linearization when all operations but the kept ones are relaxed."""
+        """Whether there is still no linearization when all operations but the kept ones are
+        relaxed.
+        """
         if self.budget.left < 0:
             return False
         attempt = without_unobserved(relax(self.subhistories, ~kept))
@@ -166,7 +186,10 @@ def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
     if isinstance(a.values, States):
         argument = np.where(chosen, a.values.without_result(argument), argument)
     loose = replace(
-        a, argument=argument, start=np.where(chosen, BEGINNING, a.start), end=np.where(chosen, NEVER, a.end)
+        a,
+        argument=argument,
+        start=np.where(chosen, BEGINNING, a.start),
+        end=np.where(chosen, NEVER, a.end),
     )
     kept = ~observers
     program = subhistories.program
@@ -180,13 +203,15 @@ def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
 def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
     """The relaxed assignments that are not needed.
 
-    Between two operations of the core, a shortest path from one value to another uses no assignment twice. So one copy
-    of an assignment for each gap around the core's operations is enough.
+    Between two operations of the core, a shortest path from one value to another uses no assignment
+    twice. So one copy of an assignment for each gap around the core's operations is enough.
     """
     a = subhistories.actions
     gaps = int((~chosen).sum()) + 1
     places = np.flatnonzero(chosen)
-    kind = combine_codes(*(column[places] for column in (a.equals, a.or_equals, a.differs, a.effect)))
+    kind = combine_codes(
+        *(column[places] for column in (a.equals, a.or_equals, a.differs, a.effect))
+    )
     order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])
     too_many = np.zeros(len(subhistories.key), np.bool_)
@@ -195,7 +220,9 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
 
 
 def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:
-    """Relaxes halves, quarters and so on down to single operations, as long as the rest still fails."""
+    """Relaxes halves, quarters and so on down to single operations, as long as the rest still
+    fails.
+    """
     kept = kept.copy()
     size = len(kept)
     while size > 1:

@@ -1,8 +1,9 @@
 """The general method for any model: searches for an order that explains each key.
 
-A narrow beam settles most keys, and `refinement` takes those on which it gets stuck. For a model of one value, the
-exact search is the dynamic programming over frontiers of Lee & Mathur, "Fixed Parameter Tractable Linearizability
-Monitoring", PLDI 2026. It visits O(n 2^k k) states if k operations are pending at once.
+A narrow beam settles most keys, and `refinement` takes those on which it gets stuck. For a model of
+one value, the exact search is the dynamic programming over frontiers of Lee & Mathur, "Fixed
+Parameter Tractable Linearizability Monitoring", PLDI 2026. It visits O(n 2^k k) states if k
+operations are pending at once.
 """
 
 from __future__ import annotations
@@ -34,22 +35,27 @@ MAX_SHOWN = 12
 COUNTS_BEFORE = ("operations_before", "completed_before")
 """The facts of a violation that count operations from the beginning of its key."""
 
-# From twice this many operations on, the keys are divided into shards of about this size for all processors.
+# From twice this many operations on, the keys are divided into shards of about this size for all
+# processors.
 # The configurations of each may take this many bytes.
 SHARD = 50_000
 SHARD_MEMORY = 2**26
 
 FIRST_SHARE = 0.25
-"""The part of the budget that the shards share. The keys for which that is too little are searched again in turn."""
+"""The part of the budget that the shards share. The keys for which that is too little are searched
+again in turn."""
 
 LOGGED = 10_000
 """Searches of up to this many operations log the path to every configuration, for certificates."""
 
 
-def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, scale: int = 1) -> Findings:
+def decide(
+    subhistories: Subhistories, budget: Budget, memory: int = MEMORY, scale: int = 1
+) -> Findings:
     """Judges every key. It is exponential in the number of operations that are open at once.
 
-    memory: the bytes that configurations may take. A budget above one minute raises this, up to half of the machine's.
+    memory: the bytes that configurations may take. A budget above one minute raises this, up to
+        half of the machine's.
     scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
     """
     memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
@@ -60,13 +66,22 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
     peak = 1
     rest = subhistories
     # Appends and step functions need Python for each new state, so they gain nothing from threads.
-    if total >= 2 * SHARD and not subhistories.with_orders and a.calls is None and (a.argument == ANY).all():
+    if (
+        total >= 2 * SHARD
+        and not subhistories.with_orders
+        and a.calls is None
+        and (a.argument == ANY).all()
+    ):
         done = _search_shards(subhistories, budget)
         undecided = [key for one in done for key in one.undecided]
         findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
         widest = max((one.widest for one in done), default=0)
         peak = max((one.peak for one in done), default=1)
-        rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided)) if done else subhistories
+        rest = (
+            of_keys(subhistories, isin(np.arange(len(subhistories)), undecided))
+            if done
+            else subhistories
+        )
     last = _search(rest, budget, memory, scale, total)
     method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
     return findings | Findings(
@@ -80,7 +95,9 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
 
 @immutable
 class _Searched:
-    """What `Findings` says about some keys, and the most operations and configurations that one had at once."""
+    """What `Findings` says about some keys, and the most operations and configurations that one had
+    at once.
+    """
 
     broken: dict[int, Broken]
     undecided: dict[int, Undecided]
@@ -92,12 +109,15 @@ class _Searched:
 def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched]:
     """Searches groups of keys at the same time; none if there is only one group, or after Ctrl-C.
 
-    The groups and their budgets depend only on the history, so the results do not depend on the machine. A group that
-    ends undecided is not charged, so a hard key still has the whole budget when it is searched again.
+    The groups and their budgets depend only on the history, so the results do not depend on the
+    machine. A group that ends undecided is not charged, so a hard key still has the whole budget
+    when it is searched again.
     """
     ends = np.cumsum(subhistories.sizes)
     total = len(subhistories.key)
-    cuts = unique(np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total)))
+    cuts = unique(
+        np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total))
+    )
     if len(cuts) <= 2:
         return []
     by_key = order_by(subhistories.key)
@@ -115,23 +135,38 @@ def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched
         for one in (budget, *(share for _, share in shards)):
             one.interrupted = True
         return []
-    budget.take(sum(share.steps for (_, share), one in zip(shards, done, strict=True) if not one.undecided))
+    budget.take(
+        sum(share.steps for (_, share), one in zip(shards, done, strict=True) if not one.undecided)
+    )
     return done
 
 
-def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int, total: int) -> _Searched:
-    """Searches the keys in turn. total: the operations of all shards."""
+def _search(
+    subhistories: Subhistories, budget: Budget, memory: int, scale: int, total: int
+) -> _Searched:
+    """Searches the keys in turn.
+
+    total: the operations of all shards.
+    """
     events = timeline(subhistories)
     widths = open_at_once(subhistories, events)
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     orders: dict[int, Int64] = {}
-    logged, certified = (subhistories.with_orders or total <= most for most in (LOGGED, MAX_CERTIFIED))
+    logged, certified = (
+        subhistories.with_orders or total <= most for most in (LOGGED, MAX_CERTIFIED)
+    )
     peak = 1
     words = np.where(widths > 0, words_of(widths), 0)
     for chosen in (words == width for width in unique(words[words > 0])):
         part = of_keys(subhistories, chosen)
-        sweep = Sweep(part, int(widths[chosen].max()), memory, logged, events if part is subhistories else None)
+        sweep = Sweep(
+            part,
+            int(widths[chosen].max()),
+            memory,
+            logged,
+            events if part is subhistories else None,
+        )
         for key, outcome in sweep.run(NARROW, budget, scale):
             of_key = part
             if outcome is None:
@@ -145,7 +180,8 @@ def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int,
                 undecided[key] = outcome
             elif outcome is not None:
                 broken[key] = Broken(
-                    int(of_key.actions.operation[outcome.entry]), partial(_describe_stuck, of_key, outcome, total)
+                    int(of_key.actions.operation[outcome.entry]),
+                    partial(_describe_stuck, of_key, outcome, total),
                 )
         if certified:
             orders.update(sweep.orders())
@@ -165,14 +201,18 @@ def _why(subhistories: Subhistories) -> str:
     return " and ".join(reasons) or "a value written twice"
 
 
-def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget) -> Violation:
+def _describe_stuck(
+    subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget
+) -> Violation:
     """The violation for an operation that could not take effect anywhere in its interval."""
     a = subhistories.actions
     values = subhistories.actions.values
     history = subhistories.history
     operation = int(a.operation[stuck.entry])
     wanted = int(a.equals[stuck.entry])
-    written = (subhistories.key == subhistories.key[stuck.entry]) & ((a.effect == wanted) | (a.effect == COMPUTED))
+    written = (subhistories.key == subhistories.key[stuck.entry]) & (
+        (a.effect == wanted) | (a.effect == COMPUTED)
+    )
     if (
         wanted not in (ANY, ABSENT, subhistories.initial[subhistories.key[stuck.entry]])
         and a.effect[stuck.entry] == ANY
@@ -184,8 +224,14 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
     if a.calls is None:
         why = f"{history.object_name(operation)} was {either(possible)} by then"
     else:
-        why = either([values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]])
-    orders = " in every order that explains the other responses" if stuck.open or len(possible) > 1 else ""
+        why = either(
+            [values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]]
+        )
+    orders = (
+        " in every order that explains the other responses"
+        if stuck.open or len(possible) > 1
+        else ""
+    )
     text = f"{history.did(operation)}, but {why}{orders}."
     facts = history.facts(operation) | {
         f"possible_{'values' if a.calls is None else 'states'}": possible[:20],
@@ -197,7 +243,9 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
     if core is None:
         sources = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
         sources += _last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1)
-        return history.violation("no-linearization", text, operation, a.operation[sources].tolist(), (), facts)
+        return history.violation(
+            "no-linearization", text, operation, a.operation[sources].tolist(), (), facts
+        )
     facts |= {
         "core": [history.event(a.operation[e]) for e in core.entries],
         "states_before": [values.text(s) for s in core.states[:20]],
@@ -206,15 +254,23 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
         "relaxed": len(core.relaxed),
     }
     shown = core.entries[-MAX_SHOWN:]
-    if len(shown) == 1 and a.calls is None:  # The earlier state contradicts it, so show the last writes of that state.
+    # The earlier state contradicts it, so show the last writes of that state.
+    if len(shown) == 1 and a.calls is None:
         shown = (*_last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1), *shown)
     return history.violation(
-        "no-linearization", text, operation, a.operation[list(shown)].tolist(), _ties(subhistories, shown), facts
+        "no-linearization",
+        text,
+        operation,
+        a.operation[list(shown)].tolist(),
+        _ties(subhistories, shown),
+        facts,
     )
 
 
 def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
-    """The edges among a core's operations: program order, and real time from each one's nearest predecessors."""
+    """The edges among a core's operations: program order, and real time from each one's nearest
+    predecessors.
+    """
     a = subhistories.actions
     of = subhistories.actions.operation
     ties: list[Tie] = []
@@ -223,9 +279,15 @@ def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
         latest = max((a.start[e] for e in before), default=0)
         ties += [(of[e], of[later], BEFORE) for e in before if a.end[e] >= latest]
     if subhistories.program is not None:
-        calls = sorted((tuple(subhistories.program[e].tolist()), e) for e in shown if subhistories.program[e, 0] >= 0)
+        calls = sorted(
+            (tuple(subhistories.program[e].tolist()), e)
+            for e in shown
+            if subhistories.program[e, 0] >= 0
+        )
         pairs = itertools.pairwise(calls)
-        ties += [(of[one], of[other], SAME_PROCESS) for (x, one), (y, other) in pairs if x[0] == y[0]]
+        ties += [
+            (of[one], of[other], SAME_PROCESS) for (x, one), (y, other) in pairs if x[0] == y[0]
+        ]
     return ties
 
 
@@ -235,6 +297,8 @@ def _last_writes(subhistories: Subhistories, codes: list[int], entry: int, count
     key = subhistories.key
     writes: list[int] = []
     for code in codes:
-        places = np.flatnonzero((a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry]))
+        places = np.flatnonzero(
+            (a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry])
+        )
         writes += places[order_by(a.start[places])][-count:].tolist()
     return writes

@@ -1,15 +1,16 @@
 """Decides one key by closing in on its set of possible configurations from both sides.
 
-A *beam* follows only a few configurations, so it is fast, and a linearization that it finds is real. Where it gets
-stuck, at an *obstacle*, either it has dropped the right configuration or there is none. It backs up and tries more.
+A *beam* follows only a few configurations, so it is fast, and a linearization that it finds is
+real. Where it gets stuck, at an *obstacle*, either it has dropped the right configuration or there
+is none. It backs up and tries more.
 
-A *refutation* follows too many. It starts shortly before the obstacle, as if anything could have happened until then,
-and it may merge all configurations of a value into one that allows what any of them allows. If even that gets stuck,
-there is no linearization. This needs a list of all values, so a model that computes its states has only the exact sweep
-to refute it.
+A *refutation* follows too many. It starts shortly before the obstacle, as if anything could have
+happened until then, and it may merge all configurations of a value into one that allows what any of
+them allows. If even that gets stuck, there is no linearization. This needs a list of all values, so
+a model that computes its states has only the exact sweep to refute it.
 
-The two take turns, and each turn may go further back and spend more. In the end the beam is wide enough to drop
-nothing, so only the budget leaves a key undecided.
+The two take turns, and each turn may go further back and spend more. In the end the beam is wide
+enough to drop nothing, so only the budget leaves a key undecided.
 """
 
 from __future__ import annotations
@@ -24,7 +25,14 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.statements import Statement
 from tracekit.checks.consistency.findings import Undecided
-from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MERGED, Checkpoint, Precision, Stuck, Sweep
+from tracekit.checks.consistency.linearizability.search.sweep import (
+    EXACT,
+    MERGED,
+    Checkpoint,
+    Precision,
+    Stuck,
+    Sweep,
+)
 from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.models import ANY
@@ -33,8 +41,8 @@ from tracekit.kernels.linearizability_layout import HOLDS, STUCK, UNLIMITED
 NARROW = Precision(width=4, spare_rounds=0)
 """The beam that is tried first. It uses operations without a response only where it is stuck."""
 
-# How many events before the stuck operation's invocation the first turn starts, and the factor by which distances,
-# widths and steps grow with each turn.
+# How many events before the stuck operation's invocation the first turn starts, and the factor by
+# which distances, widths and steps grow with each turn.
 NEAREST = 16
 GROWTH = 4
 
@@ -42,7 +50,8 @@ FIRST_STEPS = 100_000
 """The steps that each refutation of the first turn may take."""
 
 PATIENCE = 3
-"""After this turn, a violation further on is reported without deciding whether the obstacle is an earlier one."""
+"""After this turn, a violation further on is reported without deciding whether the obstacle is an
+earlier one."""
 
 # The events between checkpoints near an obstacle, and far from one.
 CHECKPOINT_EVERY = 32
@@ -52,13 +61,21 @@ MAX_CHECKPOINTS = 256
 """From this number on, the older checkpoints are thinned out."""
 
 
-def decide_key(sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> Stuck | Undecided | None:
-    """Judges the only key of a sweep. Returns None if it has a linearization from one of the states."""
+def decide_key(
+    sweep: Sweep, states: Sequence[int], budget: Budget, scale: int
+) -> Stuck | Undecided | None:
+    """Judges the only key of a sweep.
+
+    Returns None if it has a linearization from one of the states.
+    """
     return _Refinement(sweep, states, budget, scale).decide()
 
 
 class _Refinement:
-    """The search of one key. Each checkpoint ends a prefix that has a linearization. The first has dropped nothing."""
+    """The search of one key.
+
+    Each checkpoint ends a prefix that has a linearization. The first has dropped nothing.
+    """
 
     def __init__(self, sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> None:
         self._sweep = sweep
@@ -84,12 +101,17 @@ class _Refinement:
         return None
 
     def _follow(self) -> int:
-        """Advances the narrow beam as far as it gets. Checkpoints cost time, so they are dense only near obstacles."""
+        """Advances the narrow beam as far as it gets.
+
+        Checkpoints cost time, so they are dense only near obstacles.
+        """
         sweep = self._sweep
         stride = CHECKPOINT_EVERY
         growth = 2
         while True:
-            status = sweep.advance_to(min(sweep.event + stride, self._end), NARROW, self._budget, self._scale)
+            status = sweep.advance_to(
+                min(sweep.event + stride, self._end), NARROW, self._budget, self._scale
+            )
             if status == HOLDS and sweep.event < self._end:
                 self._save()
                 stride = min(growth * stride, LONGEST_STRIDE)
@@ -102,7 +124,9 @@ class _Refinement:
                 return status
 
     def _overcome(self, obstacle: int) -> Stuck | Undecided | None:
-        """Gets past an event (None), proves that the key has no linearization, or reaches a limit."""
+        """Gets past an event (None), proves that the key has no linearization, or reaches a
+        limit.
+        """
         sweep = self._sweep
         last = self._checkpoints[-1]
         turn = 0
@@ -117,7 +141,8 @@ class _Refinement:
                 return sweep.stuck(0)
             limit = sweep.limit
             steps = FIRST_STEPS * GROWTH**turn
-            if self._all_states is None:  # Nothing else can refute the key, so the exact sweep gets most of the work.
+            # Nothing else can refute the key, so the exact sweep gets most of the work.
+            if self._all_states is None:
                 steps = max(steps, GROWTH * (sweep.spent - spent_before))
             # Only the exact sweep can name just the values that were possible, so it goes first.
             stuck = self._refute_exactly(obstacle, steps) or self._refute_nearby(obstacle, turn)
@@ -136,20 +161,29 @@ class _Refinement:
         return self._sweep.give_up(reason)
 
     def _widen(self, obstacle: int, turn: int) -> int:
-        """Tries beams of about equal cost: a wide one from close by, and narrower ones from further back."""
+        """Tries beams of about equal cost: a wide one from close by, and narrower ones from further
+        back.
+        """
         for distance, checkpoint in enumerate(self._before(obstacle, turn)):
             level = turn - distance
             width = min(NARROW.width * GROWTH ** (level + 1), UNLIMITED)
             self._sweep.restore(checkpoint)
-            status = self._sweep.advance_to(obstacle + 1, Precision(width, 2**level), self._budget, self._scale)
+            status = self._sweep.advance_to(
+                obstacle + 1, Precision(width, 2**level), self._budget, self._scale
+            )
             if status == HOLDS:
-                self._checkpoints = [kept for kept in self._checkpoints if kept.event <= checkpoint.event]
+                self._checkpoints = [
+                    kept for kept in self._checkpoints if kept.event <= checkpoint.event
+                ]
             if status != STUCK or not self._sweep.dropped:
                 return status
         return STUCK
 
     def _refute_exactly(self, obstacle: int, steps: int) -> Stuck | None:
-        """Continues the exact sweep toward the obstacle. Its checkpoint replaces those that it passes."""
+        """Continues the exact sweep toward the obstacle.
+
+        Its checkpoint replaces those that it passes.
+        """
         sweep = self._sweep
         checkpoints = self._checkpoints
         while len(checkpoints) > 1 and not checkpoints[1].dropped:
@@ -179,7 +213,9 @@ class _Refinement:
         return self._refute_one_value(obstacle, turn, self._all_states)
 
     def _refute_one_value(self, obstacle: int, turn: int, states: Sequence[int]) -> Stuck | None:
-        """Tells only the value that the obstacle expects from the others, so that many values cost no more than two."""
+        """Tells only the value that the obstacle expects from the others, so that many values cost
+        no more than two.
+        """
         sweep = self._sweep
         a = sweep.subhistories.actions
         entry = sweep.events[obstacle] >> 1
@@ -201,20 +237,29 @@ class _Refinement:
         loose = self._sweep.loosen(checkpoint, self._all_states)
         return self._try_to_refute(loose, self._end, MERGED, turn)
 
-    def _try_to_refute(self, checkpoint: Checkpoint, end: int, precision: Precision, turn: int) -> Stuck | None:
+    def _try_to_refute(
+        self, checkpoint: Checkpoint, end: int, precision: Precision, turn: int
+    ) -> Stuck | None:
         if self._budget.left < 0:
             return None
         self._sweep.restore(checkpoint)
-        status = self._sweep.advance_to(end, precision, self._budget, self._scale, FIRST_STEPS * GROWTH**turn)
+        status = self._sweep.advance_to(
+            end, precision, self._budget, self._scale, FIRST_STEPS * GROWTH**turn
+        )
         return self._sweep.stuck(0) if status == STUCK else None
 
     def _before(self, obstacle: int, turn: int) -> Iterator[Checkpoint]:
-        """Yields the checkpoints to which a turn goes back, nearest first. It ends with one that is complete."""
+        """Yields the checkpoints to which a turn goes back, nearest first.
+
+        It ends with one that is complete.
+        """
         events = self._sweep.events
         invocation = int(np.argmax(events == events[obstacle] - 1))
         for distance in range(turn + 1):
             event = invocation - NEAREST * GROWTH**distance
-            position = bisect_right(self._checkpoints, event, key=lambda checkpoint: checkpoint.event)
+            position = bisect_right(
+                self._checkpoints, event, key=lambda checkpoint: checkpoint.event
+            )
             checkpoint = self._checkpoints[max(position - 1, 0)]
             yield checkpoint
             if not checkpoint.dropped:

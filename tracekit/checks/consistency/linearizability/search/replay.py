@@ -7,13 +7,17 @@ from tracekit.kernels import linearizability_transitions as moves
 
 
 class Replay:
-    """Replays logged steps against the events of one key, with the kernel's rules. Steps are popped from the end.
+    """Replays logged steps against the events of one key, with the kernel's rules.
 
-    The order is kept in parts, each starting at a plain write. A hidden write and the observers that it satisfies go to
-    the end of the part before the last plain write.
+    Steps are popped from the end.
+
+    The order is kept in parts, each starting at a plain write. A hidden write and the observers
+    that it satisfies go to the end of the part before the last plain write.
     """
 
-    def __init__(self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, value: int = 0) -> None:
+    def __init__(
+        self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, value: int = 0
+    ) -> None:
         self._actions = actions
         self._steps = steps
         self._transitions = transitions
@@ -22,7 +26,8 @@ class Replay:
         self._done: set[int] = set()
         self._parts: list[list[int]] = [[]]
         self._waiting: dict[int, int] = {}
-        """The observers that are not satisfied yet, and how many parts there were when each was invoked."""
+        """The observers that are not satisfied yet, and how many parts there were when each was
+        invoked."""
 
     @property
     def order(self) -> list[int]:
@@ -61,7 +66,9 @@ class Replay:
 
     def _hide(self, op: int) -> None:
         self._place(op, -2)
-        open_then = [observer for observer, parts in self._waiting.items() if parts < len(self._parts)]
+        open_then = [
+            observer for observer, parts in self._waiting.items() if parts < len(self._parts)
+        ]
         self._satisfy(open_then, int(self._actions[op, moves.EFFECT]), -2)
 
     def _satisfy(self, observers: list[int], value: int, part: int) -> None:

@@ -1,7 +1,8 @@
 """Drives the search kernel through the events of each key, within a budget of steps and memory.
 
-A configuration is a state of the object, together with the open operations that have taken effect. The sweep keeps the
-set of configurations that are possible after each event. See `tracekit.kernels.linearizability_search`.
+A configuration is a state of the object, together with the open operations that have taken effect.
+The sweep keeps the set of configurations that are possible after each event. See
+`tracekit.kernels.linearizability_search`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,12 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.findings import Undecided
 from tracekit.checks.consistency.linearizability.search.replay import Replay
-from tracekit.checks.consistency.linearizability.search.timeline import key_spans, open_at_once, previous, timeline
+from tracekit.checks.consistency.linearizability.search.timeline import (
+    key_spans,
+    open_at_once,
+    previous,
+    timeline,
+)
 from tracekit.checks.consistency.linearizability.search.transitions import Transitions
 from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import STEPS_PER_SECOND, Budget
@@ -38,7 +44,8 @@ MEMORY = 2**30
 INTERPRETED_COST = 20
 """The budget steps charged for one interpreted step."""
 
-# The steps between budget checks. Interpreted turns are short, so that a hard search is compiled early.
+# The steps between budget checks. Interpreted turns are short, so that a hard search is compiled
+# early.
 INTERPRETED_STEPS_PER_TURN = 20_000
 STEPS_PER_TURN = 5_000_000
 
@@ -49,10 +56,12 @@ class Precision:
 
     Attributes
     ----------
-    width: how many configurations it keeps. If it has dropped some, only finding a linearization proves anything.
-    spare_rounds: how many operations without a response it tries in a row where it could do without them.
-    merging: whether it merges configurations. Then only getting stuck proves anything. A merged configuration may
-        repeat an operation, so this ends only if the states are finite.
+    width: how many configurations it keeps. If it has dropped some, only finding a linearization
+        proves anything.
+    spare_rounds: how many operations without a response it tries in a row where it could do without
+        them.
+    merging: whether it merges configurations. Then only getting stuck proves anything. A merged
+        configuration may repeat an operation, so this ends only if the states are finite.
     """
 
     width: int = layout.UNLIMITED
@@ -66,7 +75,9 @@ MERGED = Precision(merging=True)
 
 @immutable_value
 class Checkpoint:
-    """A sweep between two events, with the `slots` of its open operations and the `rows` of its configurations."""
+    """A sweep between two events, with the `slots` of its open operations and the `rows` of its
+    configurations.
+    """
 
     progress: Int64
     work: Int64
@@ -86,7 +97,9 @@ class Checkpoint:
 
 @immutable_value
 class Stuck:
-    """The point at which a key stops being linearizable. Operations are entries of `Subhistories.actions`.
+    """The point at which a key stops being linearizable.
+
+    Operations are entries of `Subhistories.actions`.
 
     Attributes
     ----------
@@ -108,7 +121,8 @@ def words_of(slots: Any) -> Any:
 
 
 class Sweep:
-    """The arrays for running the kernel over some keys, and the handling of each reason for which it stops.
+    """The arrays for running the kernel over some keys, and the handling of each reason for which
+    it stops.
 
     Attributes
     ----------
@@ -155,7 +169,9 @@ class Sweep:
     def of_one_key(cls, subhistories: Subhistories, memory: int, logged: bool = False) -> Sweep:
         """A sweep of a key that has operations, for use with checkpoints and `advance_to`."""
         events = timeline(subhistories)
-        return cls(subhistories, int(open_at_once(subhistories, events).max()), memory, logged, events)
+        return cls(
+            subhistories, int(open_at_once(subhistories, events).max()), memory, logged, events
+        )
 
     def _shape_for(self, rows: int) -> tuple[int, int, int]:
         """The shape of `configs` that has room for this many rows and for the successors of one."""
@@ -187,14 +203,18 @@ class Sweep:
         return [int(state) for state in unique(self.configs[side, :count, sets.VALUE_OF])]
 
     def all_states(self, initial: Sequence[int]) -> list[int] | None:
-        """The initial states and every value that an operation assigns; None if operations compute values."""
+        """The initial states and every value that an operation assigns; None if operations compute
+        values.
+        """
         a = self.subhistories.actions
         if a.calls is not None or (a.effect == COMPUTED).any():
             return None
         return sorted({*initial, *unique(a.effect[a.effect >= 0]).tolist()})
 
     def beginning(self, states: Sequence[int]) -> Checkpoint:
-        """The checkpoint before the first event of the only key, if it may begin in any of these states."""
+        """The checkpoint before the first event of the only key, if it may begin in any of these
+        states.
+        """
         progress = self.progress.copy()
         work = self.work[: self._first_stamp].copy()
         progress[[layout.KEY, layout.NEXT]] = 0
@@ -202,9 +222,13 @@ class Sweep:
         return Checkpoint(progress, work, np.zeros(0, np.int64), self._rows(states))
 
     def loosen(self, checkpoint: Checkpoint, states: Sequence[int]) -> Checkpoint:
-        """A checkpoint at the same event, with any of these states, and any use of the open operations."""
+        """A checkpoint at the same event, with any of these states, and any use of the open
+        operations.
+        """
         free = np.zeros(checkpoint.progress[layout.WORDS], np.int64)
-        np.bitwise_or.at(free, checkpoint.slots // layout.BITS, 1 << (checkpoint.slots % layout.BITS))
+        np.bitwise_or.at(
+            free, checkpoint.slots // layout.BITS, 1 << (checkpoint.slots % layout.BITS)
+        )
         rows = self._rows(states)
         rows[:, sets.MASKS : sets.MASKS + len(free)] = free
         progress = checkpoint.progress.copy()
@@ -213,7 +237,10 @@ class Sweep:
 
     @contextmanager
     def acting_as(self, subhistories: Subhistories) -> Iterator[None]:
-        """Within the block, the same operations have other values. Call `restore` in it, and after it."""
+        """Within the block, the same operations have other values.
+
+        Call `restore` in it, and after it.
+        """
         own = self.actions
         self.actions = _action_table(subhistories, self.events)
         try:
@@ -250,8 +277,12 @@ class Sweep:
             self.configs = np.zeros(self._shape_for(len(checkpoint.rows)), np.int64)
             self.configs[self.progress[layout.SIDE], : len(checkpoint.rows)] = checkpoint.rows
 
-    def run(self, precision: Precision, budget: Budget, scale: int) -> Iterator[tuple[int, Stuck | Undecided | None]]:
-        """Sweeps all keys, and yields those that are violated or undecided, or None where the precision is too low."""
+    def run(
+        self, precision: Precision, budget: Budget, scale: int
+    ) -> Iterator[tuple[int, Stuck | Undecided | None]]:
+        """Sweeps all keys, and yields those that are violated or undecided, or None where the
+        precision is too low.
+        """
         while self.progress[layout.KEY] < len(self.keys):
             status = self.advance(precision, budget, scale)
             if status == layout.STUCK:
@@ -263,9 +294,17 @@ class Sweep:
                     yield int(self.key_of[int(self.progress[layout.KEY])]), self.give_up(reason)
 
     def advance_to(
-        self, end: int, precision: Precision, budget: Budget, scale: int, steps: int = layout.UNLIMITED
+        self,
+        end: int,
+        precision: Precision,
+        budget: Budget,
+        scale: int,
+        steps: int = layout.UNLIMITED,
     ) -> int:
-        """Advances the only key until `end` is the next event. If that returns HOLDS, it can be resumed."""
+        """Advances the only key until `end` is the next event.
+
+        If that returns HOLDS, it can be resumed.
+        """
         self.keys[0, layout.END_EVENT] = end
         status = self.advance(precision, budget, scale, steps)
         if status == layout.HOLDS:
@@ -273,8 +312,12 @@ class Sweep:
             self.progress[layout.STAGE] = layout.BETWEEN_EVENTS
         return status
 
-    def advance(self, precision: Precision, budget: Budget, scale: int, steps: int = layout.UNLIMITED) -> int:
-        """Runs until all keys are done (HOLDS), one is STUCK, the steps are used (PAUSED), or it hits a `limit`."""
+    def advance(
+        self, precision: Precision, budget: Budget, scale: int, steps: int = layout.UNLIMITED
+    ) -> int:
+        """Runs until all keys are done (HOLDS), one is STUCK, the steps are used (PAUSED), or it
+        hits a `limit`.
+        """
         self.progress[layout.WIDTH] = precision.width
         self.progress[layout.SPARE_ROUNDS] = precision.spare_rounds
         self.progress[layout.MERGING] = precision.merging
@@ -290,7 +333,10 @@ class Sweep:
 
     def _advance(self, budget: Budget, scale: int, until: int) -> int:
         if self._too_wide:
-            why = f"the search cannot handle {self.progress[layout.SLOTS]:,} operations that are pending at once"
+            why = (
+                f"the search cannot handle {self.progress[layout.SLOTS]:,} operations that are "
+                "pending at once"
+            )
             return self._overflow(Statement(Why.UNSUPPORTED, why))
         while self.spent < until:
             status = self._take_turn(budget, scale, until - self.spent)
@@ -299,7 +345,9 @@ class Sweep:
             if status == layout.MISSING:
                 budget.take(self._compute_transitions())
             if status == layout.FULL and not self._grow(scale):
-                return self._overflow(Statement(Why.MEMORY, f"configurations took {self.memory >> 20} MiB"))
+                return self._overflow(
+                    Statement(Why.MEMORY, f"configurations took {self.memory >> 20} MiB")
+                )
             if self.transitions.nbytes > self.memory:
                 return self._overflow(Statement(Why.MEMORY, f"states took {self.memory >> 20} MiB"))
             if budget.left < 0:
@@ -317,7 +365,15 @@ class Sweep:
         steps = min(INTERPRETED_STEPS_PER_TURN if interpreted else STEPS_PER_TURN, most)
         self.progress[layout.STEPS] = steps
         run = kernels("linearizability_search", work=max(work, INTERPRETED_STEPS_PER_TURN))
-        arrays = (self.events, self.keys, self.actions, self.work, self.configs, self.transitions.table, self.log)
+        arrays = (
+            self.events,
+            self.keys,
+            self.actions,
+            self.work,
+            self.configs,
+            self.transitions.table,
+            self.log,
+        )
         status: int = run.advance(self.progress, *arrays)
         taken = steps - int(self.progress[layout.STEPS])
         self.spent += taken
@@ -337,14 +393,19 @@ class Sweep:
         return True
 
     def _compute_transitions(self) -> int:
-        """Computes the transition that the kernel lacks, and those that it will ask for next from the same state.
+        """Computes the transition that the kernel lacks, and those that it will ask for next from
+        the same state.
 
         Returns the budget steps that this took.
         """
         uses_reserve = self.progress[layout.RESERVE_QUEUE] < self.progress[layout.ROUND_END]
-        likely = self.open_operations() if uses_reserve else self.work[: self.progress[layout.PENDING]]
+        likely = (
+            self.open_operations() if uses_reserve else self.work[: self.progress[layout.PENDING]]
+        )
         calls = self.actions.take(likely, axis=0)[:, moves.EFFECT : moves.VALUE + 1].tolist()
-        arguments = {argument for effect, argument in calls if effect in (COMPUTED, ANY) and argument >= 0}
+        arguments = {
+            argument for effect, argument in calls if effect in (COMPUTED, ANY) and argument >= 0
+        }
         arguments.add(int(self.progress[layout.ARGUMENT]))
         return self.transitions.compute(int(self.progress[layout.STATE]), arguments)
 
@@ -352,7 +413,9 @@ class Sweep:
         """Gives up on the current key and moves to the next."""
         at = int(self.progress[layout.KEY])
         begun = self.progress[layout.STAGE] != layout.NOT_BEGUN
-        event = int(self.events[self.progress[layout.EVENT] if begun else self.keys[at, layout.FIRST_EVENT]])
+        event = int(
+            self.events[self.progress[layout.EVENT] if begun else self.keys[at, layout.FIRST_EVENT]]
+        )
         pending = self.open_operations() if begun else self.work[:0]
         answered = pending[self.actions[pending, moves.REQUIRED] == 1]
         start = self.subhistories.actions.start
@@ -364,7 +427,9 @@ class Sweep:
             since=int(operation[oldest]),
             open=len(pending),
             crashed=len(pending) - len(answered),
-            decided=int(self.progress[layout.EVENT] - self.keys[at, layout.FIRST_EVENT]) if begun else 0,
+            decided=int(self.progress[layout.EVENT] - self.keys[at, layout.FIRST_EVENT])
+            if begun
+            else 0,
             order=tuple(operation[self._so_far(at)].tolist()) if begun else (),
         )
         self.keys[at, layout.VERDICT] = layout.OVERFLOW
@@ -376,14 +441,20 @@ class Sweep:
         pending = self.open_operations()
         place = int(self.keys[at, layout.FAILED_AT])
         before = int((self.events[self.keys[at, layout.FIRST_EVENT] : place] & 1).sum())
-        return Stuck(int(self.events[place] >> 1), tuple(self.states()), tuple(pending[1:].tolist()), before)
+        return Stuck(
+            int(self.events[place] >> 1), tuple(self.states()), tuple(pending[1:].tolist()), before
+        )
 
     def orders(self) -> Iterator[tuple[int, Int64]]:
-        """Yields each key that holds with its linearization, unless the history was too large to log."""
+        """Yields each key that holds with its linearization, unless the history was too large to
+        log.
+        """
         if not self._logged:
             return
         for at in np.flatnonzero(self.keys[:, layout.VERDICT] == layout.HOLDS):
-            events = self.events[self.keys[at, layout.FIRST_EVENT] : self.keys[at, layout.END_EVENT]]
+            events = self.events[
+                self.keys[at, layout.FIRST_EVENT] : self.keys[at, layout.END_EVENT]
+            ]
             order = self._linearization(events, int(self.keys[at, layout.FINAL]))
             yield int(self.key_of[at]), self.subhistories.actions.operation[order]
 
@@ -401,7 +472,9 @@ class Sweep:
         return self._linearization(events, node)
 
     def _linearization(self, events: Int64, node: int) -> list[int]:
-        """Reconstructs a configuration's linearization by replaying the logged steps that led to it."""
+        """Reconstructs a configuration's linearization by replaying the logged steps that led to
+        it.
+        """
         steps: list[tuple[int, int]] = []
         while node >= 0:
             steps.append((int(self.log[node, 1]), int(self.log[node, 2])))
@@ -447,8 +520,8 @@ def _action_table(subhistories: Subhistories, events: Int64) -> Int64:
     actions[:, moves.DEADLINE] = deadline
     actions[:, moves.AFTER] = -1
     if subhistories.program is not None:
-        # Each operation waits for its client's previous one, so no two are interchangeable, and none may be applied
-        # or hidden eagerly.
+        # Each operation waits for its client's previous one, so no two are interchangeable, and
+        # none may be applied or hidden eagerly.
         actions[:, moves.AFTER] = previous(subhistories)
         actions[:, moves.SAME] = np.arange(n)
         actions[:, moves.PLAIN] = 0

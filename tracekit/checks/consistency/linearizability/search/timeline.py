@@ -10,16 +10,23 @@ from tracekit.history.operations import NEVER
 
 
 def timeline(subhistories: Subhistories) -> Int64:
-    """The events sorted by key and time, invocations first. An invocation is 2 * entry, a completion 2 * entry + 1."""
+    """The events sorted by key and time, invocations first.
+
+    An invocation is 2 * entry, a completion 2 * entry + 1.
+    """
     a = subhistories.actions
     key = subhistories.key
     ended = np.flatnonzero(a.end != NEVER)
     event = np.concatenate([np.arange(0, 2 * len(key), 2), 2 * ended + 1])
-    return event[order_by(np.concatenate([key, key[ended]]), np.concatenate([a.start, a.end[ended]]))]
+    return event[
+        order_by(np.concatenate([key, key[ended]]), np.concatenate([a.start, a.end[ended]]))
+    ]
 
 
 def previous(subhistories: Subhistories) -> Int64:
-    """Shape (k,): the last completed operation of the same client and key; -1 if none or without program order."""
+    """Shape (k,): the last completed operation of the same client and key; -1 if none or without
+    program order.
+    """
     predecessor = np.full(len(subhistories.key), -1, np.int64)
     if subhistories.program is None:
         return predecessor
@@ -29,13 +36,20 @@ def previous(subhistories: Subhistories) -> Int64:
     place = np.where(ended, np.arange(len(order)), -1)
     last = np.maximum.accumulate(np.r_[-1, place])[:-1]
     before = order[last]
-    follows = (last >= 0) & (subhistories.key[before] == subhistories.key[order]) & (client[before] == client[order])
+    follows = (
+        (last >= 0)
+        & (subhistories.key[before] == subhistories.key[order])
+        & (client[before] == client[order])
+    )
     predecessor[order[follows]] = before[follows]
     return predecessor
 
 
 def open_at_once(subhistories: Subhistories, events: Int64 | None = None) -> Int64:
-    """For each key, the largest number of operations that are open at once. events: the `timeline`, if at hand."""
+    """For each key, the largest number of operations that are open at once.
+
+    events: the `timeline`, if at hand.
+    """
     widths = np.zeros(len(subhistories), np.int64)
     events = timeline(subhistories) if events is None else events
     keys, first, _ = key_spans(subhistories)
@@ -46,7 +60,9 @@ def open_at_once(subhistories: Subhistories, events: Int64 | None = None) -> Int
 
 
 def key_spans(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
-    """The keys that have operations, and where the events of each begin and end in the `timeline`."""
+    """The keys that have operations, and where the events of each begin and end in the
+    `timeline`.
+    """
     crashed = subhistories.key[subhistories.actions.end == NEVER]
     events = 2 * subhistories.sizes - np.bincount(crashed, minlength=len(subhistories))
     keys = np.flatnonzero(events)

@@ -1,4 +1,6 @@
-"""The transitions that only Python can compute: appends, and the calls of a model with a step function."""
+"""The transitions that only Python can compute: appends, and the calls of a model with a step
+function.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,8 @@ STEPS_PER_CALL = 200
 """The budget steps charged for one call of a model's step function."""
 
 STATE_FACTOR = 8
-"""An estimate of the bytes that states and transitions take in Python, per byte of the kernel's table."""
+"""An estimate of the bytes that states and transitions take in Python, per byte of the kernel's
+table."""
 
 
 class Transitions:
@@ -33,7 +36,9 @@ class Transitions:
         return self.table.nbytes * STATE_FACTOR
 
     def compute(self, state: int, arguments: Iterable[int]) -> int:
-        """Adds the missing transitions from a state, and returns the budget steps that this took."""
+        """Adds the missing transitions from a state, and returns the budget steps that this
+        took.
+        """
         missing = [argument for argument in arguments if (state, argument) not in self._known]
         seconds_before = self._seconds_in_model()
         for argument in missing:
@@ -54,7 +59,9 @@ class Transitions:
             size *= 2
         if size > len(self.table):
             larger = np.full((size, 4), -1, np.int64)
-            kernels("linearizability_transitions", work=4 * len(self.table)).rehash(self.table, larger)
+            kernels("linearizability_transitions", work=4 * len(self.table)).rehash(
+                self.table, larger
+            )
             self.table = larger
         for nth, entry in enumerate(entries):
             moves.remember(self.table, state, argument, nth, entry)
