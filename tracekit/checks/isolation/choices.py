@@ -64,9 +64,8 @@ class Choices:
     @classmethod
     def joined(cls, parts: Sequence[Choices]) -> Choices:
         """Concatenates one or more sets of choices."""
-        options, choices = np.cumsum(
-            [(0, 0), *((len(part.choice), len(part)) for part in parts[:-1])], axis=0
-        ).T
+        options = np.cumsum([0, *(len(part.choice) for part in parts[:-1])])
+        choices = np.cumsum([0, *(len(part) for part in parts[:-1])])
         return cls(
             Edges.joined([part.edges for part in parts]),
             np.concatenate(

@@ -21,6 +21,9 @@ from tracekit.checks.isolation.versions import Versions
 from tracekit.checks.rules import witness
 from tracekit.results import Violation
 
+Ties = dict[tuple[int, int, Statement], dict[str, Any]]
+"""The edges of a witness, each with what the picture needs to draw it."""
+
 MAX_STEPS = 20
 """If the transactions of a finding have more steps than this in total, only the relevant ones are
 shown."""
@@ -86,6 +89,18 @@ PATTERNS: Mapping[str, str] = {
 """The common names of cycles, with their descriptions. The last transaction is the one that missed
 a write."""
 
+GUESSED_SOURCES = (
+    "The reads do not show which writes they saw. "
+    "This is one possibility, and all others have cycles too."
+)
+INFERRED_ORDER = (
+    "This order of writes is not recorded. It follows from what this level requires of reads."
+)
+NEEDS_SESSION_ORDER = (
+    "Unlike snapshot and serializable, this level requires each client's transactions to "
+    "take effect in order."
+)
+
 
 class _WitnessBuilder:
     """Names some transactions and builds the witness that shows them.
@@ -110,16 +125,15 @@ class _WitnessBuilder:
     def lines(self, txn: int) -> list[tuple[str, bool]]:
         """The description of each step of a transaction, and whether it is relevant."""
         steps = np.flatnonzero(self.txns.steps.txn == txn)
-        shown = (
-            steps
-            if self.whole or len(steps) <= 2
-            else steps[isin(steps, self.steps)][: MAX_STEPS // 2]
-        )
-        if len(shown) < len(steps):
-            rest = [(count(len(steps) - len(shown), "other step" if len(shown) else "step"), False)]
-        else:
-            rest = []
-        return [(self.txns.describe(step), step in self.steps) for step in shown.tolist()] + rest
+        shown = steps
+        if not self.whole and len(steps) > 2:
+            shown = steps[isin(steps, self.steps)][: MAX_STEPS // 2]
+
+        lines = [(self.txns.describe(step), step in self.steps) for step in shown.tolist()]
+        hidden = len(steps) - len(shown)
+        if hidden:
+            lines.append((count(hidden, "other step" if len(shown) else "step"), False))
+        return lines
 
     def title(self, txn: int) -> str:
         if self.txns.ok[txn]:
@@ -151,43 +165,43 @@ class _WitnessBuilder:
         self, anomaly: str, summary: str, facts: Mapping[str, Any], cycle: Cycle | None = None
     ) -> Violation:
         txns = self.txns
-        lines = {txn: self.lines(txn) for txn in self.names}
-        events = [
-            (
-                txns.row[txn],
-                (
-                    f"runs {self.title(txn)}: "
-                    f"{', '.join(text for text, _ in lines[txn]) or 'no steps'}"
-                ),
-            )
-            for txn in lines
-        ]
-        ties: dict[tuple[int, int, Statement], dict[str, Any]] = {}
-        for group, lead in (
-            ((cycle.edges, ""), (cycle.grounds, "This follows from ")) if cycle else ()
-        ):
-            for edge in (
-                group[row]
-                for row in np.flatnonzero(isin([group.tail, group.head], list(lines)).all(0))
-            ):
-                tail = int(edge.tail)
-                head = int(edge.head)
-                text = lead + self.sentence(edge)
-                ends = {"from": txns.event(tail), "to": txns.event(head)}
-                kind = Kind(int(edge.kind)).name.lower()
-                ties[txns.row[tail], txns.row[head], Statement(Link.ARGUMENT, text)] = ends | {
-                    "kind": kind,
-                    "text": text,
-                    "cyclic": not lead,
-                }
-        boxes = [
-            {"event": txns.event(txn), "name": self.title(txn), "steps": [*map(list, lines[txn])]}
-            for txn in lines
-        ]
+        events = []
+        boxes = []
+        for txn in self.names:
+            title = self.title(txn)
+            lines = self.lines(txn)
+            steps = ", ".join(text for text, _ in lines) or "no steps"
+            events.append((txns.row[txn], f"runs {title}: {steps}"))
+            boxes.append({"event": txns.event(txn), "name": title, "steps": [*map(list, lines)]})
+
+        ties: Ties = {}
+        if cycle:
+            ties |= self._describe_edges(cycle.edges, cyclic=True)
+            ties |= self._describe_edges(cycle.grounds, cyclic=False)
         picture = {"picture": "transactions", "transactions": boxes, "edges": list(ties.values())}
         return witness.violation(
             txns.execution, anomaly, summary, events, facts=facts, ties=ties, moment=picture
         )
+
+    def _describe_edges(self, edges: Edges, cyclic: bool) -> Ties:
+        """Describes the edges between named transactions."""
+        txns = self.txns
+        lead = "" if cyclic else "This follows from "
+        is_shown = isin([edges.tail, edges.head], list(self.names)).all(axis=0)
+        ties: Ties = {}
+        for row in np.flatnonzero(is_shown):
+            edge = edges[row]
+            tail = int(edge.tail)
+            head = int(edge.head)
+            text = lead + self.sentence(edge)
+            ties[txns.row[tail], txns.row[head], Statement(Link.ARGUMENT, text)] = {
+                "from": txns.event(tail),
+                "to": txns.event(head),
+                "kind": Kind(int(edge.kind)).name.lower(),
+                "text": text,
+                "cyclic": cyclic,
+            }
+        return ties
 
 
 def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation:
@@ -223,65 +237,67 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     by_visibility: see `Decision`.
     """
     txns = versions.txns
-    guessed = versions.ambiguous and not (cycle.evident or by_visibility)
+    is_guessed = versions.ambiguous and not (cycle.evident or by_visibility)
     reads = unique(np.where(cycle.edges.kind == Kind.RW, cycle.edges.at, cycle.edges.to))
-    if guessed and len(reads) == 1:  # One read would have to both see and miss a write.
+    if is_guessed and len(reads) == 1:  # One read would have to both see and miss a write.
         return of_conflict(txns, reads)
-    last = order_by(cycle.edges.kind == Kind.RW, txns.end[cycle.edges.tail])[-1]
-    ring = cycle.edges[np.roll(np.arange(len(cycle.edges)), -last - 1)]
-    cycle, every = (
-        Cycle(ring, cycle.grounds[: MAX_TRANSACTIONS // 3], cycle.evident),
-        ring + cycle.grounds,
-    )
-    members = np.delete(
-        ring.tail, slice(MAX_TRANSACTIONS // 2, max(len(ring) - MAX_TRANSACTIONS // 2, 0))
-    )
-    others = np.stack([cycle.grounds.tail, cycle.grounds.head], axis=1).ravel()
-    builder = _WitnessBuilder(
-        txns, [*others, *members], np.concatenate([every.at, every.to, every.via])
-    )
+
+    ring = _end_at_missed_write(txns, cycle.edges)
+    all_edges = ring + cycle.grounds
+    grounds = cycle.grounds[: MAX_TRANSACTIONS // 3]
+    half = MAX_TRANSACTIONS // 2
+    members = np.delete(ring.tail, slice(half, max(len(ring) - half, 0)))
+    bystanders = np.stack([grounds.tail, grounds.head], axis=1).ravel()
+    steps = np.concatenate([all_edges.at, all_edges.to, all_edges.via])
+    builder = _WitnessBuilder(txns, [*bystanders, *members], steps)
+
+    adya_kind = kind_of(versions, ring)
+    kind = adya_kind + _suffix_for_order(all_edges)
+    if by_visibility and not cycle.evident:
+        pattern = _seen_and_missed(ring)
+        anomaly = pattern.replace(" ", "-")
+    else:
+        pattern = _pattern(versions, ring, adya_kind)
+        anomaly = kind
+
     names = [builder.names[txn] for txn in members.tolist()]
-    kind = kind_of(versions, ring)
-    pattern = (
-        _seen_and_missed(ring)
-        if by_visibility and not cycle.evident
-        else _pattern(versions, ring, kind)
-    )
-    kind += (
-        "-realtime"
-        if Kind.REALTIME in every.kind
-        else "-process"
-        if Kind.SESSION in every.kind
-        else ""
-    )
-    everybody = listed(names) if len(ring) <= 6 else count(len(ring), "transaction")
-    happened = PATTERNS[pattern].format(all=everybody, first=names[0], last=names[-1])
-    summary = f"{pattern.capitalize()} ({kind}): {happened}."
-    if guessed:
-        summary += (
-            " The reads do not show which writes they saw. "
-            "This is one possibility, and all others have cycles too."
-        )
+    sentences = [_describe_cycle(pattern, kind, names, len(ring))]
+    if is_guessed:
+        sentences.append(GUESSED_SOURCES)
     elif not cycle.evident and Kind.RW not in ring.kind:
-        summary += (
-            " This order of writes is not recorded. It follows from what this level requires of "
-            "reads."
-        )
+        sentences.append(INFERRED_ORDER)
     if len(members) < len(ring):
-        summary += (
-            f" The {count(len(ring) - len(members), 'transaction')} in the middle of the cycle are "
-            "not listed."
-        )
-    if by_visibility and Kind.SESSION in every.kind:
-        summary += (
-            " Unlike snapshot and serializable, this level requires each client's transactions to "
-            "take effect in order."
-        )
-    anomaly = pattern.replace(" ", "-") if by_visibility and not cycle.evident else kind
-    facts = {"pattern": pattern, "length": len(ring)} | (
-        {"rules_out": ruled_out(kind)} if cycle.evident else {}
-    )
-    return builder.violation(anomaly, summary, facts, cycle)
+        hidden = count(len(ring) - len(members), "transaction")
+        sentences.append(f"The {hidden} in the middle of the cycle are not listed.")
+    if by_visibility and Kind.SESSION in all_edges.kind:
+        sentences.append(NEEDS_SESSION_ORDER)
+
+    facts: dict[str, Any] = {"pattern": pattern, "length": len(ring)}
+    if cycle.evident:
+        facts["rules_out"] = ruled_out(kind)
+    shown = Cycle(ring, grounds, cycle.evident)
+    return builder.violation(anomaly, " ".join(sentences), facts, shown)
+
+
+def _end_at_missed_write(txns: Transactions, ring: Edges) -> Edges:
+    """Rotates a cycle so that it ends with its latest anti-dependency, as `PATTERNS` expects."""
+    last = order_by(ring.kind == Kind.RW, txns.end[ring.tail])[-1]
+    return ring[np.roll(np.arange(len(ring)), -last - 1)]
+
+
+def _suffix_for_order(edges: Edges) -> str:
+    """Returns what Elle adds to the name of a cycle that needs real time or session order."""
+    if Kind.REALTIME in edges.kind:
+        return "-realtime"
+    if Kind.SESSION in edges.kind:
+        return "-process"
+    return ""
+
+
+def _describe_cycle(pattern: str, kind: str, names: list[str], length: int) -> str:
+    everybody = listed(names) if length <= 6 else count(length, "transaction")
+    happened = PATTERNS[pattern].format(all=everybody, first=names[0], last=names[-1])
+    return f"{pattern.capitalize()} ({kind}): {happened}."
 
 
 def of_conflict(txns: Transactions, steps: Int64) -> Violation:
@@ -290,26 +306,20 @@ def of_conflict(txns: Transactions, steps: Int64) -> Violation:
     It also shows transactions that change their keys.
     """
     shown = steps[: MAX_TRANSACTIONS // 2]
-    changes = (
-        isin(txns.steps.key, txns.steps.key[shown])
-        & (txns.steps.f != F.READ)
-        & ~txns.failed[txns.steps.txn]
-    )
-    nearest = np.flatnonzero(changes)
-    nearest = np.sort(nearest[order_by(np.abs(nearest - shown[0]))][: MAX_TRANSACTIONS // 3])
-    builder = _WitnessBuilder(
-        txns, txns.steps.txn[np.append(nearest, shown)], np.append(nearest, shown)
-    )
-    clauses = [builder.did(step) for step in shown[:4].tolist()] + [
-        count(len(steps) - 4, "more step")
-    ] * (len(steps) > 4)
+    on_same_key = isin(txns.steps.key, txns.steps.key[shown])
+    changes = np.flatnonzero(on_same_key & (txns.steps.f != F.READ) & ~txns.failed[txns.steps.txn])
+    nearest_first = changes[order_by(np.abs(changes - shown[0]))]
+    relevant = np.append(np.sort(nearest_first[: MAX_TRANSACTIONS // 3]), shown)
+    builder = _WitnessBuilder(txns, txns.steps.txn[relevant], relevant)
+
+    clauses = [builder.did(step) for step in shown[:4].tolist()]
+    if len(steps) > 4:
+        clauses.append(count(len(steps) - 4, "more step"))
     summary = (
         f"No order of the transactions explains why {listed(clauses)}. "
-        "Each order fails for a different reason, so no "
+        "Each order fails for a different reason, so no single cycle shows it."
     )
-    return builder.violation(
-        "no-commit-order", summary + "single cycle shows it.", {"steps": len(steps)}
-    )
+    return builder.violation("no-commit-order", summary, {"steps": len(steps)})
 
 
 def _seen_and_missed(ring: Edges) -> str:

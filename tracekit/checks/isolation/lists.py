@@ -12,9 +12,9 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Why
-from tracekit.checks.isolation.dictionary import NIL
+from tracekit.checks.isolation.dictionary import NIL, Dictionary
 from tracekit.checks.isolation.relations import (
     NONE,
     Anomalies,
@@ -71,31 +71,31 @@ class Lists:
         return paired(steps.key, steps.value, self._width)
 
     def _usable(self, steps: MicroOps) -> MicroOps:
-        """Drops the keys on which an element does not identify its append, and aborted attempts
-        that were retried.
+        """Drops the steps from which no version order can be inferred.
+
+        Those are on keys where an element does not identify its append, and aborted attempts that
+        were retried.
         """
         txns = self.txns
-        appended = steps.f == F.APPEND
+        is_append = steps.f == F.APPEND
+        is_read = steps.f == F.READ
         names = self._names(steps)
-        lasts = appended & ~txns.failed[steps.txn]
-        times = lookup(names[lasts], names)[1]
-        twice = lasts & (times > 1)
-        other = ~appended & (steps.f != F.READ)
-        txns.skip(
-            steps.txn[twice],
-            "with an element that is appended to its list more than once",
-            Why.AMBIGUOUS,
-        )
-        txns.skip(steps.txn[other], "that change a list other than by appending")
-        shapeless = (
-            (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[", steps.value)
-        )
-        txns.skip(steps.txn[shapeless], "with a read of a list that did not return a list")
-        return steps[
-            ~shapeless
-            & ~isin(steps.key, steps.key[twice | other])
-            & ~(appended & ~lasts & (times > 0))
-        ]
+        may_commit = is_append & ~txns.failed[steps.txn]
+        _, times_appended = lookup(names[may_commit], names)
+
+        is_repeated = may_commit & (times_appended > 1)
+        why = "with an element that is appended to its list more than once"
+        txns.skip(steps.txn[is_repeated], why, Why.AMBIGUOUS)
+
+        is_other_change = ~is_append & ~is_read
+        txns.skip(steps.txn[is_other_change], "that change a list other than by appending")
+
+        is_not_list = is_read & (steps.value != NIL) & ~txns.values.matching(r"^\[", steps.value)
+        txns.skip(steps.txn[is_not_list], "with a read of a list that did not return a list")
+
+        on_unusable_key = isin(steps.key, steps.key[is_repeated | is_other_change])
+        was_retried = is_append & ~may_commit & (times_appended > 0)
+        return steps[~is_not_list & ~on_unusable_key & ~was_retried]
 
     def _committed(self, lists: MicroOps) -> tuple[Int64, Int64]:
         """The elements of some lists as (list, append) pairs, without those that no committed
@@ -118,28 +118,37 @@ class Lists:
         return owner[good], append[good]
 
     def _find_order(self, lists: MicroOps, owner: Int64, append: Int64) -> None:
-        self._length = length = np.bincount(owner, minlength=len(lists))
-        begin = np.cumsum(length) - length
-        by_length = order_by(length)
-        longest = np.full(len(self.txns.keys), NONE)
-        longest[lists.key[by_length]] = by_length
-        model = longest[lists.key]
-        differs = unique(
-            owner[append != append[np.arange(len(owner)) + (begin[model] - begin)[owner]]]
+        """Takes each key's order from its longest list. The other lists must be prefixes of it.
+
+        owner, append: the list and the append of each element.
+        """
+        self._length = np.bincount(owner, minlength=len(lists))
+        begin = np.cumsum(self._length) - self._length
+        by_length = order_by(self._length)
+        longest_of_key = np.full(len(self.txns.keys), NONE)
+        longest_of_key[lists.key[by_length]] = by_length
+        longest = longest_of_key[lists.key]
+        self._shown_by = at_or(lists.at, longest_of_key)
+
+        same_in_longest = np.arange(len(owner)) + (begin[longest] - begin)[owner]
+        diverging = unique(owner[append != append[same_in_longest]])
+        in_longest = append[longest[owner] == owner]
+        duplicates = self._appends[np.bincount(in_longest, minlength=len(self._appends)) > 1]
+        self._anomalies["duplicate-elements"] = Anomalies(
+            self._shown_by[duplicates.key], duplicates.at
         )
-        chosen = append[model[owner] == owner]
-        twice = self._appends[np.bincount(chosen, minlength=len(self._appends)) > 1]
-        self._shown_by = at_or(lists.at, longest)
-        self._anomalies["duplicate-elements"] = Anomalies(self._shown_by[twice.key], twice.at)
         self._anomalies["incompatible-order"] = Anomalies(
-            lists.at[model[differs]], lists.at[differs]
+            lists.at[longest[diverging]], lists.at[diverging]
         )
-        self._ordered = ~isin(np.arange(len(longest)), np.append(lists.key[differs], twice.key))
-        self._chosen = chosen[self._ordered[self._appends.key[chosen]]]
+
+        contradictory_keys = np.append(lists.key[diverging], duplicates.key)
+        self._ordered = ~isin(np.arange(len(longest_of_key)), contradictory_keys)
+        self._chosen = in_longest[self._ordered[self._appends.key[in_longest]]]
         self.order = self._appends[self._chosen]
+
         # Appends that nobody read come after all that were read.
-        self._place = np.full(len(self._appends), len(self.order))
-        self._place[self._chosen] = np.arange(len(self.order))
+        self._position = np.full(len(self._appends), len(self.order))
+        self._position[self._chosen] = np.arange(len(self.order))
 
     def _compare_unexplained(self, lists: MicroOps) -> None:
         """Compares whole lists if some appends of their key are not recorded.
@@ -165,61 +174,72 @@ class Lists:
         self._anomalies["incompatible-order"] += Anomalies(lists.at[1:], lists.at[:-1])[forks]
 
     def infer(self) -> Inferred:
-        """Infers the version order, and the last append of another transaction that each read
-        saw.
+        """Infers the version order, and the last append of another transaction that each read saw.
+
+        A read returns a range of `order`, which must end with the reader's own earlier appends.
         """
         steps = self._steps
         appends = self._appends
-        order = self.order
-        appended = steps.f == F.APPEND
-        kept = self._ordered[self._reads.key]
-        before = np.cumsum(appended) - appended
-        reads = self._reads[kept]
-        rows = np.flatnonzero(~appended)[kept]
-        first = before[run_starts(steps)][rows]
-        own = (before - before[run_starts(steps)])[rows]
-        begin = np.searchsorted(order.key, reads.key)
-        end = begin + self._length[self._list[kept]]
-        place = np.append(self._place, NONE)
-        forgets = (own > 0) & ((place[first] != end - own) | (place[first + own - 1] != end - 1))
-        last = at_or(self._chosen, np.where(end - own > begin, end - own - 1, NONE))
-        resolved = Reads.of(
-            reads, at_or(appends.txn, last, self.txns.initial), at_or(appends.at, last)
-        )
-        coming = first + own  # This is the next append, which may be the reader's own.
-        future = (
-            (at_or(appends.txn, coming) == reads.txn)
-            & (begin <= place[coming])
-            & (place[coming] < end)
-        )
-        unfinished = (
-            ~forgets & (resolved.writer != resolved.txn) & ~np.append(final(appends), True)[last]
-        )
-        swapped = 1 + np.flatnonzero(~final(appends)[:-1] & (self._place[1:] < self._place[:-1]))
+        is_append = steps.f == F.APPEND
+        has_order = self._ordered[self._reads.key]
+        reads = self._reads[has_order]
+        read_rows = np.flatnonzero(~is_append)[has_order]
+
+        # The reader's earlier appends to the key are appends[first_own:next_append].
+        appends_before = np.cumsum(is_append) - is_append
+        first_own = appends_before[run_starts(steps)[read_rows]]
+        next_append = appends_before[read_rows]
+        own_count = next_append - first_own
+
+        # The read returned order[begin:end], and its own appends belong at order[own_begin:end].
+        begin = np.searchsorted(self.order.key, reads.key)
+        end = begin + self._length[self._list[has_order]]
+        own_begin = end - own_count
+        position = np.append(self._position, NONE)
+        ends_with_own = (position[first_own] == own_begin) & (position[next_append - 1] == end - 1)
+        misses_own = (own_count > 0) & ~ends_with_own
+
+        source = at_or(self._chosen, np.where(own_begin > begin, own_begin - 1, NONE))
+        writer = at_or(appends.txn, source, self.txns.initial)
+        resolved = Reads.of(reads, writer, at_or(appends.at, source))
+        is_own_source = resolved.writer == resolved.txn
+
+        next_is_own = at_or(appends.txn, next_append) == reads.txn
+        next_position = position[next_append]
+        sees_future = next_is_own & (begin <= next_position) & (next_position < end)
+
+        is_final = final(appends)
+        sees_intermediate = ~misses_own & ~is_own_source & ~np.append(is_final, True)[source]
+
+        own_earlier_at = steps.at[own_last(steps, is_append)[read_rows]]
         anomalies = self._anomalies | {
-            "internal": Anomalies(reads.at, steps.at[own_last(steps, appended)[rows]])[forgets],
-            "future-read": Anomalies(reads.at, at_or(appends.at, coming))[future],
-            "G1b": Anomalies(resolved.at, resolved.source)[unfinished],
-            "reordered-appends": Anomalies(
-                self._shown_by[appends.key[swapped]], appends.at[swapped - 1]
-            ),
+            "internal": Anomalies(reads.at, own_earlier_at)[misses_own],
+            "future-read": Anomalies(reads.at, at_or(appends.at, next_append))[sees_future],
+            "G1b": Anomalies(resolved.at, resolved.source)[sees_intermediate],
+            "reordered-appends": self._find_reordered(is_final),
         }
-        wrong = forgets | future | unfinished | (resolved.writer == resolved.txn)
-        return Inferred(resolved[~wrong], self._versions(), anomalies)
+        is_wrong = misses_own | sees_future | sees_intermediate | is_own_source
+        return Inferred(resolved[~is_wrong], self._versions(), anomalies)
+
+    def _find_reordered(self, is_final: Bool) -> Anomalies:
+        """Finds consecutive appends of one transaction that a list has in the opposite order."""
+        appends = self._appends
+        goes_back = self._position[1:] < self._position[:-1]
+        earlier = np.flatnonzero(~is_final[:-1] & goes_back)
+        return Anomalies(self._shown_by[appends.key[earlier + 1]], appends.at[earlier])
 
     def _versions(self) -> Edges:
+        """Returns the write-write edges that the lists reveal."""
         order = self.order
         appends = self._appends
-        dependencies = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])[
-            np.diff(order.key) == 0
-        ]
-        unread = appends[
-            (self._place == len(order))
-            & ~self.txns.failed[appends.txn]
-            & isin(appends.key, order.key)
-        ]
-        last = order[np.searchsorted(order.key, unread.key, "right") - 1]
-        dependencies += between(Kind.WW, last, unread, self._shown_by[unread.key])
+        neighbors = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])
+        dependencies = neighbors[np.diff(order.key) == 0]
+
+        # An append that nobody read follows the last one of its key that was read.
+        is_unread = self._position == len(order)
+        unread = appends[is_unread & ~self.txns.failed[appends.txn] & isin(appends.key, order.key)]
+        last_read = order[np.searchsorted(order.key, unread.key, "right") - 1]
+        dependencies += between(Kind.WW, last_read, unread, self._shown_by[unread.key])
         return dependencies[dependencies.tail != dependencies.head]
 
     def earlier_elements(self, reads: Reads) -> Edges:
@@ -244,29 +264,31 @@ def _elements(txns: Transactions, lists: Int64) -> tuple[Int64, Int64]:
     if not len(lists):
         return np.empty(0, np.int64), np.empty(0, np.int64)
     values = txns.values
-    flat = values.matching(FLAT, lists)
-    split = pc.split_pattern(
-        pc.utf8_trim(values.recorded.take(lists[flat]).cast(pa.large_string()), "[]"), ","
-    )
-    owner = np.flatnonzero(flat)[numbers_of(pc.list_parent_indices(split))]
-    code = numbers_of(
-        pc.index_in(split.flatten(), values.recorded.cast(pa.large_string())).fill_null(
-            UNKNOWN_ELEMENT
-        )
-    )
-    others = []
-    for which in np.flatnonzero(
-        ~flat & (lists != NIL) & ~values.matching(r"^\[\]$", lists)
-    ).tolist():
-        members = values.parsed(lists[which])
-        codes = (
-            [values.code(json_text(member)) for member in members]
-            if isinstance(members, list)
-            else [UNKNOWN_ELEMENT]
-        )
-        others += [(which, one if one < len(values.recorded) else UNKNOWN_ELEMENT) for one in codes]
-    if not others:
+
+    is_flat = values.matching(FLAT, lists)
+    texts = values.recorded.take(lists[is_flat]).cast(pa.large_string())
+    members = pc.split_pattern(pc.utf8_trim(texts, "[]"), ",")
+    owner = np.flatnonzero(is_flat)[numbers_of(pc.list_parent_indices(members))]
+    known = pc.index_in(members.flatten(), values.recorded.cast(pa.large_string()))
+    code = numbers_of(known.fill_null(UNKNOWN_ELEMENT))
+
+    needs_parsing = ~is_flat & (lists != NIL) & ~values.matching(r"^\[\]$", lists)
+    parsed = [
+        (index, element)
+        for index in np.flatnonzero(needs_parsing).tolist()
+        for element in _parse_elements(values, lists[index])
+    ]
+    if not parsed:
         return owner, code
-    owner, code = np.append(np.stack([owner, code]), np.array(others).T, axis=1)
+    owner, code = np.append(np.stack([owner, code]), np.array(parsed).T, axis=1)
     order = order_by(owner)
     return owner[order], code[order]
+
+
+def _parse_elements(values: Dictionary, list_code: int) -> list[int]:
+    """Returns the codes of the elements of a list that cannot be split at its commas."""
+    members = values.parsed(list_code)
+    if not isinstance(members, list):
+        return [UNKNOWN_ELEMENT]
+    codes = [values.code(json_text(member)) for member in members]
+    return [code if code < len(values.recorded) else UNKNOWN_ELEMENT for code in codes]

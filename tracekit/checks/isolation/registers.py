@@ -24,6 +24,7 @@ from tracekit.checks.isolation.relations import (
     own_last,
     run_starts,
 )
+from tracekit.checks.isolation.tables import Ints
 from tracekit.checks.isolation.transactions import F, MicroOps, Transactions
 
 Readers = TypeVar("Readers", MicroOps, Reads)
@@ -34,82 +35,129 @@ def infer(
 ) -> Inferred:
     """Infers which write each read saw. O(n log n).
 
-    initial: the initial value of each key. one_of: see `Scans`.
+    A read after a write of its own transaction must return that write. Any other read needs a
+    source: another transaction's write of its value, or the initial state. If several fit, the
+    writer stays `NONE`, and the search for a commit order tries them all.
+
+    steps: the reads and writes, sorted by key and `at`.
+    initial: the initial value of each key.
+    one_of: see `Scans`.
     """
-    written = steps.f == F.WRITE
-    write_rows = np.flatnonzero(written)
-    read_rows = np.flatnonzero(~written)
+    is_write = steps.f == F.WRITE
+    write_rows = np.flatnonzero(is_write)
+    read_rows = np.flatnonzero(~is_write)
     writes = steps[write_rows]
     reads = steps[read_rows]
-    own = own_last(steps, written)[read_rows]
-    lasts = final(writes) & ~txns.failed[writes.txn]
-    lasting = writes[lasts]
-    n = len(reads)
-    which, wanted = alternatives(reads, one_of)
-    agrees = np.zeros(n, np.bool_)
-    agrees[which[wanted.value == steps.value[own][which]]] = True
-    # A transaction's own later write cannot be the source, even if it has the right value.
-    first, sources = lookup_values(txns, lasting, wanted)
+
+    # Others can see only a transaction's last write to each key, and only if it did not fail.
+    is_visible = final(writes) & ~txns.failed[writes.txn]
+    visible_writes = writes[is_visible]
+    own_visible_write = _index_own_writes(steps, write_rows[is_visible], read_rows)
+
+    # Most reads want one value. A read from a scan may be explained by any of several.
+    read_of, wanted = alternatives(reads, one_of)
+    match, match_count = _match_writes_of_others(
+        txns, visible_writes, wanted, own_visible_write[read_of]
+    )
+    matches_initial = wanted.value == initial[wanted.key]
+    source_count = np.bincount(read_of, match_count + matches_initial, len(reads))
+    is_ambiguous = source_count > 1
+
+    source = np.full(len(reads), NONE, np.int32)
+    matched = np.flatnonzero(match_count)
+    source[read_of[matched]] = match[matched]
+    source[is_ambiguous] = NONE
+    writer = np.where(is_ambiguous, NONE, at_or(visible_writes.txn, source, txns.initial))
+    resolved = Reads.of(reads, writer, at_or(visible_writes.at, source))
+
+    own_earlier_write = own_last(steps, is_write)[read_rows]
+    is_external = own_earlier_write == NONE
+    sees_own_write = np.zeros(len(reads), np.bool_)
+    sees_own_write[read_of[wanted.value == steps.value[own_earlier_write][read_of]]] = True
+
+    is_unexplained = (is_external | ~sees_own_write) & (source_count == 0)
+    anomalies = _classify_unexplained(txns, wanted[is_unexplained[read_of]], writes)
+    missed = np.flatnonzero(~is_external & ~sees_own_write)
+    anomalies["internal"] = Anomalies(reads.at[missed], steps.at[own_earlier_write[missed]])
+    return Inferred(resolved[is_external & ~is_unexplained], anomalies=anomalies)
+
+
+def _index_own_writes(steps: MicroOps, write_rows: Int64, read_rows: Int64) -> Ints:
+    """Returns which of these writes has the transaction and key of each read, or `NONE`."""
     run = run_starts(steps)
-    mine = np.full(len(steps), NONE, np.int32)
-    mine[run[write_rows[lasts]]] = np.arange(len(lasting), dtype=np.int32)
-    mine = mine[run[read_rows]][which]
-    sources -= (mine != NONE) & (at_or(lasting.value, mine) == wanted.value)
-    again = np.flatnonzero((first == mine) & (sources > 0))
-    if len(again):
-        first[again] = len(lasting) - 1 - lookup_values(txns, lasting[::-1], wanted[again])[0]
-    source = np.full(n, NONE, np.int32)
-    explained = np.flatnonzero(sources)
-    source[which[explained]] = first[explained]
-    possible = np.bincount(which, sources + (wanted.value == initial[wanted.key]), n)
-    source[possible > 1] = NONE
-    writer = np.where(possible > 1, NONE, at_or(lasting.txn, source, txns.initial))
-    external = own == NONE
-    unexplained = ((own == NONE) | ~agrees) & (possible == 0)
-    anomalies = _unexplained(txns, wanted[unexplained[which]], writes)
-    forgets = np.flatnonzero(~external & ~agrees)
-    anomalies["internal"] = Anomalies(reads.at[forgets], steps.at[own[forgets]])
-    resolved = Reads.of(reads, writer, at_or(lasting.at, source))
-    return Inferred(resolved[external & ~unexplained], anomalies=anomalies)
+    write_of_run = np.full(len(steps), NONE, np.int32)
+    write_of_run[run[write_rows]] = np.arange(len(write_rows), dtype=np.int32)
+    return write_of_run[run[read_rows]]
+
+
+def _match_writes_of_others(
+    txns: Transactions, writes: MicroOps, reads: MicroOps, own_write: Ints
+) -> tuple[Ints, Ints]:
+    """Returns a write of each read's value by another transaction, and how many there are.
+
+    own_write: the reader's own write of the key. It is no source, even if it has the right value.
+    """
+    match, match_count = lookup_values(txns, writes, reads)
+    own_write_matches = (own_write != NONE) & (at_or(writes.value, own_write) == reads.value)
+    match_count -= own_write_matches
+
+    matched_own = np.flatnonzero((match == own_write) & (match_count > 0))
+    if len(matched_own):
+        match[matched_own] = _lookup_last(txns, writes, reads[matched_own])
+    return match, match_count
+
+
+def _lookup_last(txns: Transactions, writes: MicroOps, reads: MicroOps) -> Ints:
+    """Returns the last write of each read's key and value. There must be one."""
+    from_end, _ = lookup_values(txns, writes[::-1], reads)
+    return len(writes) - 1 - from_end
 
 
 def alternatives(
     reads: Readers, one_of: Mapping[tuple[int, int], list[int]]
 ) -> tuple[Int64, Readers]:
-    """Every pair of a read and a value that would explain it: the read's index, and the read with
-    that value.
+    """Repeats each read once for every value that would explain it.
+
+    Returns the index of the original read, and the read with that value.
     """
     if not one_of:
         return np.arange(len(reads)), reads
+
     scanning = np.flatnonzero(isin(reads.at, [at for at, _ in one_of]))
     names = zip(reads.at[scanning].tolist(), reads.key[scanning].tolist(), strict=True)
-    more = [one_of.get(name, ())[1:] for name in names]
-    which = np.append(np.arange(len(reads)), scanning.repeat(np.fromiter(map(len, more), np.int64)))
-    return which, replace(
-        reads[which], value=np.append(reads.value, np.fromiter(chain.from_iterable(more), np.int32))
-    )
+    # The read itself already has the first value.
+    further = [one_of.get(name, ())[1:] for name in names]
+    repeats = np.fromiter(map(len, further), np.int64)
+    further_values = np.fromiter(chain.from_iterable(further), np.int32)
+
+    read_of = np.append(np.arange(len(reads)), scanning.repeat(repeats))
+    return read_of, replace(reads[read_of], value=np.append(reads.value, further_values))
 
 
-def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[str, Anomalies]:
+def _classify_unexplained(
+    txns: Transactions, reads: MicroOps, writes: MicroOps
+) -> dict[str, Anomalies]:
     """Classifies the reads of values that no other transaction committed, by who did write them."""
     if not len(reads):
         return {}
-    write = lookup_values(txns, writes, reads)[0]
-    own = np.flatnonzero(
-        (at_or(writes.txn, write) == reads.txn) & (at_or(writes.at, write) >= reads.at)
-    )
-    # Prefer another transaction's write, if there is one.
-    write[own] = len(writes) - 1 - lookup_values(txns, writes[::-1], reads[own])[0]
+
+    # Prefer another transaction's write to a later one of the reader, if there is one.
+    write, _ = lookup_values(txns, writes, reads)
+    is_own = at_or(writes.txn, write) == reads.txn
+    own_later = np.flatnonzero(is_own & (at_or(writes.at, write) >= reads.at))
+    write[own_later] = _lookup_last(txns, writes, reads[own_later])
+
     anomalies = Anomalies(reads.at, at_or(writes.at, write))
     writer = at_or(writes.txn, write)
-    others = (write != NONE) & (writer != reads.txn)
+    by_other = (write != NONE) & (writer != reads.txn)
+    by_reader_later = (writer == reads.txn) & (anomalies.other >= anomalies.at)
+
+    # A read that wants one of several values is excused if any of them was written.
+    any_written = reads.among(reads[write != NONE], "at", "key")
+    any_by_other = reads.among(reads[by_other], "at", "key")
     return {
-        "thin-air-read": anomalies[~reads.among(reads[write != NONE], "at", "key")],
-        "G1a": anomalies[others & txns.failed[writer]],
-        "G1b": anomalies[others & ~txns.failed[writer]],
-        "future-read": anomalies[
-            (writer == reads.txn)
-            & (anomalies.other >= anomalies.at)
-            & ~reads.among(reads[others], "at", "key")
-        ],
+        "thin-air-read": anomalies[~any_written],
+        "G1a": anomalies[by_other & txns.failed[writer]],
+        "G1b": anomalies[by_other & ~txns.failed[writer]],
+        "future-read": anomalies[by_reader_later & ~any_by_other],
     }

@@ -16,7 +16,7 @@ from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.counters import sums
 from tracekit.checks.isolation.graph import SETUP_STEPS, Nodes
 from tracekit.checks.isolation.relations import NONE, Kind, Reads, at_or, between, edges
-from tracekit.checks.isolation.tables import paired
+from tracekit.checks.isolation.tables import Ints, paired
 from tracekit.checks.isolation.transactions import F, MicroOps
 from tracekit.checks.isolation.versions import Versions
 from tracekit.execution import Budget
@@ -82,39 +82,49 @@ class Replay:
         """The choices for wrong reads whose source is known, and for write conflicts."""
         versions = self.versions
         nodes = self.nodes
-        writes = self.versions.writes
-        row = self._write_row
-        of_key = np.empty(len(versions.txns.keys), np.int32)
-        following = np.empty(len(writes), np.int32)
+        first_of_key = np.empty(len(versions.txns.keys), np.int32)
+        next_write = np.empty(len(versions.writes), np.int32)
         wrong = np.empty((len(self._reads), 2), np.int32)
-        unseen = np.empty((len(writes), 2), np.int32)
+        unseen = np.empty((len(versions.writes), 2), np.int32)
+
         run = kernels("replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4)
         first_commit = len(nodes) - nodes.txns if nodes.split else 0
-        sizes = run.replay(
+        wrong_count, unseen_count = run.replay(
             np.ascontiguousarray(order),
             first_commit,
             *self._steps,
-            of_key,
-            following,
+            first_of_key,
+            next_write,
             wrong,
             unseen,
         )
-        read, last = wrong[: sizes[0]][order_by(self._read_row[wrong[: sizes[0], 0]])].T
+        yield from self._object_to_reads(wrong[:wrong_count], first_of_key, next_write)
+        yield self._object_to_conflicts(unseen[:unseen_count])
+
+    def _object_to_reads(
+        self, wrong: Ints, first_of_key: Ints, next_write: Ints
+    ) -> Iterator[Choices]:
+        """The choices for wrong reads. The arguments are as the kernel `replay` leaves them."""
+        versions = self.versions
+        initial = versions.txns.initial
+        read, seen = wrong[order_by(self._read_row[wrong[:, 0]])].T
         reads = self._reads[self._read_row[read]]
+
         # Every order puts a read after its source, so a wrong read sees a later write.
         source = self._write_index[versions.write_of(reads.writer, reads.key)]
-        first = np.where(
-            reads.writer == versions.txns.initial, of_key[reads.key], following[source]
-        )
-        reads = reads + reads[first != last]
-        between_them = writes[row[np.append(first, last[first != last])]]
-        yield from _overwritten(reads, between_them, versions.txns.initial)
-        # Of two transactions that write one key, one must see the other.
-        pairs = row[unseen[: sizes[1]]]
+        overwriter = np.where(reads.writer == initial, first_of_key[reads.key], next_write[source])
+        has_several = overwriter != seen
+        in_between = self._write_row[np.append(overwriter, seen[has_several])]
+        return _overwritten(reads + reads[has_several], versions.writes[in_between], initial)
+
+    def _object_to_conflicts(self, unseen: Ints) -> Choices:
+        """Of two transactions that write one key, one must see the other."""
+        writes = self.versions.writes
+        pairs = self._write_row[unseen]
         pairs = pairs[order_by(writes.key[pairs[:, 0]])]
         earlier = writes[pairs[:, 0]]
         later = writes[pairs[:, 1]]
-        yield Choices.either(
+        return Choices.either(
             later.at, between(Kind.WW, earlier, later), between(Kind.WW, later, earlier)
         )
 
@@ -131,12 +141,8 @@ class _Store:
 
     def visible(self, reads: Reads | MicroOps) -> Int64:
         """The last write of its key before each read, or `NONE`."""
-        last = (
-            np.searchsorted(
-                self._sort_keys, paired(reads.key, self.place[reads.txn], len(self.place))
-            )
-            - 1
-        )
+        sort_keys = paired(reads.key, self.place[reads.txn], len(self.place))
+        last = np.searchsorted(self._sort_keys, sort_keys) - 1
         return np.where(at_or(self.writes.key, last) == reads.key, last, NONE)
 
 
@@ -182,42 +188,51 @@ def _unexplained(
 
 
 def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
-    """Choices for a wrong sum: it must lose some increments, gain others, or start from another
-    write.
-    """
+    """Choices for the reads of counters that return another sum than the order gives."""
     changes = store.writes
     reads = versions.counters.reads
     initial = versions.counters.initial
-    sets = changes.f == F.WRITE
-    rows = np.arange(len(changes))
-    since = np.maximum.accumulate(
-        np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0)
-    )
+
+    # A sum starts at the last write of its key, or else at the key's first change.
+    is_write = changes.f == F.WRITE
+    starts_key = np.diff(changes.key, prepend=NONE) != 0
+    sum_start = np.maximum.accumulate(np.where(is_write | starts_key, np.arange(len(changes)), 0))
+    value_after = sums(changes.value, sum_start) + initial * ~is_write[sum_start]
+
     last = store.visible(reads)
-    excess = at_or(sums(changes.value, since) + initial * ~sets[since], last, initial) - reads.value
+    excess = at_or(value_after, last, initial) - reads.value
     for row in np.flatnonzero(excess).tolist():
-        read = reads[[row]]
-        mine = rows[
-            slice(
-                *np.searchsorted(
-                    changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)
-                )
-            )
-        ]
-        mine = mine[changes.txn[mine] != read.txn]
-        base = since[last[row]] if last[row] != NONE else NONE
-        pull = np.where(sets[mine], 0, np.sign(changes.value[mine]) * np.sign(excess[row]))
-        lose = mine[(mine >= base) & (mine <= last[row]) & ((pull > 0) | sets[mine])]
-        gain = mine[(pull < 0) | sets[mine]]
-        options = between(Kind.RW, read, changes[lose]) + between(
-            Kind.WR, changes[gain[gain > last[row]]], read
-        )
-        if base != NONE and sets[base]:
-            options += between(Kind.WW, changes[lose[lose != base]], changes[[base]], read.at)
-            options += between(Kind.WW, changes[[base]], changes[gain[gain < base]], read.at)
-        needed = (
-            1
-            if sets[mine].any()
-            else -(-abs(excess[row]) // np.abs(changes.value[mine]).max(initial=1))
-        )
-        yield Choices.single(reads.at[row], options, np.arange(len(options)), needed)
+        start = NONE if last[row] == NONE else sum_start[last[row]]
+        yield _correct_sum(changes, reads[[row]], start, last[row], excess[row])
+
+
+def _correct_sum(changes: MicroOps, read: MicroOps, start: int, last: int, excess: int) -> Choices:
+    """The choice for one wrong sum: lose some increments, gain others, or start from another write.
+
+    start, last: the first and the last of the changes that the order adds up, or `NONE`.
+    excess: by how much that sum is greater than the value that was read.
+    """
+    key_range = read.key[0] + np.arange(2, dtype=changes.key.dtype)
+    of_key = np.arange(*np.searchsorted(changes.key, key_range))
+    others = of_key[changes.txn[of_key] != read.txn]
+    is_write = changes.f[others] == F.WRITE
+
+    # Positive if a change adds to the error, and negative if it makes up for it.
+    effect = np.where(is_write, 0, np.sign(changes.value[others]) * np.sign(excess))
+    is_counted = (others >= start) & (others <= last)
+    to_lose = others[is_counted & ((effect > 0) | is_write)]
+    to_gain = others[(effect < 0) | is_write]
+
+    options = between(Kind.RW, read, changes[to_lose])
+    options += between(Kind.WR, changes[to_gain[to_gain > last]], read)
+    if start != NONE and changes.f[start] == F.WRITE:
+        # A change also leaves or enters the sum by moving across the write that starts it.
+        write = changes[[start]]
+        options += between(Kind.WW, changes[to_lose[to_lose != start]], write, read.at)
+        options += between(Kind.WW, write, changes[to_gain[to_gain < start]], read.at)
+
+    needed = 1
+    if not is_write.any():
+        largest = np.abs(changes.value[others]).max(initial=1)
+        needed = -(-abs(excess) // largest)  # rounds up
+    return Choices.single(read.at[0], options, np.arange(len(options)), needed)

@@ -41,9 +41,8 @@ class Solver:
         self._clauses: list[tuple[int, list[int]]] = []
         # Each limit is a list of literals and how many of them may be true.
         self._limits: list[tuple[list[int], int]] = []
-        self._order_by_assumption: dict[
-            int, int
-        ] = {}  # The assumed literals, each with the distance between its nodes.
+        # The assumed literals, each with the distance between its nodes.
+        self._order_by_assumption: dict[int, int] = {}
         self._of_edge = self._of_option = self._cost = np.empty(0, np.int64)
         self.choices = choices
         self._encode(choices)
@@ -55,39 +54,56 @@ class Solver:
 
     def _encode(self, choices: Choices) -> None:
         tail, head = (end.astype(np.int64) for end in self.nodes.ends(choices.edges))
-        pairs = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head)
-        known = self._variables.top
-        of_edge = np.array(
-            [self._variables.id(pair) for pair in pairs.tolist()], np.int64
-        ) * np.sign(head - tail)
-        of_option = np.zeros(len(choices.choice), np.int64)
-        of_option[choices.option] = of_edge
-        for edge in np.flatnonzero(np.bincount(choices.option)[choices.option] > 1).tolist():
-            option = int(choices.option[edge])
-            of_option[option] = both = self._variables.id(("option", len(self._of_option) + option))
-            self._demand(NONE, [-both, int(of_edge[edge])])
-        by_choice = of_option[order_by(choices.choice)]
-        options = np.split(
-            by_choice, np.cumsum(np.bincount(choices.choice, minlength=len(choices)))
-        )
-        for at, needed, some in zip(
-            choices.at.tolist(), choices.needed.tolist(), options, strict=False
-        ):
-            self._demand_several(at, some.tolist(), needed)
-        lead = inverse_permutation(self._hint)[tail] - inverse_permutation(self._hint)[head]
+        last_old_variable = self._variables.top
+        of_edge = self._encode_edges(tail, head)
+        of_option = self._encode_options(choices, of_edge)
+        self._encode_choices(choices, of_option)
+
+        # The lead is positive if an edge points backward in the hint.
+        position = inverse_permutation(self._hint)
+        lead = position[tail] - position[head]
         cost = np.bincount(choices.option, np.maximum(lead, 0), len(of_option)).astype(np.int64)
-        new = np.abs(of_edge) > known
-        hinted = -np.sign(lead) * of_edge
-        self._sat.set_phases(hinted[new].tolist())
-        self._order_by_assumption |= dict(
-            zip(hinted[new].tolist(), np.abs(lead[new]).tolist(), strict=True)
-        )
+
+        is_new = np.abs(of_edge) > last_old_variable
+        hinted = (-np.sign(lead) * of_edge)[is_new].tolist()
+        distances = np.abs(lead[is_new]).tolist()
+        self._sat.set_phases(hinted)
+        self._order_by_assumption |= dict(zip(hinted, distances, strict=True))
+
+        # No assumption may stand in the way of each choice's cheapest options.
         for literal in of_edge[choices.best(cost)[choices.option]].tolist():
             self._order_by_assumption.pop(-literal, None)
+
         self._of_edge = np.append(self._of_edge, of_edge)
         self._of_option = np.append(self._of_option, of_option)
         self._cost = np.append(self._cost, cost)
         self.budget.take(50 * len(of_edge))
+
+    def _encode_edges(self, tail: Int64, head: Int64) -> Int64:
+        """Returns the literal of each edge. Opposite edges share a variable."""
+        pairs = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head)
+        variables = np.array([self._variables.id(pair) for pair in pairs.tolist()], np.int64)
+        return variables * np.sign(head - tail)
+
+    def _encode_options(self, choices: Choices, of_edge: Int64) -> Int64:
+        """Returns the literal of each option: that of its edge, or one that implies both edges."""
+        of_option = np.zeros(len(choices.choice), np.int64)
+        of_option[choices.option] = of_edge
+        shares_option = np.bincount(choices.option)[choices.option] > 1
+        for edge in np.flatnonzero(shares_option).tolist():
+            option = int(choices.option[edge])
+            both = self._variables.id(("option", len(self._of_option) + option))
+            of_option[option] = both
+            self._demand(NONE, [-both, int(of_edge[edge])])
+        return of_option
+
+    def _encode_choices(self, choices: Choices, of_option: Int64) -> None:
+        """Requires enough options of each choice."""
+        ends = np.cumsum(np.bincount(choices.choice, minlength=len(choices)))
+        by_choice = np.split(of_option[order_by(choices.choice)], ends)
+        demands = zip(choices.at.tolist(), choices.needed.tolist(), by_choice, strict=False)
+        for at, needed, options in demands:
+            self._demand_several(at, options.tolist(), needed)
 
     def _demand(self, at: int, clause: list[int]) -> None:
         self._clauses.append((at, clause))
@@ -170,10 +186,8 @@ class Solver:
                 sat.add_atmost(*limit)
             for attempt in range(50):  # Try all of them first, then leave out one at a time.
                 sat.conf_budget(CONFLICTS_PER_TURN)
-                if (
-                    sat.solve_limited([one for k, one in enumerate(core, 1) if k != attempt], True)
-                    is False
-                ):
+                selectors = [one for number, one in enumerate(core, 1) if number != attempt]
+                if sat.solve_limited(selectors, expect_interrupt=True) is False:
                     core = sorted(sat.get_core())
                 if sat.accum_stats()["conflicts"] >= 3 * CONFLICTS_PER_TURN:
                     break

@@ -61,7 +61,33 @@ def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget)
 
 
 def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
-    """The edges from reads to the writes that replaced what they saw.
+    """The edges from reads to the writes that replaced what they saw."""
+    writes = versions.writes
+    width = len(versions.txns) + 1
+    write, predecessor, at = _list_predecessors(versions, reads)
+
+    replaced_version = paired(writes.key[write], predecessor, width)
+    by_version = order_by(replaced_version)
+    sorted_versions = replaced_version[by_version]
+    read_version = paired(reads.key, reads.writer, width)
+    begin = np.searchsorted(sorted_versions, read_version, "left")
+    end = np.searchsorted(sorted_versions, read_version, "right")
+    read, match = expand_ranges(begin, np.minimum(end, begin + SUCCESSORS))
+    successor = by_version[match]
+
+    known = edges(
+        Kind.RW,
+        reads.txn[read],
+        writes.txn[write[successor]],
+        reads.at[read],
+        at[successor],
+        reads.source[read],
+    )
+    return known[known.tail != known.head]
+
+
+def _list_predecessors(versions: Versions, reads: Reads) -> tuple[Int64, Int64, Int64]:
+    """Returns writes, a transaction whose version each one follows, and the step that writes.
 
     A write follows its predecessor in a known version order and the version that its transaction
     read. If it has neither, it at least follows the initial version.
@@ -69,31 +95,21 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     writes = versions.writes
     order = versions.order
     txns = versions.txns
-    ordered = versions.write_of(order.head, txns.steps.key[order.to])
-    write = np.append(ordered, versions.write_of(reads.txn, reads.key))
-    before = np.append(order.tail, reads.writer)
-    at = np.append(order.to, at_or(writes.at, write[len(order) :]))
-    write, before, at = write[write != NONE], before[write != NONE], at[write != NONE]
-    first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
-    write = np.append(write, first)
-    at = np.append(at, writes.at[first])
-    version = paired(
-        writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1
+
+    ordered_write = versions.write_of(order.head, txns.steps.key[order.to])
+    readers_write = versions.write_of(reads.txn, reads.key)
+    write = np.append(ordered_write, readers_write)
+    exists = write != NONE
+    write = write[exists]
+    predecessor = np.append(order.tail, reads.writer)[exists]
+    at = np.append(order.to, at_or(writes.at, readers_write))[exists]
+
+    blind = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
+    return (
+        np.append(write, blind),
+        np.append(predecessor, np.full(len(blind), txns.initial)),
+        np.append(at, writes.at[blind]),
     )
-    by_version = order_by(version)
-    read = paired(reads.key, reads.writer, len(txns) + 1)
-    low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
-    read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
-    later = by_version[later]
-    known = edges(
-        Kind.RW,
-        reads.txn[read],
-        writes.txn[write[later]],
-        reads.at[read],
-        at[later],
-        reads.source[read],
-    )
-    return known[known.tail != known.head]
 
 
 def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Decision:

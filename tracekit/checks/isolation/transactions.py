@@ -81,28 +81,24 @@ class Transactions:
     """
 
     def __init__(self, execution: Execution) -> None:
-        trace = execution.trace
         operations = execution.operations
         self.execution = execution
         self.initial = len(operations)
         self.reasons: list[Statement] = []
         self.ok = operations.outcome == Outcome.OK
         self.failed = operations.outcome == Outcome.FAIL
-        self.start = operations.start
-        self.end = operations.end
-        if operations.doubtful.any():
-            self.start = np.where(operations.doubtful, BEGINNING, operations.start)
+
         history = execution.derive(history_of)
-        skew = history.skew or 0
-        choice = history.choice
-        self.committed_by = self.end
-        if skew or not self.ok.all():
-            self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
-        offsets, items, present = _recorded(trace)
-        listed = self._choose_rows(np.where(present, np.diff(offsets).astype(np.int32), -1))
-        self._read_steps(items, offsets, np.flatnonzero(~listed))
-        self._note_unreadable(listed)
+        self._read_times(history.skew or 0)
+
+        offsets, items, present = _recorded(execution.trace)
+        step_counts = np.where(present, np.diff(offsets).astype(np.int32), -1)
+        lists_steps = self._choose_rows(step_counts)
+        self._read_steps(items, offsets, np.flatnonzero(~lists_steps))
+        self._note_unreadable(lists_steps)
         self._note_mismatches(offsets, items, present)
+
+        choice = history.choice
         declared = choice.initial if choice else None
         self.any_initial = declared == "any"
         self.nil_is_unknown = bool(choice and choice.nil_any)
@@ -112,6 +108,19 @@ class Transactions:
             self.declared_initial = NIL
         else:
             self.declared_initial = self.values.code(str(declared))
+
+    def _read_times(self, skew: int) -> None:
+        """Sets `start`, `end` and `committed_by`."""
+        operations = self.execution.operations
+        self.start = operations.start
+        if operations.doubtful.any():
+            self.start = np.where(operations.doubtful, BEGINNING, operations.start)
+
+        self.end = operations.end
+        self.committed_by = self.end
+        if skew or not self.ok.all():
+            latest_end = np.minimum(self.end, NEVER - skew) + skew
+            self.committed_by = np.where(self.ok, latest_end, NEVER)
 
     def _choose_rows(self, sizes: Ints) -> Bool:
         """Sets `row` and `answered`, and returns which operations list steps.
@@ -125,74 +134,90 @@ class Transactions:
         completed = (reported >= 0) & (self.ok | (reported >= asked))
         listed: Bool = completed | (asked >= 0)
         self.answered = self.ok & (completed | ~listed)
-        self.row = np.where(
-            completed | self.answered, operations.completion, operations.row
-        ).astype(np.int32)
+        row = np.where(completed | self.answered, operations.completion, operations.row)
+        self.row = row.astype(np.int32)
         return listed
 
     def _read_steps(self, items: Mapping[str, Column], offsets: Int64, plain: Int64) -> None:
-        """Reads the listed steps, and then the plain operations.
+        """Sets `steps` to the listed steps, followed by one step for each plain operation.
 
         offsets: where each row's steps begin in `items`.
+        plain: the operations that list no steps.
         """
-        txn, members = _members(offsets, self.row)
-        trace = self.execution.trace
         operations = self.execution.operations
-        self._name, self.names = encode((items.get("f"), members), (operations.f, plain))
-        self._name = self._name.astype(np.int8) if len(self.names) < 128 else self._name
+        txn, members = _members(offsets, self.row)
+        listed_count = len(txn)
+        self._listed_steps = listed_count
+
+        f = self._read_functions(items, members, plain)
+        if _lacks_values(items, f[:listed_count]):
+            # Otherwise every read and write would appear to be of the same value.
+            f[:listed_count] = F.UNKNOWN
+
         key, self.keys = encode(
             (_unquote(items.get("key")), members), (_unquote(operations.key), plain)
         )
-        f = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN], np.int8)[
-            self._name
-        ]
-        self._listed_steps = len(txn)
-        writes = bool(isin(f[: len(txn)], (F.WRITE, F.APPEND)).any())
-        if "value" not in items or (
-            writes and any(is_empty(items["value"], blank) for blank in ("", '""'))
-        ):
-            # The field has another name or was lost, so every read and write would appear to be of
-            # the same value.
-            f[: len(txn)] = F.UNKNOWN
-        if not len(txn) and not len(self.keys):
+        if not listed_count and not len(self.keys):
             key[(f != F.UNKNOWN) & (f != F.SCAN)] = self.keys.code("the register")
-        rows = np.append(operations.row[plain], self.row[plain])
-        value, self.values = encode(
-            (items.get("value"), members), (trace.get("value"), rows), json=True
+
+        plain_rows = np.append(operations.row[plain], self.row[plain])
+        codes, self.values = encode(
+            (items.get("value"), members),
+            (self.execution.trace.get("value"), plain_rows),
+            json=True,
         )
-        value, argument, answer = np.split(value, [len(txn), len(f)])
-        by_answer = isin(f[len(txn) :], (F.READ, F.SCAN)) | (
-            (f[len(txn) :] == F.WRITE) & (argument == NIL)
-        )
-        refused = ~by_answer & (answer != argument) & self.values.matching("^false$", answer)
-        f[len(txn) :][refused] = F.UNKNOWN
-        stores = self.ok[plain] & isin(f[len(txn) :], (F.WRITE, F.APPEND)) & ~by_answer
-        if stores.any():
-            acknowledges = np.append(
-                numbers_of(pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))), True
-            )
-            another = stores & (answer != argument) & ~acknowledges[answer]
-            if are_exceptions(another, stores & (answer == argument)):
-                self.skip(
-                    plain[another],
-                    "whose response names a different value than was written",
-                    Why.CONTRADICTORY,
-                )
-        value = np.append(value, np.where(by_answer, answer, argument))
+        listed_values, argument, response = np.split(codes, [listed_count, len(f)])
+        plain_values = self._choose_values(plain, f[listed_count:], argument, response)
+
         columns: Any = (
             np.arange(len(f), dtype=np.int32),
             np.concatenate([txn, plain], dtype=np.int32),
             f,
             key,
-            value,
+            np.append(listed_values, plain_values),
         )
         self.steps = MicroOps(*columns)
-        self.version: Int64 | None = None
-        numbered = "version" in items and items["version"].present.any()
-        if numbered or "history.revision" in trace:
-            self.version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
-            if numbered:
-                self.version[: len(txn)] = _numbers(items["version"], members)
+        self.version = self._read_versions(items, members)
+
+    def _read_functions(self, items: Mapping[str, Column], members: Ints, plain: Int64) -> Ints:
+        """Sets `names`, and returns the `F` of each step."""
+        operations = self.execution.operations
+        self._name, self.names = encode((items.get("f"), members), (operations.f, plain))
+        if len(self.names) < 128:
+            self._name = self._name.astype(np.int8)
+        meanings = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN], np.int8)
+        return meanings[self._name]
+
+    def _choose_values(self, plain: Int64, f: Ints, argument: Ints, response: Ints) -> Ints:
+        """Returns the value of each plain operation: its argument, or else its response.
+
+        A change whose response is false becomes `F.UNKNOWN` in `f`.
+        """
+        echoes = response == argument
+        by_response = isin(f, (F.READ, F.SCAN)) | ((f == F.WRITE) & (argument == NIL))
+        is_refused = ~by_response & ~echoes & self.values.matching("^false$", response)
+        f[is_refused] = F.UNKNOWN
+
+        stores = self.ok[plain] & isin(f, (F.WRITE, F.APPEND)) & ~by_response
+        if stores.any():
+            is_acknowledgment = pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))
+            acknowledges = np.append(numbers_of(is_acknowledgment), True)[response]
+            names_other_value = stores & ~echoes & ~acknowledges
+            if are_exceptions(names_other_value, stores & echoes):
+                why = "whose response names a different value than was written"
+                self.skip(plain[names_other_value], why, Why.CONTRADICTORY)
+        return np.where(by_response, response, argument)
+
+    def _read_versions(self, items: Mapping[str, Column], members: Ints) -> Int64 | None:
+        """Returns each step's own version number, or else the revision of its transaction."""
+        trace = self.execution.trace
+        are_steps_numbered = "version" in items and items["version"].present.any()
+        if not are_steps_numbered and "history.revision" not in trace:
+            return None
+        version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
+        if are_steps_numbered:
+            version[: len(members)] = _numbers(items["version"], members)
+        return version
 
     def _note_unreadable(self, listed: Bool) -> None:
         """Notes the steps that cannot be read.
@@ -230,43 +255,40 @@ class Transactions:
     def _note_mismatches(self, offsets: Int64, items: Mapping[str, Column], present: Bool) -> None:
         """Notes the committed transactions whose response lists other steps than their invocation.
 
-        O(steps).
-
         A response may list more steps, because an interactive transaction does not know them all in
-        advance.
+        advance. O(steps).
         """
-        operations = self.execution.operations
-        both = np.flatnonzero(
-            self.ok & (operations.invoke >= 0) & present[operations.invoke] & present[self.row]
-        )
-        if not len(both):
+        invoke = self.execution.operations.invoke
+        txns = np.flatnonzero(self.ok & (invoke >= 0) & present[invoke] & present[self.row])
+        if not len(txns):
             return
-        asked = operations.invoke[both]
-        reported = self.row[both]
+        asked = invoke[txns]
+        reported = self.row[txns]
         surplus = np.diff(offsets)[reported] - np.diff(offsets)[asked]
-        of, step = expand_ranges(
-            offsets[asked], np.where(surplus == 0, offsets[asked + 1], offsets[asked])
-        )
-        shift = (offsets[reported] - offsets[asked])[of]
-        f = self.steps.f[
-            np.searchsorted(self.steps.txn[: self._listed_steps], both.astype(np.int32))[of]
-            + step
-            - offsets[asked][of]
-        ]
-        differs = np.zeros(len(step), np.bool_)
+
+        # Steps are compared one by one if both lists are equally long.
+        compared_end = np.where(surplus == 0, offsets[asked + 1], offsets[asked])
+        owner, asked_step = expand_ranges(offsets[asked], compared_end)
+        position = asked_step - offsets[asked][owner]
+        reported_step = offsets[reported][owner] + position
+        first_step = np.searchsorted(self.steps.txn[: self._listed_steps], txns.astype(np.int32))
+        f = self.steps.f[first_step[owner] + position]
+
+        differs = np.zeros(len(owner), np.bool_)
         for name in ("f", "key", "value"):
             column = items.get(name)
-            if column is not None:
-                compared = column.present[step] & (
-                    column.values[step] != column.values[step + shift]
-                )
+            if column is None:
+                continue
+            is_suspect = column.values[asked_step] != column.values[reported_step]
+            is_suspect &= column.present[asked_step]
+            if name == "value":
                 # Only reads and increments learn their value from the response.
-                if name == "value":
-                    compared &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))
-                places = np.flatnonzero(compared)
-                differs[places] |= self._differ(name, column, step[places], (step + shift)[places])
+                is_suspect &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))
+            rows = np.flatnonzero(is_suspect)
+            differs[rows] |= self._differ(name, column, asked_step[rows], reported_step[rows])
+
         why = "whose response lists different steps than the invocation"
-        self.skip(np.append(both[of[differs]], both[surplus < 0]), why, Why.CONTRADICTORY)
+        self.skip(np.append(txns[owner[differs]], txns[surplus < 0]), why, Why.CONTRADICTORY)
 
     @staticmethod
     def _differ(name: str, column: Column, first: Int64, second: Int64) -> Bool:
@@ -349,6 +371,14 @@ class Transactions:
 
 def _meaning(name: str) -> F:
     return F[(meaning_of(name) or "unknown").upper()]
+
+
+def _lacks_values(items: Mapping[str, Column], f: Ints) -> bool:
+    """Whether the field with the steps' values has another name, or was lost."""
+    if "value" not in items:
+        return True
+    has_writes = bool(isin(f, (F.WRITE, F.APPEND)).any())
+    return has_writes and any(is_empty(items["value"], blank) for blank in ("", '""'))
 
 
 def _recorded(trace: Trace) -> tuple[Int64, Mapping[str, Column], Bool]:

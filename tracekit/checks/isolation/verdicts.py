@@ -30,6 +30,10 @@ from tracekit.trace.guesses import Guess
 
 MAX_CERTIFIED = 100_000
 """The commit order is not reported for more transactions than this."""
+OUT_OF_BUDGET_ADVICE = (
+    "--budget 10m",
+    "--model rw-register:keys=linearizable, if each key is linearizable",
+)
 
 
 def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
@@ -40,37 +44,18 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     reads = _constrained_reads(versions, level)
     anomalies = _anomalies(versions, reads, level)
     decision = _decide(versions, reads, level, budget, search=not anomalies)
+
     most = options.listed if options.list_repeats else 0
     violations, total = _violations(versions, anomalies, decision, most)
-    if (
-        decision.order is None
-        and anomalies.keys() & UNWRITTEN
-        and execution.derive(doubts_of).missing
-    ):
+    has_cycle_and_unwritten = decision.order is None and anomalies.keys() & UNWRITTEN
+    if has_cycle_and_unwritten and execution.derive(doubts_of).missing and versions.distinct:
         # A read of what an unrecorded transaction wrote must not hide the cycles through it.
         certain = {name: group for name, group in anomalies.items() if name not in UNWRITTEN}
-        violations, total = (
-            _violations(versions, certain, decision, most)
-            if versions.distinct
-            else (violations, total)
-        )
-    if total:
-        reasons = ()
-    else:
-        reasons = (
-            *txns.reasons,
-            *(txns.why_no_session_order if level.sessions else ()),
-            decision.reason,
-        )
-    timed = [execution.operations.real_time.text] if level.real_time else []
-    if not total and not any(reasons):
-        reasons = (_why_vacuous(versions, level),)
-    # A violation that remains with the most lenient initial values needs no comparison with others.
-    assumes = [
-        one.with_alternatives(()) if total and isinstance(one, Guess) else one
-        for one in versions.assumes
-    ]
-    advice = ("--budget 10m", "--model rw-register:keys=linearizable, if each key is linearizable")
+        violations, total = _violations(versions, certain, decision, most)
+
+    is_violated = total > 0
+    reasons = () if is_violated else _why_undecided(versions, level, decision)
+    holds = not is_violated and not reasons
     result = CheckResult(
         examined={
             "transactions": int(txns.ok.sum()),
@@ -78,13 +63,38 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
         },
         violations=tuple(violations),
         violations_total=total,
-        reasons=tuple(dict.fromkeys(filter(None, reasons))),
-        tried=advice if not total and budget.left <= 0 else (),
+        reasons=reasons,
+        tried=OUT_OF_BUDGET_ADVICE if not is_violated and budget.left <= 0 else (),
         method="dependency graph, replay and constraints" if level.strong else "dependency graph",
-        certificate=None if total or any(reasons) else _certificate(versions, decision),
-        rests_on=(*timed, *assumes),
+        certificate=_certificate(versions, decision) if holds else None,
+        rests_on=_list_assumptions(versions, level, is_violated),
     )
-    return _keep_certain(versions, result) if total else result
+    return _keep_certain(versions, result) if is_violated else result
+
+
+def _why_undecided(versions: Versions, level: Level, decision: Decision) -> tuple[Statement, ...]:
+    """The reasons why a history without a violation cannot be said to hold."""
+    reasons = list(versions.txns.reasons)
+    if level.sessions:
+        reasons += versions.txns.why_no_session_order
+    if decision.reason:
+        reasons.append(decision.reason)
+    if reasons:
+        return tuple(dict.fromkeys(reasons))
+    vacuous = _why_vacuous(versions, level)
+    return (vacuous,) if vacuous else ()
+
+
+def _list_assumptions(versions: Versions, level: Level, is_violated: bool) -> tuple[Statement, ...]:
+    assumptions = []
+    if level.real_time:
+        assumptions.append(versions.txns.execution.operations.real_time.text)
+    for assumption in versions.assumes:
+        # A violation that remains with the most lenient initial values needs no other reading.
+        if is_violated and isinstance(assumption, Guess):
+            assumption = assumption.with_alternatives(())
+        assumptions.append(assumption)
+    return tuple(assumptions)
 
 
 def _why_vacuous(versions: Versions, level: Level) -> Statement | None:
@@ -167,9 +177,8 @@ def _decide(
         return Decision(graph, len(graph.edges), graph.sorted(likely_order(versions.txns)))
     if not level.strong:
         decision = weak.decide(versions, level.name, budget)
-        if (
-            decision.reason and search and budget.left > 0
-        ):  # A stronger level would also settle which write each read saw.
+        if decision.reason and search and budget.left > 0:
+            # A stronger level would also settle which write each read saw.
             stronger = _decide(versions, reads, LEVELS["strong-session-snapshot"], budget, search)
             return decision if stronger.order is None or stronger.reason else stronger
         return decision

@@ -63,19 +63,25 @@ class Versions:
     """
 
     def __init__(self, execution: Execution) -> None:
-        self.txns = txns = Transactions(execution)
+        txns = Transactions(execution)
         history = execution.derive(history_of)
-        self.skew = history.skew
         choice = history.choice
-        self.levels = choice.settings.get("levels", "") if choice else ""
+        settings = choice.settings if choice else {}
+        self.txns = txns
+        self.skew = history.skew
+        self.levels = settings.get("levels", "")
         steps = self._simple_steps()
         self.assumes = [choice.text] if choice and choice.initial else []
-        listed, counted = _by_type(txns, steps)
-        plain = steps[~listed & ~counted] if listed.any() or counted.any() else steps
-        self.lists = Lists(txns, steps[listed])
-        self.counters = Counters(txns, steps[counted])
-        of_registers = registers.infer(txns, plain, self.initial.values, self.one_of)
+
+        # Each type of object reveals its dependencies in its own way.
+        on_list, on_counter = _by_type(txns, steps)
+        has_only_registers = not on_list.any() and not on_counter.any()
+        register_steps = steps if has_only_registers else steps[~on_list & ~on_counter]
+        self.lists = Lists(txns, steps[on_list])
+        self.counters = Counters(txns, steps[on_counter])
+        of_registers = registers.infer(txns, register_steps, self.initial.values, self.one_of)
         of_lists = self.lists.infer()
+
         changes = steps[(steps.f != F.READ) & ~txns.failed.take(steps.txn)]
         self.writes = changes[final(changes)].by("key", "txn")
         reads = of_registers.reads + of_lists.reads
@@ -83,34 +89,35 @@ class Versions:
         self.reads = reads[self.committed[reads.txn]]
         self.ambiguous = bool((self.reads.writer == NONE).any() or len(self.counters.reads))
         if self.ambiguous:
-            guarded = steps.txn[
-                (steps.f == F.READ) & ~self.committed[steps.txn] & ~txns.failed[steps.txn]
-            ]
-            why = (
-                "with a cas or an insert and no response, where reads may have seen several writes"
-            )
-            txns.skip(guarded, why, Why.AMBIGUOUS)
+            self._skip_open_conditions(steps)
+
         self.order = of_lists.order + self._order_by_numbers()
-        assumed, going_back = self._order_by_assumption(
-            choice.settings.get("keys") if choice else None
-        )
-        self.order += assumed
+        assumed_order, going_back = self._order_by_assumption(settings.get("keys"))
+        self.order += assumed_order
         self.assumes += self.initial.assumes
-        self.observed = (
-            bool(((steps.f == F.READ) & txns.ok.take(steps.txn)).any()) or len(self.order) > 0
+
+        has_read = ((steps.f == F.READ) & txns.ok.take(steps.txn)).any()
+        has_scan = txns.answered[txns.steps.txn[txns.steps.f == F.SCAN]].any()
+        self.observed = bool(has_read or has_scan or len(self.order))
+        self.anomalies = self._merge_anomalies(
+            of_registers.anomalies, of_lists.anomalies, self.counters.anomalies, going_back
         )
-        self.observed |= bool(txns.answered[txns.steps.txn[txns.steps.f == F.SCAN]].any())
-        self.anomalies: dict[str, Anomalies] = {}
-        for part in (
-            of_registers.anomalies,
-            of_lists.anomalies,
-            self.counters.anomalies,
-            going_back,
-        ):
-            for name, anomalies in part.items():
-                self.anomalies[name] = (
-                    self.anomalies.get(name, anomalies[:0]) + self._keep_certain(name, anomalies)
-                ).first("at")
+
+    def _skip_open_conditions(self, steps: MicroOps) -> None:
+        """Skips the open transactions whose writes depend on what they read."""
+        txns = self.txns
+        is_open = ~self.committed[steps.txn] & ~txns.failed[steps.txn]
+        why = "with a cas or an insert and no response, where reads may have seen several writes"
+        txns.skip(steps.txn[(steps.f == F.READ) & is_open], why, Why.AMBIGUOUS)
+
+    def _merge_anomalies(self, *groups: dict[str, Anomalies]) -> dict[str, Anomalies]:
+        """Collects the certain anomalies by name, at most one for each step."""
+        merged: dict[str, Anomalies] = {}
+        for group in groups:
+            for name, anomalies in group.items():
+                earlier = merged.get(name, anomalies[:0])
+                merged[name] = (earlier + self._keep_certain(name, anomalies)).first("at")
+        return merged
 
     def _simple_steps(self) -> MicroOps:
         """The reads, writes, appends and increments, sorted by key and `at`.
@@ -240,16 +247,14 @@ class Versions:
         """The other transactions' writes that would explain one read."""
         at = int(read.at[0])
         key = int(read.key[0])
-        values = self.one_of.get((at, key), read.value)
+        values = np.asarray(self.one_of.get((at, key), read.value))
+        wanted = unique(paired(np.full(len(values), key), values, len(self.txns.values) + 1))
+
         codes, order = self._by_value
-        wanted = unique(
-            paired(np.full(len(values), key), np.asarray(values), len(self.txns.values) + 1)
-        )
-        rows = order[
-            expand_ranges(np.searchsorted(codes, wanted), np.searchsorted(codes, wanted, "right"))[
-                1
-            ]
-        ]
+        begin = np.searchsorted(codes, wanted)
+        end = np.searchsorted(codes, wanted, "right")
+        _, matches = expand_ranges(begin, end)
+        rows = order[matches]
         return self.writes[np.sort(rows[self.writes.txn[rows] != read.txn])]
 
     @cached_property

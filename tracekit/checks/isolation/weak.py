@@ -1,9 +1,10 @@
-"""Read committed, read atomic and causal (Biswas & Enea 2019), with the sweeps of AWDIT (Møldrup &
-Pavlogiannis 2025).
+"""Read committed, read atomic and causal (Biswas & Enea 2019).
+
+The sweeps are those of AWDIT (Møldrup & Pavlogiannis 2025).
 
 All three share one rule: if a transaction has seen one write of a key and reads another, that other
-    one committed later. The levels differ in what counts as seen. That does not depend on the
-    commit order, so each is a cycle test::
+one committed later. The levels differ in what counts as seen. That does not depend on the commit
+order, so each is a cycle test::
 
     a:  T1 w(x, 1)   T2 w(x, 2)
     b:  T3 r(x, 2) w(y, 1)
@@ -40,6 +41,7 @@ from tracekit.checks.isolation.graph import (
 from tracekit.checks.isolation.registers import alternatives
 from tracekit.checks.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.checks.isolation.tables import paired
+from tracekit.checks.isolation.transactions import MicroOps
 from tracekit.checks.isolation.versions import Versions
 from tracekit.execution import Budget
 from tracekit.kernels.engine import kernels
@@ -63,11 +65,10 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     if not len(versions.counters.reads):
         guessed = _guess_writers(versions, inverse_permutation(decision.order))
         budget.take(SETUP_STEPS + 2 * (len(ambiguous) + len(versions.writes)))
-        if (
-            budget.left > 0
-            and (tried := _decide(versions, guessed, level, budget)).order is not None
-        ):
-            return tried
+        if budget.left > 0:
+            attempt = _decide(versions, guessed, level, budget)
+            if attempt.order is not None:
+                return attempt
     why = (
         f"it is unclear which writes {count(len(ambiguous), 'read')} saw (first: "
         f"{txns.event(ambiguous.min())})"
@@ -78,97 +79,110 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     )
 
 
-def _guess_writers(versions: Versions, place: Int64) -> Reads:
-    """Gives each ambiguous read the last matching write before it, else the initial value, else the
-    next write.
+def _guess_writers(versions: Versions, position: Int64) -> Reads:
+    """Gives each ambiguous read a likely writer.
+
+    That is the last matching write before it, else the initial value, else the next write.
+
+    position: that of each transaction in an order which fits the other reads.
     """
     txns = versions.txns
     reads = versions.reads
     writes = versions.writes
     ambiguous = np.flatnonzero(reads.writer == NONE)
-    which, wanted = alternatives(reads[ambiguous], versions.one_of)
-    names = factorize(
-        np.append(txns.pairs(writes), paired(wanted.key, wanted.value, len(txns.values) + 1))
-    )[1]
-    written, read = np.split(
-        paired(names, place[np.append(writes.txn, wanted.txn)], len(place)), [len(writes)]
-    )
-    order = order_by(written)
-    # The candidates are the nearest write on either side, which skips the reader's own, and the
-    # initial state.
-    before = np.searchsorted(written[order], read) - 1
-    after = np.searchsorted(written[order], read, "right")
+    read_of, wanted = alternatives(reads[ambiguous], versions.one_of)
+
+    # A name stands for a key and a value.
+    wanted_pairs = paired(wanted.key, wanted.value, len(txns.values) + 1)
+    _, names = factorize(np.append(txns.pairs(writes), wanted_pairs))
+    write_name, read_name = np.split(names, [len(writes)])
+    write_rank = paired(write_name, position[writes.txn], len(position))
+    read_rank = paired(read_name, position[wanted.txn], len(position))
+
+    # Each read has three candidates: the nearest write on either side, which skips the reader's
+    # own, and the initial state.
+    order = order_by(write_rank)
+    before = np.searchsorted(write_rank[order], read_rank) - 1
+    after = np.searchsorted(write_rank[order], read_rank, "right")
     nearest = np.append(order, NONE)[np.stack([before, after])]
-    writer = np.vstack([at_or(writes.txn, nearest), np.full(len(which), txns.initial)])
-    fits = np.vstack(
-        [
-            at_or(names[: len(writes)], nearest) == names[len(writes) :],
-            wanted.value == versions.initial.values[wanted.key],
-        ]
-    )
-    lead = (place[wanted.txn] - place[writer])[fits]
-    which = np.broadcast_to(which, fits.shape)[fits]
-    writer = writer[fits]
-    worst_first = order_by(np.where(lead > 0, -lead, lead - len(place)))
+    candidates = np.vstack([at_or(writes.txn, nearest), np.full(len(read_of), txns.initial)])
+    write_fits = at_or(write_name, nearest) == read_name
+    initial_fits = wanted.value == versions.initial.values[wanted.key]
+    fits = np.vstack([write_fits, initial_fits])
+
+    read = ambiguous[np.broadcast_to(read_of, fits.shape)[fits]]
+    writer = candidates[fits]
+    lead = (position[wanted.txn] - position[candidates])[fits]
+    # The best candidate is assigned last, and so wins.
+    worst_first = order_by(np.where(lead > 0, -lead, lead - len(position)))
     guessed = reads.writer.copy()
-    guessed[ambiguous[which[worst_first]]] = writer[worst_first]
+    guessed[read[worst_first]] = writer[worst_first]
     return replace(reads, writer=guessed)
 
 
 def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Decision:
+    """Decides a level for reads whose writers are known."""
     txns = versions.txns
-    writes = versions.writes
-    nodes = Nodes(len(versions.txns) + 1)
+    nodes = Nodes(len(txns) + 1)
     hint = likely_order(txns)
     reads = reads.by("txn", "key")
+    sweep = _Sweep(versions, reads)
+
     seen = reads_from(txns, reads) + versions.lists.earlier_elements(reads)
     in_sessions = versions.levels != "elle" or level == "causal"
-    given = [seen, sessions(txns)] if in_sessions else [seen]
-    sweep = _Sweep(versions, reads)
+    causal_edges = [seen, sessions(txns)] if in_sessions else [seen]
+
     reason = None
+    overridden: list[Pairs] = []
     if level == "causal":
-        causes = Graph(nodes, given, budget)
-        order = causes.sorted(hint)
-        if order is None:
+        causes = Graph(nodes, causal_edges, budget)
+        causal_order = causes.sorted(hint)
+        if causal_order is None:
             return Decision(causes, len(causes.edges), by_visibility=True)
-        in_past, reason = sweep.causal(causes, order)
-        pairs = [in_past]
+        in_past, reason = sweep.causal(causes, causal_order)
+        overridden.append(in_past)
     elif level == "read-atomic":
-        pairs = [sweep.direct(seen, atomic=True), *([sweep.own_session()] if in_sessions else [])]
-    else:
+        overridden.append(sweep.direct(seen, atomic=True))
+        if in_sessions:
+            overridden.append(sweep.own_session())
+    elif not versions.levels.startswith("elle"):
         # Elle's read committed is Adya's PL-2, which lets a transaction read an older version after
         # a newer one.
-        pairs = [] if versions.levels.startswith("elle") else [sweep.direct(seen, atomic=False)]
-    write, read = (
-        np.concatenate([np.empty(0, np.int32), *(pair[side] for pair in pairs)]) for side in (0, 1)
-    )
-    later = edges(
-        Kind.WW,
-        writes.txn[write],
-        reads.writer[read],
-        writes.at[write],
-        reads.source[read],
-        reads.at[read],
-    )
-    known = [
-        *given,
-        versions.order,
-        edges(Kind.WW, txns.initial, later.tail[later.head == txns.initial]),
-    ]
-    graph = Graph(nodes, [*known, later], budget)
+        overridden.append(sweep.direct(seen, atomic=False))
+
+    inferred = _infer_write_order(versions.writes, reads, overridden)
+    # No write precedes the initial state, so an edge that says so must close a cycle.
+    after_initial = edges(Kind.WW, txns.initial, inferred.tail[inferred.head == txns.initial])
+    known = [*causal_edges, versions.order, after_initial]
+    graph = Graph(nodes, [*known, inferred], budget)
     order = graph.sorted(hint)
-    if (
-        order is None
-        and level != "causal"
-        and (causes := Graph(nodes, given, budget)).sorted(hint) is None
-    ):
-        return Decision(causes, len(causes.edges), by_visibility=True)
+
+    if order is None and level != "causal":
+        # A cycle without inferred edges is easier to understand.
+        causes = Graph(nodes, causal_edges, budget)
+        if causes.sorted(hint) is None:
+            return Decision(causes, len(causes.edges), by_visibility=True)
     return Decision(
         graph,
         sum(map(len, known)),
         order,
         reason=None if order is None else reason,
         by_visibility=True,
+    )
+
+
+def _infer_write_order(writes: MicroOps, reads: Reads, overridden: list[Pairs]) -> Edges:
+    """Orders each write that a reader had seen before the write that it read instead."""
+    nothing = np.empty(0, np.int32)
+    write = np.concatenate([nothing, *(seen for seen, _ in overridden)])
+    read = np.concatenate([nothing, *(reading for _, reading in overridden)])
+    return edges(
+        Kind.WW,
+        writes.txn[write],
+        reads.writer[read],
+        writes.at[write],
+        reads.source[read],
+        reads.at[read],
     )
 
 
