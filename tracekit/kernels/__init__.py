@@ -11,8 +11,7 @@ named ``*_out``, and return integers and truth values. They are written in this 
 - Statements are assignments, `if`, `while`, `for` over a range, an array or a tuple, `break`,
   `continue` and `return`.
 - Operators work on numbers. `in` needs a tuple. Write `not` for truth values, never `~`, and
-  convert
-  comparisons with `int` before computing with them.
+  convert comparisons with `int` before computing with them.
 - Arrays have `shape` and `copy`, and can be indexed and sliced without a step. An index that is out
   of range raises IndexError. Compiled kernels check that only if they take bytes, or if
   TRACEKIT_CHECK_INDICES is set.

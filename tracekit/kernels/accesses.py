@@ -7,8 +7,21 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
-TAB, NEWLINE, FORM_FEED, RETURN, SPACE = b"\t\n\f\r "
-READ, WRITE, OPEN, COMMA, CLOSE, DASH, EQUALS, ZERO = b"rw(,)-=0"
+from .characters import (
+    CLOSE_PAREN,
+    COMMA,
+    DASH,
+    EQUALS,
+    FORM_FEED,
+    NEWLINE,
+    OPEN_PAREN,
+    RETURN,
+    SPACE,
+    TAB,
+    ZERO,
+)
+
+READ, WRITE = b"rw"
 MAX_DIGITS = 20
 MAX_NUMBER = 2**63 - 1
 
@@ -51,7 +64,7 @@ def parse_lines(
         if mark in (READ, WRITE):
             at += 1
             for field in range(len(numbers_out)):
-                if brackets and text[at] != (COMMA if field > 0 else OPEN):
+                if brackets and text[at] != (COMMA if field > 0 else OPEN_PAREN):
                     return line, fit
                 begin = skip(text, at + 1, SPACE, SPACE) if brackets else skip(text, at, SPACE, TAB)
                 if begin == at:
@@ -69,7 +82,7 @@ def parse_lines(
                     return line, fit
                 numbers_out[field, line] = -number if negative else number
                 at = skip(text, at, SPACE, SPACE) if brackets else at
-            if brackets and text[at] != CLOSE:
+            if brackets and text[at] != CLOSE_PAREN:
                 return line, fit
             at += int(brackets)
         elif mark in (DASH, EQUALS) and not brackets:

@@ -11,6 +11,23 @@ import numpy as np
 from tracekit.base.arrays import Bool, Bytes, Int8, Int64
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    APOSTROPHE,
+    CLOSE_BRACE,
+    CLOSE_BRACKET,
+    COLON,
+    DASH,
+    DOT,
+    EQUALS,
+    NEWLINE,
+    NINE,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    QUOTE,
+    SPACE,
+    ZERO,
+)
+
 # An instruction is a row of a program: its operation, and the arguments named here.
 RUN = 0
 """set, least, most: consumes as many bytes of a set as it can, and gives them back one by one."""
@@ -23,6 +40,9 @@ SAVE = 3
 """slot: notes the position as the start or stop of a group."""
 BEGIN, END, BOUNDARY, ACCEPT = 4, 5, 6, 7
 
+TARGET, HIGHEST, LOWEST = range(3)
+"""The columns of the stack in `match`."""
+
 MATCH, NO_MATCH, UNDECIDED = 0, 1, 2
 # A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear.
 STEPS_PER_BYTE = 32
@@ -30,9 +50,7 @@ DEPTH = 1024
 SEARCH_STEPS_PER_BYTE = 8
 """With more steps than this, RE2 is no slower at searching a whole text."""
 
-NEWLINE, SPACE, QUOTE, APOSTROPHE, DASH, DOT, COLON, EQUALS = b"\n \"'-.:="
-OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT = b"[]{}"
-DIGITS = np.array([48 <= byte <= 57 for byte in range(256)])
+DIGITS = np.array([ZERO <= byte <= NINE for byte in range(256)])
 WORD = np.array([bytes([byte]).isalnum() or byte == ord("_") for byte in range(256)])
 ENDS_VALUE = np.array([byte in b"\t\n\f\r ,;)]}" for byte in range(256)])
 
@@ -56,63 +74,69 @@ def match(
     choices: a stack. A row is an instruction with the highest and lowest position at which to
         resume there, or the complement of a slot with the value to restore.
     """
-    counter = 0
+    instruction = 0
     depth = 0
     while steps > 0 and depth < DEPTH:
-        operation = program[counter, 0]
-        argument = program[counter, 1]
+        operation = program[instruction, 0]
+        argument = program[instruction, 1]
         succeeds = True
         advance = 1
         steps -= 1
+
         if operation == RUN:
             first = at
-            lowest = at + program[counter, 2]
-            limit = min(stop, at + program[counter, 3])
+            lowest = at + program[instruction, 2]
+            limit = min(stop, at + program[instruction, 3])
             while at < limit and sets[argument, text[at]]:
                 at += 1
             steps -= at - first
-            # not inside a character
-            succeeds = at >= lowest and (first == stop or text[first] & 0xC0 != 0x80)
+            starts_inside_character = first != stop and text[first] & 0xC0 == 0x80
+            succeeds = at >= lowest and not starts_inside_character
             if succeeds and at > lowest:
-                choices[depth, 0] = counter + 1
-                choices[depth, 1] = at - 1
-                choices[depth, 2] = lowest
-                depth += 1
+                depth = push_choice(choices, depth, instruction + 1, at - 1, lowest)
         elif operation == SPLIT:
-            choices[depth, 0] = counter + program[counter, 2]
-            choices[depth, 1] = at
-            choices[depth, 2] = at
-            depth = depth + 1
+            depth = push_choice(choices, depth, instruction + program[instruction, 2], at, at)
             advance = argument
         elif operation == JUMP:
             advance = argument
         elif operation == SAVE:
-            choices[depth, 0] = ~argument
-            choices[depth, 1] = slots_out[argument]
-            depth = depth + 1
+            depth = push_choice(choices, depth, ~argument, slots_out[argument], 0)
             slots_out[argument] = at
         elif operation == BOUNDARY:
-            succeeds = (at > start and WORD[text[at - 1]]) != (at < stop and WORD[text[at]])
+            word_before = at > start and WORD[text[at - 1]]
+            word_after = at < stop and WORD[text[at]]
+            succeeds = word_before != word_after
         elif operation == ACCEPT:
             return MATCH, steps
         elif operation == BEGIN:
             succeeds = at == start or text[at - 1] == NEWLINE
         else:
             succeeds = at == stop or text[at] == NEWLINE
-        counter += advance
+        instruction += advance
         if succeeds:
             continue
-        while depth and choices[depth - 1, 0] < 0:
+
+        # Backtrack: restore the slots that were saved since the last choice, and resume there.
+        while depth and choices[depth - 1, TARGET] < 0:
             depth -= 1
-            slots_out[~choices[depth, 0]] = choices[depth, 1]
+            slots_out[~choices[depth, TARGET]] = choices[depth, HIGHEST]
         if not depth:
             return NO_MATCH, steps
-        counter = choices[depth - 1, 0]
-        at = choices[depth - 1, 1]
-        choices[depth - 1, 1] -= 1
-        if at == choices[depth - 1, 2]:
+        instruction = choices[depth - 1, TARGET]
+        at = choices[depth - 1, HIGHEST]
+        choices[depth - 1, HIGHEST] -= 1
+        if at == choices[depth - 1, LOWEST]:
             depth -= 1
     return UNDECIDED, steps
+
+
+@kernel
+def push_choice(choices: Int64, depth: int, target: int, highest: int, lowest: int) -> int:
+    """Adds a row to the stack of `match`, and returns its new depth."""
+    choices[depth, TARGET] = target
+    choices[depth, HIGHEST] = highest
+    choices[depth, LOWEST] = lowest
+    return depth + 1
 
 
 @kernel
@@ -135,9 +159,9 @@ def match_all(
         outcome_out[row] = UNDECIDED
         if not unusual:
             steps = STEPS_PER_BYTE * (stop - start + 8)
-            outcome_out[row] = match(
-                program, sets, text, start, stop, start, steps, choices, slots_out[row]
-            )[0]
+            slots = slots_out[row]
+            outcome, _ = match(program, sets, text, start, stop, start, steps, choices, slots)
+            outcome_out[row] = outcome
 
 
 @kernel
@@ -182,20 +206,18 @@ def position_of(text: Bytes, at: int, stop: int, byte: int) -> int:
 
 @kernel
 def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
-    """The span of a value: what is inside quotes, a list or an object with its brackets, or one
-    word.
-    """
+    """The span of a value: the inside of quotes, a list or object with its brackets, or a word."""
     first = text[at] if at < stop else SPACE
-    quoted = first in (QUOTE, APOSTROPHE)
-    if quoted or first in (OPEN_LIST, OPEN_OBJECT):
-        close = position_of(
-            text,
-            at + 1,
-            stop,
-            first if quoted else CLOSE_LIST if first == OPEN_LIST else CLOSE_OBJECT,
-        )
+    if first in (QUOTE, APOSTROPHE):
+        close = position_of(text, at + 1, stop, first)
         if close < stop:
-            return (at + 1, close) if quoted else (at, close + 1)
+            return at + 1, close
+    elif first in (OPEN_BRACKET, OPEN_BRACE):
+        closer = CLOSE_BRACKET if first == OPEN_BRACKET else CLOSE_BRACE
+        close = position_of(text, at + 1, stop, closer)
+        if close < stop:
+            return at, close + 1
+
     end = at
     while end < stop and not ENDS_VALUE[text[end]]:
         end += 1

@@ -33,45 +33,50 @@ def assign_slots(
     Where it can, a node takes over the row of a predecessor, which saves a copy. Returns the number
     of rows.
     """
-    n = len(slot_out)
     # This is 2v if an edge to v is the last use, and 2v + 1 if v needs the clock intact.
-    until = np.empty(n, np.int32)
-    for v in range(n):
-        until[v] = 2 * v
-        for e in range(first_edge[v], first_edge[v + 1]):
-            until[tails[e]] = 2 * v
-        for r in range(first_read[v], first_read[v + 1]):
-            if 0 <= reads[r, 1] < v:
-                until[reads[r, 1]] = 2 * v + 1
-    free = np.empty(n, np.int32)
-    slots = vacant = 0
-    for v in range(n):
-        mine = -1
-        for e in range(first_edge[v], first_edge[v + 1]):
-            if mine < 0 and until[tails[e]] == 2 * v:
-                mine = slot_out[tails[e]]
-                until[tails[e]] = -1
-        if mine < 0 and vacant > 0:
+    last_use = np.empty(len(slot_out), np.int32)
+    for node in range(len(slot_out)):
+        last_use[node] = 2 * node
+        for edge in range(first_edge[node], first_edge[node + 1]):
+            last_use[tails[edge]] = 2 * node
+        for read in range(first_read[node], first_read[node + 1]):
+            if 0 <= reads[read, 1] < node:
+                last_use[reads[read, 1]] = 2 * node + 1
+
+    free = np.empty(len(slot_out), np.int32)
+    vacant = 0
+    slots = 0
+    for node in range(len(slot_out)):
+        # Take a predecessor's row, else a vacant one, else a new one.
+        slot = -1
+        for edge in range(first_edge[node], first_edge[node + 1]):
+            if slot < 0 and last_use[tails[edge]] == 2 * node:
+                slot = slot_out[tails[edge]]
+                last_use[tails[edge]] = -1
+        if slot < 0 and vacant > 0:
             vacant -= 1
-            mine = free[vacant]
-        elif mine < 0:
-            mine = slots
-            slots = slots + 1
-        slot_out[v] = mine
-        edges = first_edge[v + 1] - first_edge[v]
-        own_reads = first_read[v + 1] - first_read[v]
-        for i in range(-1, edges + own_reads):
-            if i < 0:
-                u = v
-            elif i < edges:
-                u = tails[first_edge[v] + i]
-            else:
-                u = reads[first_read[v] + i - edges, 1]
-            if 0 <= u <= v and until[u] >> 1 == v:
-                free[vacant] = slot_out[u]
-                until[u] = -1
-                vacant += 1
+            slot = free[vacant]
+        elif slot < 0:
+            slot = slots
+            slots += 1
+        slot_out[node] = slot
+
+        vacant = vacate(node, node, last_use, slot_out, free, vacant)
+        for edge in range(first_edge[node], first_edge[node + 1]):
+            vacant = vacate(tails[edge], node, last_use, slot_out, free, vacant)
+        for read in range(first_read[node], first_read[node + 1]):
+            vacant = vacate(reads[read, 1], node, last_use, slot_out, free, vacant)
     return slots
+
+
+@kernel
+def vacate(node: int, user: int, last_use: Array, slot: Array, free: Array, vacant: int) -> int:
+    """Frees a node's row if `user` is the last to need it. Returns the new number of free rows."""
+    if not 0 <= node <= user or last_use[node] >> 1 != user:
+        return vacant
+    free[vacant] = slot[node]
+    last_use[node] = -1
+    return vacant + 1
 
 
 @kernel
@@ -167,58 +172,68 @@ def conflicts(
     # scans those of its key.
     newest = np.zeros((len(groups), 2), np.int32)
     passed = np.empty(len(groups), np.int32)
-    for g in range(len(groups)):
-        newest[g, 0] = groups[g, 0]
-        passed[g] = groups[g, 1]
+    for group in range(len(groups)):
+        newest[group, 0] = groups[group, 0]
+        passed[group] = groups[group, 1]
+
     # A later write with which each write is already paired.
     follower = np.full(len(members), -1, np.int32)
-    unknown = np.empty(clocks.shape[1] + 1, np.int32)
-    count = arrived = 0
-    for v in range(begin, len(slot)):
-        merge_predecessors(v, first_edge, tails, slot, clocks)
-        now = clocks[slot[v]]
-        for r in range(first_read[v], first_read[v + 1]):
-            key = reads[r, 0]
-            source = reads[r, 1]
-            known = clocks[slot[source] if 0 <= source < v else len(clocks) - 1]
-            candidates = 0
-            for group in range(np.uint32(key_groups[key]), np.uint32(key_groups[key + 1])):
-                unknown[np.uint32(candidates)] = group
-                candidates += newest[group, 1] > known[np.uint32(newest[group, 0])]
-            for i in range(candidates):
-                g = unknown[i]
-                c = newest[g, 0]
-                at = passed[g] - 1
-                if now[c] <= known[c]:
+    candidates = np.empty(clocks.shape[1] + 1, np.int32)
+    count = 0
+    arrived = 0
+    for node in range(begin, len(slot)):
+        merge_predecessors(node, first_edge, tails, slot, clocks)
+        reader_clock = clocks[slot[node]]
+        for read in range(first_read[node], first_read[node + 1]):
+            key = reads[read, 0]
+            source = reads[read, 1]
+            source_clock = clocks[slot[source] if 0 <= source < node else len(clocks) - 1]
+
+            # Collect the chains that have a write of the key which the source had not seen. This is
+            # the hottest loop, so it has no branch, and its indexes are unsigned.
+            candidate_count = 0
+            for other in range(np.uint32(key_groups[key]), np.uint32(key_groups[key + 1])):
+                candidates[np.uint32(candidate_count)] = other
+                candidate_count += newest[other, 1] > source_clock[np.uint32(newest[other, 0])]
+
+            for index in range(candidate_count):
+                # Find the chain's last write that the reader has seen and the source has not.
+                group = candidates[index]
+                chain = newest[group, 0]
+                if reader_clock[chain] <= source_clock[chain]:
                     continue
-                if newest[g, 1] > now[c]:
-                    at = last_below(members, groups[g, 1], at, now[c])
-                if at < groups[g, 1] or members[at] < known[c] or members[at] == source:
+                write = passed[group] - 1
+                if newest[group, 1] > reader_clock[chain]:
+                    write = last_below(members, groups[group, 1], write, reader_clock[chain])
+                if write < groups[group, 1]:
                     continue
-                if members[at] < source:
+                if members[write] < source_clock[chain] or members[write] == source:
+                    continue
+
+                if members[write] < source:
                     # If this reader has seen the follower, it orders that before its source, and
                     # this write with it. Followers are later nodes, so no two omissions rest on
                     # each other.
-                    other = follower[at]
-                    if (
-                        count >= verbatim
-                        and other >= 0
-                        and (other == source or other < now[column[other]])
-                    ):
+                    later = follower[write]
+                    may_omit = count >= verbatim and later >= 0
+                    if may_omit and (later == source or later < reader_clock[column[later]]):
                         continue
-                    if column[source] >= 0 and (other < 0 or source < other):
-                        follower[at] = source
+                    if column[source] >= 0 and (later < 0 or source < later):
+                        follower[write] = source
+
                 if count < len(pairs_out):
-                    pairs_out[count, 0] = at
-                    pairs_out[count, 1] = r
+                    pairs_out[count, 0] = write
+                    pairs_out[count, 1] = read
                 count += 1
                 # One write is enough to refute a read of the initial value.
                 if source < 0 and count >= verbatim:
                     break
-        if column[v] >= 0:
-            now[column[v]] = v + 1
-        while arrived < len(arrivals) and arrivals[arrived, 0] == v:
-            newest[arrivals[arrived, 1], 1] = v + 1
-            passed[arrivals[arrived, 1]] += 1
+
+        if column[node] >= 0:
+            reader_clock[column[node]] = node + 1
+        while arrived < len(arrivals) and arrivals[arrived, 0] == node:
+            group = arrivals[arrived, 1]
+            newest[group, 1] = node + 1
+            passed[group] += 1
             arrived += 1
     return count

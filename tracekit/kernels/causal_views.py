@@ -43,71 +43,88 @@ def peel(
         cycle.
     Returns the number of rows, or -1 if all nodes were removed.
     """
-    n = len(nodes)
-    ready = np.empty(n, np.int32)
-    waiting = np.empty(n, np.int32)
+    ready = np.empty(len(nodes), np.int32)
+    ready_count = 0
+    for node in range(len(nodes)):
+        if successors[node] == 0 and not first <= node < last:
+            ready[ready_count] = node
+            ready_count += 1
+
+    # For each key: the write that must go next, the read that says so, and a linked list of the
+    # writes that are held back.
     expected = np.full(keys, FREE, np.int32)
     expected_by = np.empty(keys, np.int32)
     first_waiting = np.full(keys, -1, np.int32)
-    count = removed = forced = 0
-    for start in range(n):
-        if successors[start] == 0 and not first <= start < last:
-            ready[count] = start
-            count += 1
-    own = last - 1
-    while count > 0 or (own >= first and successors[own] == 0):
-        if count > 0:
-            count -= 1
-            u = int(ready[count])
+    next_waiting = np.empty(len(nodes), np.int32)
+
+    removed = 0
+    forced = 0
+    chain_end = last - 1
+    while ready_count > 0 or (chain_end >= first and successors[chain_end] == 0):
+        if ready_count > 0:
+            ready_count -= 1
+            node = int(ready[ready_count])
         else:
-            u = own
-            own = own - 1
-        chain = nodes[u, 0]
-        key = nodes[u, 1]
-        source = nodes[u, 2]
-        mine = first <= u < last
-        if is_write[u] or (mine and source >= -1):
-            write = u if is_write[u] else int(source)
-            if expected[key] == FREE and not is_write[u]:
-                expected[key] = source
-                expected_by[key] = u
-            elif expected[key] != FREE and expected[key] != write:
-                if write >= 0:
-                    forced_out[forced, 0] = write
-                    forced_out[forced, 1] = expected[key]
-                    forced_out[forced, 2] = expected_by[key]
-                    forced += 1
-                if not is_write[u] and expected[key] >= 0:
-                    forced_out[forced, 0] = expected[key]
-                    forced_out[forced, 1] = source
-                    forced_out[forced, 2] = u
-                    forced += 1
-                if mine or expected[key] < 0:
-                    return forced
-                waiting[u] = first_waiting[key]
-                first_waiting[key] = u
-                continue
-            elif is_write[u] and expected[key] == u:
+            node = chain_end
+            chain_end -= 1
+        chain = nodes[node, 0]
+        key = nodes[node, 1]
+        source = nodes[node, 2]
+        in_chain = first <= node < last
+
+        if is_write[node]:
+            if expected[key] == node:
                 expected[key] = FREE
                 while first_waiting[key] >= 0:
-                    ready[count] = first_waiting[key]
-                    first_waiting[key] = waiting[first_waiting[key]]
-                    count += 1
+                    ready[ready_count] = first_waiting[key]
+                    ready_count += 1
+                    first_waiting[key] = next_waiting[first_waiting[key]]
+            elif expected[key] != FREE:
+                forced = force(forced_out, forced, node, expected[key], expected_by[key])
+                if in_chain or expected[key] < 0:
+                    return forced
+                next_waiting[node] = first_waiting[key]
+                first_waiting[key] = node
+                continue
+        elif in_chain and source >= -1:
+            if expected[key] == FREE:
+                expected[key] = source
+                expected_by[key] = node
+            elif expected[key] != source:
+                # Two reads of the chain each need their own source to come last.
+                forced = force(forced_out, forced, source, expected[key], expected_by[key])
+                return force(forced_out, forced, expected[key], source, node)
+
+        # Release the predecessors: the source, the chain's previous node, and the edges' tails.
         removed += 1
-        e = heads[u]
-        turn = 0
-        while turn < 2 or e >= 0:
-            if turn == 0:
-                before = source if reader < 0 or reader == chain else -1
-            elif turn == 1:
-                before = u - 1 if u > 0 and nodes[u - 1, 0] == chain else -1
-            else:
-                before = edges[e, 0]
-                e = edges[e, 1]
-            turn += 1
-            if before >= 0:
-                successors[before] -= 1
-                if successors[before] == 0 and not first <= before < last:
-                    ready[count] = before
-                    count += 1
-    return -1 if removed == n else forced
+        if source >= 0 and (reader < 0 or reader == chain):
+            ready_count = release(source, successors, first, last, ready, ready_count)
+        if node > 0 and nodes[node - 1, 0] == chain:
+            ready_count = release(node - 1, successors, first, last, ready, ready_count)
+        edge = heads[node]
+        while edge >= 0:
+            if edges[edge, 0] >= 0:
+                ready_count = release(edges[edge, 0], successors, first, last, ready, ready_count)
+            edge = edges[edge, 1]
+    return -1 if removed == len(nodes) else forced
+
+
+@kernel
+def force(forced_out: Array, count: int, write: int, later_write: int, read: int) -> int:
+    """Adds a row, unless the write is the initial one. Returns the new number of rows."""
+    if write < 0:
+        return count
+    forced_out[count, 0] = write
+    forced_out[count, 1] = later_write
+    forced_out[count, 2] = read
+    return count + 1
+
+
+@kernel
+def release(node: int, successors: Array, first: int, last: int, ready: Array, count: int) -> int:
+    """Notes that one of a node's successors has gone. Returns the new number of ready nodes."""
+    successors[node] -= 1
+    if successors[node] != 0 or first <= node < last:
+        return count
+    ready[count] = node
+    return count + 1

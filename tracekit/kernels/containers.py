@@ -337,12 +337,12 @@ def stack_order(
     place_out: Array,
     stuck_out: Array,
 ) -> int:
-    """Finds the cuts between which each element is at the bottom of a stack. O(n log n).
+    """Finds the points between which each element is at the bottom of a stack. O(n log n).
 
-    A cut is a point at which no element is certainly on the stack, so it may as well be empty
-    there. Between two consecutive cuts, one element must stay at the bottom. It does not matter
+    At an empty point, no element is certainly on the stack, so it may as well be empty there.
+    Between two consecutive empty points, one element must stay at the bottom. It does not matter
     which candidate is chosen, because the others can be ordered with or without it. Removing it may
-    create new cuts.
+    leave more points empty.
 
     elements: shape (4, n), sorted by the first row: the end of the push, start of the pop, start of
         the push and end of the pop. An element is certainly on the stack strictly between the first
@@ -351,42 +351,28 @@ def stack_order(
     trees, cover: shapes (2, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with
         zeros.
     parts: scratch space of shape (points + 2, 2).
-    place_out: shape (n, 3), -1 on entry: the cuts of the push and the pop, and a serial number.
+    place_out: shape (n, 3), -1 on entry: the points of the push and the pop, and a serial number.
     stuck_out: shape (points, 2): the parts that have no bottom element. Their number is returned.
     """
-    n = elements.shape[1]
-    points = len(first) - 1
+    push_end = elements[0]
+    pop_start = elements[1]
+    push_start = elements[2]
+    pop_end = elements[3]
+
     # Two trees over the unplaced elements: the start of each push, and the negated end of the pop
     # for the candidates.
     began = trees[0]
     ends = trees[1]
-    todo = np.empty((130, 4), np.int64)
     leaves = trees.shape[1] // 2
-    covers = cover.shape[1] // 2
-    for v in range(n):
-        began[leaves + v] = elements[2, v]
-        if elements[1, v] > elements[0, v] + 1:
-            cover[0, covers + elements[0, v] + 1] += 1
-            cover[0, covers + elements[1, v]] -= 1
+    for element in range(len(push_start)):
+        began[leaves + element] = push_start[element]
     fill(began)
-    height = 0
-    cut = 0
-    nth = 0
+
+    height = find_empty_points(push_end, pop_start, len(first) - 1, cover, parts)
+    first_leaf = cover.shape[1] // 2
+    todo = np.empty((130, 4), np.int64)
+    placed = 0
     stuck = 0
-    depth = 0
-    for p in range(points):
-        depth += cover[0, covers + p]
-        cover[0, covers + p] = depth
-        if depth == 0:
-            cover[0, covers + p] = NONE
-            if p > 0:
-                parts[height, 0] = cut
-                parts[height, 1] = p
-                height += 1
-            cut = p
-    for p in range(points, covers):
-        cover[0, covers + p] = NONE
-    fill(cover[0])
     while height > 0:
         height -= 1
         left = parts[height, 0]
@@ -394,42 +380,81 @@ def stack_order(
         low = first[left]
         high = first[right]
         while True:
-            v = find(began, low, high, left)
-            while v >= 0:
-                put(began, v, NONE)
-                put(ends, v, -elements[3, v])
-                v = find(began, low, high, left)
-            v = find(ends, low, high, -right)
-            if v < 0:
+            # The bottom element can be pushed by `left` and popped from `right` on.
+            candidate = find(began, low, high, left)
+            while candidate >= 0:
+                put(began, candidate, NONE)
+                put(ends, candidate, -pop_end[candidate])
+                candidate = find(began, low, high, left)
+            bottom = find(ends, low, high, -right)
+            if bottom < 0:
                 if find(began, low, high, NONE - 1) >= 0 or find(ends, low, high, NONE - 1) >= 0:
-                    stuck_out[stuck, 0] = left
-                    stuck_out[stuck, 1] = right
-                    stuck += 1
+                    stuck = push_part(stuck_out, stuck, left, right)
                 break
-            put(ends, v, NONE)
-            place_out[v, 0] = left
-            place_out[v, 1] = right
-            place_out[v, 2] = nth
-            nth += 1
-            if elements[1, v] <= elements[0, v] + 1:
+
+            put(ends, bottom, NONE)
+            place_out[bottom, 0] = left
+            place_out[bottom, 1] = right
+            place_out[bottom, 2] = placed
+            placed += 1
+
+            # The points that only this element covered are now empty, and divide the part.
+            covers_from = push_end[bottom] + 1
+            covers_to = pop_start[bottom]
+            if covers_to <= covers_from:
                 continue
-            add(cover, elements[0, v] + 1, elements[1, v], -1)
-            cut = left
-            p = first_zero(cover, elements[0, v] + 1, elements[1, v], todo)
-            while p >= 0:
-                cover[0, covers + p] = NONE
-                raise_minima(cover, covers + p)
-                parts[height, 0] = cut
-                parts[height, 1] = p
-                height += 1
-                cut = p
-                p = first_zero(cover, p + 1, elements[1, v], todo)
-            if cut > left:
-                parts[height, 0] = cut
-                parts[height, 1] = right
-                height += 1
+            add(cover, covers_from, covers_to, -1)
+            previous = left
+            point = first_zero(cover, covers_from, covers_to, todo)
+            while point >= 0:
+                cover[0, first_leaf + point] = NONE
+                raise_minima(cover, first_leaf + point)
+                height = push_part(parts, height, previous, point)
+                previous = point
+                point = first_zero(cover, point + 1, covers_to, todo)
+            if previous > left:
+                height = push_part(parts, height, previous, right)
                 break
     return stuck
+
+
+@kernel
+def find_empty_points(
+    push_end: Array, pop_start: Array, points: int, cover: Array, parts_out: Array
+) -> int:
+    """Fills `cover` with how many elements are certainly on the stack at each point.
+
+    Returns the number of parts between empty points, which get NONE so that no search finds them.
+    """
+    first_leaf = cover.shape[1] // 2
+    for element in range(len(push_end)):
+        if pop_start[element] > push_end[element] + 1:
+            cover[0, first_leaf + push_end[element] + 1] += 1
+            cover[0, first_leaf + pop_start[element]] -= 1
+
+    count = 0
+    previous = 0
+    depth = 0
+    for point in range(points):
+        depth += cover[0, first_leaf + point]
+        cover[0, first_leaf + point] = depth
+        if depth == 0:
+            cover[0, first_leaf + point] = NONE
+            if point > 0:
+                count = push_part(parts_out, count, previous, point)
+            previous = point
+    for point in range(points, first_leaf):
+        cover[0, first_leaf + point] = NONE
+    fill(cover[0])
+    return count
+
+
+@kernel
+def push_part(parts: Array, count: int, left: int, right: int) -> int:
+    """Appends the part between two points, and returns the new number of parts."""
+    parts[count, 0] = left
+    parts[count, 1] = right
+    return count + 1
 
 
 @kernel

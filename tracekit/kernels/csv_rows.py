@@ -8,6 +8,8 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import NEWLINE, QUOTE, RETURN, SPACE, TAB
+
 Array = Any
 
 
@@ -33,23 +35,25 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
     first = 0
     for i in range(max(start, 0), len(text)):
         c = text[i]
-        if c == 34:
+        if c == QUOTE:
             # Two marks in a cell stand for one.
-            opens = i == begin or i == closed or text[i - 1] == delimiter  # noqa: SIM109
+            opens = i in (begin, closed) or text[i - 1] == delimiter
             if padded and not opens and not quoted:
                 opens = follows_padding(text, begin, i, delimiter)
             quoted, closed = opens and not quoted, (i + 1 if quoted else -1)
-        elif c <= 13 and (c == 10 or c == 13):
-            line += int(c == 10)
+        elif c <= RETURN and (c in (NEWLINE, RETURN)):
+            line += int(c == NEWLINE)
             if not quoted:
                 count = (
-                    add_row(lines_out, count, first, line - int(c == 10)) if i > begin else count
+                    add_row(lines_out, count, first, line - int(c == NEWLINE))
+                    if i > begin
+                    else count
                 )
                 begin = i + 1
                 first = line
-                cut = i + 1 if c == 10 else cut
+                cut = i + 1 if c == NEWLINE else cut
     if begin < len(text):
-        count = add_row(lines_out, count, first, line - int(text[len(text) - 1] == 10))
+        count = add_row(lines_out, count, first, line - int(text[len(text) - 1] == NEWLINE))
     return count, cut
 
 
@@ -65,7 +69,7 @@ def add_row(lines_out: Array, count: int, first: int, last: int) -> int:
 @kernel
 def is_padding(c: int, delimiter: int) -> bool:
     """Whether a byte is a space, a tab or a carriage return that does not separate cells."""
-    return (c == 32 or c == 9 or c == 13) and c != delimiter
+    return (c in (SPACE, TAB, RETURN)) and c != delimiter
 
 
 @kernel
@@ -95,15 +99,15 @@ def remove_padding(text: Array, delimiter: int, out: Array) -> int:
         if not quoted and is_padding(c, delimiter):
             if not at_start:
                 # Arrow would end the row at a carriage return.
-                out[size] = 32 if c == 13 else int(c)
+                out[size] = SPACE if c == RETURN else int(c)
                 size += 1
             continue
-        if c == 34 and quoted:
+        if c == QUOTE and quoted:
             quoted = False
             closed = i + 1
-        elif c == 34:
+        elif c == QUOTE:
             quoted = at_start or i == closed
-        at_start = not quoted and (c == delimiter or c == 10)
+        at_start = not quoted and (c in (delimiter, NEWLINE))
         if at_start:
             size = content_end
         out[size] = c

@@ -11,6 +11,46 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    APOSTROPHE,
+    BACKSLASH,
+    CLOSE_BRACE,
+    CLOSE_BRACKET,
+    CLOSE_PAREN,
+    COLON,
+    COMMA,
+    DASH,
+    DOT,
+    EXCLAMATION_MARK,
+    GREATER_THAN,
+    HASH,
+    LESS_THAN,
+    LETTER_A,
+    LETTER_B,
+    LETTER_F,
+    LETTER_L,
+    LETTER_N,
+    LETTER_R,
+    LETTER_T,
+    LETTER_U,
+    LETTER_Z,
+    LOWERCASE,
+    NEWLINE,
+    NINE,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    OPEN_PAREN,
+    QUESTION_MARK,
+    QUOTE,
+    RETURN,
+    SEMICOLON,
+    SLASH,
+    SPACE,
+    TAB,
+    UNDERSCORE,
+    ZERO,
+)
+
 MAX_DEPTH = 100
 MAX_KEYS = 62
 
@@ -25,15 +65,34 @@ NULL, INTEGER, TEXT, OTHER = range(4)
 
 OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
 """The entries of `state` in `scan`."""
+START, END, OUTCOME, FIRST_LINE, LAST_LINE = range(5)
+"""The rows of `maps_out` in `scan`."""
 NEXT, GAP, GAP_SIZE = 2, 3, 4
 """The last columns of `keys`: the key that last followed, and the text between the values of the
 two."""
 VECTOR, SET, KEY_NEXT, VALUE_NEXT = range(4)
 """What an open bracket is. The last two are maps."""
 
-ENDS_ATOM = bytes(
-    7 if c <= 32 or c in b',"()[]{}' else 6 if c == 58 else 1 if c == 59 else 0 for c in range(256)
+NO_WORD, NIL_WORD, TRUE_WORD, FALSE_WORD = range(4)
+"""The results of `word`."""
+NIL_LETTERS, NULL_LETTERS, TRUE_LETTERS, FALSE_LETTERS, UUID_LETTERS, INST_LETTERS = (
+    int.from_bytes(bytes([len(letters)]) + letters)
+    for letters in (b"nil", b"null", b"true", b"false", b"uuid", b"inst")
 )
+"""Some words as `pack` returns them."""
+
+
+def _list_dialects_that_stop_at(c: int) -> int:
+    if c <= SPACE or c in b',"()[]{}':
+        return 1 << EDN | 1 << JSON | 1 << VALID_JSON
+    if c == COLON:
+        return 1 << JSON | 1 << VALID_JSON
+    if c == SEMICOLON:
+        return 1 << EDN
+    return 0
+
+
+ENDS_ATOM = bytes(map(_list_dialects_that_stop_at, range(256)))
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""
@@ -46,12 +105,12 @@ def skip_blank(text: Array, i: int, end: int, json: int) -> int:
     """The offset after whitespace, separators and comments."""
     while i < end:
         c = text[i & UNSIGNED]
-        if c > 59:
+        if c > SEMICOLON:
             break
-        if c == 32 or c == 44 or 9 <= c <= 13 or (json and c == 58):
+        if c in (SPACE, COMMA) or TAB <= c <= RETURN or (json and c == COLON):
             i += 1
-        elif c == 59 and not json:
-            while i < end and text[i] != 10:
+        elif c == SEMICOLON and not json:
+            while i < end and text[i] != NEWLINE:
                 i += 1
         else:
             break
@@ -74,19 +133,19 @@ def skip_string(text: Array, i: int, end: int) -> int:
     i += 1
     while i < end:
         c = text[i & UNSIGNED]
-        if c == 34:
+        if c == QUOTE:
             return i + 1
-        i += 2 if c == 92 else 1
+        i += 2 if c == BACKSLASH else 1
     return ~end
 
 
 @kernel
 def skip_object(text: Array, i: int, end: int) -> int:
     """The offset after ``#<...>``, as Clojure prints some objects, or the end of its line."""
-    while i < end and text[i] != 10:
-        after = text[i + 1] if i + 1 < end else 32
-        if text[i] == 62 and (
-            after <= 32 or after == 44 or after == 41 or after == 93 or after == 125
+    while i < end and text[i] != NEWLINE:
+        after = text[i + 1] if i + 1 < end else SPACE
+        if text[i] == GREATER_THAN and (
+            after <= SPACE or after in (COMMA, CLOSE_PAREN, CLOSE_BRACKET, CLOSE_BRACE)
         ):
             return i + 1
         i += 1
@@ -96,13 +155,28 @@ def skip_object(text: Array, i: int, end: int) -> int:
 @kernel
 def is_plain(c: int) -> bool:
     """Whether a form that starts with this byte is a number, a keyword or a word."""
-    return 45 <= c <= 58 or 97 <= c <= 122
+    return DASH <= c <= COLON or LETTER_A <= c <= LETTER_Z
+
+
+@kernel
+def is_pair(text: Array, i: int, end: int, first: int, second: int) -> bool:
+    """Whether these two bytes are at `i`."""
+    return bool(text[i] == first and i + 1 < end and text[i + 1] == second)
+
+
+@kernel
+def closer_of(opener: int) -> int:
+    """The bracket that closes this one."""
+    if opener == OPEN_PAREN:
+        return CLOSE_PAREN
+    return CLOSE_BRACKET if opener == OPEN_BRACKET else CLOSE_BRACE
 
 
 @kernel
 def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
-    """The offset after the form at `i`; the complement of the offending offset if the form is
-    incomplete.
+    """The offset after the form at `i`.
+
+    If the form is incomplete, it is the complement of the offending offset.
     """
     depth = 0
     while True:
@@ -112,44 +186,50 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
         c = text[i]
         if is_plain(c):
             i = skip_atom(text, i, end, json)
-        elif c == 123 or c == 91 or c == 40:
+        elif c in (OPEN_BRACE, OPEN_BRACKET, OPEN_PAREN):
             if depth == MAX_DEPTH:
                 return ~i
-            stack[depth] = 41 if c == 40 else c + 2
+            stack[depth] = closer_of(c)
             depth += 1
             i += 1
             continue
-        elif c == 125 or c == 93 or c == 41:
+        elif c in (CLOSE_BRACE, CLOSE_BRACKET, CLOSE_PAREN):
             if depth == 0 or stack[depth - 1] != c:
                 return ~i
             depth -= 1
             i += 1
-        elif c == 34:
+        elif c == QUOTE:
             i = skip_string(text, i, end)
             if i < 0:
                 return i
-        elif c == 35 and not json and i + 1 < end and text[i + 1] == 60:
-            i = skip_object(text, i, end)
-        elif c == 35 and not json and i + 1 < end and (text[i + 1] == 35 or text[i + 1] == 39):
-            # ##Inf, #'var
-            i = skip_atom(text, i, end, json)
-        elif c == 35 and not json:
-            # A tag or a discard belongs to the form that follows it. In #{ only the brace matters
-            # here.
-            brace = i + 1 < end and text[i + 1] == 123
-            if brace:
-                i = i + 1
-            elif i + 1 < end and text[i + 1] == 95:
-                i = i + 2
-            else:
+        elif c == HASH and not json:
+            after = int(text[i + 1]) if i + 1 < end else SPACE
+            if after == LESS_THAN:
+                i = skip_object(text, i, end)
+            elif after in (HASH, APOSTROPHE):  # ##Inf, #'var
                 i = skip_atom(text, i, end, json)
-            continue
-        elif c == 92 and not json:
+            else:
+                i = skip_prefix(text, i, end, after)
+                continue
+        elif c == BACKSLASH and not json:
             i = skip_atom(text, min(i + 1, end - 1), end, json)
         else:
             i = skip_atom(text, i, end, json)
         if depth == 0:
             return i
+
+
+@kernel
+def skip_prefix(text: Array, i: int, end: int, after: int) -> int:
+    """The offset after a tag, a discard or the ``#`` of a set, which belong to the next form.
+
+    after: the byte that follows the ``#``.
+    """
+    if after == OPEN_BRACE:
+        return i + 1
+    if after == UNDERSCORE:
+        return i + 2
+    return skip_atom(text, i, end, EDN)
 
 
 @kernel
@@ -177,10 +257,10 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
 
     Row k of `keys` starts with the span of key k.
     """
+    length = end - start
     for k in range(known):
-        if keys[k, 1] - keys[k, 0] == end - start and same_bytes(
-            text, words, keys[k, 0], start, end - start
-        ):
+        key_start = keys[k, 0]
+        if keys[k, 1] - key_start == length and same_bytes(text, words, key_start, start, length):
             return k
     return known
 
@@ -196,11 +276,9 @@ def after_expected_key(
     only be compared.
     """
     size = keys[previous, GAP_SIZE]
-    return (
-        i + size
-        if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size)
-        else -1
-    )
+    if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size):
+        return int(i + size)
+    return -1
 
 
 @kernel
@@ -221,73 +299,81 @@ def scan_map(
     """
     known = int(state[KNOWN])
     row = int(state[MAPS])
-    number = MAX_KEYS
-    seen = 0
+    key = MAX_KEYS
+    seen_keys = 0
     status = GOOD
     i += 1
     while True:
+        # Find the key, unless it is the one that followed the previous key last time.
         gap = i
-        previous = number
-        start = 0
-        stop = 0
+        previous = key
+        key_start = 0
+        key_end = 0
         value = after_expected_key(text, words, i, limit, keys, previous)
         if value < 0:
-            start = skip_blank(text, i, limit, json)
-            if start >= limit:
+            key_start = skip_blank(text, i, limit, json)
+            if key_start >= limit:
                 i = limit
                 status = UNCLOSED
                 break
-            if text[start] == 125:
-                i = start + 1
+            if text[key_start] == CLOSE_BRACE:
+                i = key_start + 1
                 break
-            value = stop = skip_form(text, start, limit, json, stack)
-            if stop < 0:
-                i = ~stop
+            key_end = skip_form(text, key_start, limit, json, stack)
+            if key_end < 0:
+                i = ~key_end
                 status = UNCLOSED
                 break
-            status = UNUSUAL if text[start] != 34 and (json or text[start] != 58) else status
+            if text[key_start] != QUOTE and (json or text[key_start] != COLON):
+                status = UNUSUAL
+            value = key_end
+
+        # Skip the value.
         value = skip_blank(text, value, limit, json)
-        if value >= limit or text[value] == 125:
+        if value >= limit or text[value] == CLOSE_BRACE:
             i = value
             status = ODD if value < limit else UNCLOSED
             break
-        c = text[value]
-        i = (
-            skip_atom(text, value, limit, json)
-            if is_plain(c)
-            else skip_form(text, value, limit, json, stack)
-        )
+        if is_plain(text[value]):
+            i = skip_atom(text, value, limit, json)
+        else:
+            i = skip_form(text, value, limit, json, stack)
         if i < 0:
             i = ~i
             status = UNCLOSED
             break
-        if status == UNUSUAL or (c == 35 and value + 1 < limit and text[value + 1] == 95):
+        if status == UNUSUAL or is_pair(text, value, limit, HASH, UNDERSCORE):
             status = UNUSUAL
             continue
-        number = (
-            key_number(text, words, start, stop, keys, known) if stop else int(keys[previous, NEXT])
-        )
-        if number == MAX_KEYS:
+
+        # Number the key, and remember what led to it.
+        if key_end:
+            key = key_number(text, words, key_start, key_end, keys, known)
+        else:
+            key = int(keys[previous, NEXT])
+        if key == MAX_KEYS:
             status = TOO_MANY
             break
-        if number == known:
-            keys[number, 0] = start
-            keys[number, 1] = stop
-            known = known + 1
-            out[number, :row] = -1
+        if key == known:
+            keys[key, 0] = key_start
+            keys[key, 1] = key_end
+            known += 1
+            out[key, :row] = -1
         # Without a blank after it, the key could be the start of a longer one.
-        if 0 < stop < value:
-            keys[previous, NEXT] = number
+        if 0 < key_end < value:
+            keys[previous, NEXT] = key
             keys[previous, GAP] = gap
             keys[previous, GAP_SIZE] = value - gap
-        if seen >> number & 1:
+
+        if seen_keys >> key & 1:
             status = TWICE
             break
-        seen |= 1 << number
-        out[number, row, 0] = value
-        out[number, row, 1] = i
+        seen_keys |= 1 << key
+        out[key, row, 0] = value
+        out[key, row, 1] = i
+
     state[KNOWN] = known
-    state[USED] = seen if status == GOOD else 0
+    state[USED] = seen_keys if status == GOOD else 0
     state[STATUS] = status
     return i
 
@@ -334,44 +420,41 @@ def scan(
         if i >= end or row == maps_out.shape[1]:
             break
         c = text[i]
-        if c == 91 or c == 40 or c == 93 or c == 41:
-            state[OPEN] += 1 if c == 91 or c == 40 else -1
+        if c in (OPEN_BRACKET, OPEN_PAREN):
+            state[OPEN] += 1
             i += 1
-        elif c == 35 and not json and i + 1 < end and text[i + 1] == 95:
+        elif c in (CLOSE_BRACKET, CLOSE_PAREN):
+            state[OPEN] -= 1
+            i += 1
+        elif not json and is_pair(text, i, end, HASH, UNDERSCORE):
             i = skip_form(text, i + 2, end, json, stack)
             if i < 0:
                 line = line_at(ends, line, ~i)
                 i = ends[line]
-        elif c == 35 and not json:
+        elif c == HASH and not json:
             i = skip_atom(text, i, end, json)
         else:
             line = line_at(ends, line, i)
-            maps_out[0, row] = i
-            maps_out[3, row] = line
+            maps_out[START, row] = i
+            maps_out[FIRST_LINE, row] = line
             state[MAPS] = row
             state[USED] = 0
             state[STATUS] = NO_MAP
-            if c == 123:
-                i = scan_map(
-                    text,
-                    words,
-                    i,
-                    ends[line] if one_line else end,
-                    json,
-                    stack,
-                    keys,
-                    spans_out,
-                    state,
-                )
-            i = ends[line_at(ends, line, i)] if state[STATUS] > UNUSUAL else i
-            maps_out[1, row] = i
-            maps_out[2, row] = state[STATUS]
-            maps_out[4, row] = line_at(ends, line, i - 1)
-            for number in range(state[KNOWN]):
-                if not state[USED] >> number & 1:
-                    spans_out[number, row, 0] = spans_out[number, row, 1] = -1
-            row = row + 1
-            used = used | state[USED]
+            if c == OPEN_BRACE:
+                limit = ends[line] if one_line else end
+                i = scan_map(text, words, i, limit, json, stack, keys, spans_out, state)
+            if state[STATUS] > UNUSUAL:  # After an error, resume on the next line.
+                i = ends[line_at(ends, line, i)]
+            maps_out[END, row] = i
+            maps_out[OUTCOME, row] = state[STATUS]
+            maps_out[LAST_LINE, row] = line_at(ends, line, i - 1)
+
+            for key in range(state[KNOWN]):
+                if not state[USED] >> key & 1:
+                    spans_out[key, row, 0] = -1
+                    spans_out[key, row, 1] = -1
+            row += 1
+            used |= state[USED]
     state[OFFSET] = i
     state[MAPS] = row
     state[LINE] = line
@@ -391,16 +474,16 @@ def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
     """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64
     bits, and its value.
     """
-    first = start + int(text[start] == 45)
+    first = start + int(text[start] == DASH)
     number = 0
     if (
         first >= end
-        or end - first > (18 if text[first] == 57 else 19)
-        or (text[first] == 48 and end - start > 1)
+        or end - first > (18 if text[first] == NINE else 19)
+        or (text[first] == ZERO and end - start > 1)
     ):
         return False, 0
     for i in range(first, end):
-        digit = int(text[i & UNSIGNED]) - 48
+        digit = int(text[i & UNSIGNED]) - ZERO
         if digit < 0 or digit > 9:
             return False, 0
         number = number * 10 + digit
@@ -424,24 +507,24 @@ def write_fraction(
     That is how Python writes a float that has at most 15 digits and is at least 0.0001. A whole one
     loses its point.
     """
-    first = start + 1 if text[start] == 45 else start
+    first = start + 1 if text[start] == DASH else start
     point = first
-    while point < end and text[point] != 46:
+    while point < end and text[point] != DOT:
         point += 1
-    if point + 1 >= end or point == first or text[first] == 45 or not integer(text, first, point):
+    if point + 1 >= end or point == first or text[first] == DASH or not integer(text, first, point):
         return -1
     zeros = 0
     stop = point
     for i in range(point + 1, end):
-        if text[i] < 48 or text[i] > 57:
+        if text[i] < ZERO or text[i] > NINE:
             return -1
-        zeros += int(text[i] == 48 and zeros == i - point - 1)
-        stop = stop if text[i] == 48 else i + 1
+        zeros += int(text[i] == ZERO and zeros == i - point - 1)
+        stop = stop if text[i] == ZERO else i + 1
     if stop == point:
         if not may_be_whole or point - first > 15:
             return -1
-        return write(text, first if text[first] == 48 else start, point, out, o)
-    if stop - first > 16 or (text[first] == 48 and zeros >= 4):
+        return write(text, first if text[first] == ZERO else start, point, out, o)
+    if stop - first > 16 or (text[first] == ZERO and zeros >= 4):
         return -1
     return write(text, start, stop, out, o)
 
@@ -453,7 +536,8 @@ def symbol(text: Array, start: int, end: int) -> bool:
     """
     i = start
     while i < end and (
-        97 <= text[i] | 32 <= 122 or (i > start and (33 <= text[i] <= 63 or text[i] == 95))
+        LETTER_A <= text[i] | LOWERCASE <= LETTER_Z
+        or (i > start and (EXCLAMATION_MARK <= text[i] <= QUESTION_MARK or text[i] == UNDERSCORE))
     ):
         i += 1
     return i == end
@@ -462,15 +546,15 @@ def symbol(text: Array, start: int, end: int) -> bool:
 @kernel
 def code_unit(text: Array, i: int, end: int) -> int:
     """The number in the Unicode escape at `i`, or -1."""
-    if i + 6 > end or text[i] != 92 or text[i + 1] != 117:
+    if i + 6 > end or text[i] != BACKSLASH or text[i + 1] != LETTER_U:
         return -1
     number = 0
     for at in range(i + 2, i + 6):
         c = int(text[at])
-        if 48 <= c <= 57:
-            digit = c - 48
-        elif 97 <= c | 32 <= 102:
-            digit = (c | 32) - 87
+        if ZERO <= c <= NINE:
+            digit = c - ZERO
+        elif LETTER_A <= c | LOWERCASE <= LETTER_F:
+            digit = (c | LOWERCASE) - LETTER_A + 10
         else:
             digit = -1
         number = number * 16 + digit if number >= 0 and digit >= 0 else -1
@@ -508,17 +592,21 @@ def write_escaped(
     i = start
     while i < end:
         c = int(text[i & UNSIGNED])
-        escaped = int(text[i + 1]) if c == 92 and i + 1 < end else 0
-        if c >= 32 and c != 92:
+        escaped = int(text[i + 1]) if c == BACKSLASH and i + 1 < end else 0
+        if c >= SPACE and c != BACKSLASH:
             out[o & UNSIGNED] = c
             i = i + 1
             o = o + 1
-        elif escaped == 47 and json:
-            out[o] = 47
+        elif escaped == SLASH and json:
+            out[o] = SLASH
             i = i + 2
             o = o + 1
-        elif escaped in (34, 92, 98, 102, 110, 114, 116) and not is_key:
-            i, o = i + 2, write(text, i, i + 2, out, o)
+        elif (
+            escaped in (QUOTE, BACKSLASH, LETTER_B, LETTER_F, LETTER_N, LETTER_R, LETTER_T)
+            and not is_key
+        ):
+            o = write(text, i, i + 2, out, o)
+            i += 2
         else:
             character = code_unit(text, i, end)
             i += 6
@@ -526,7 +614,7 @@ def write_escaped(
             if character >> 10 == 0x36 and code_unit(text, i, end) >> 10 == 0x37:
                 character = 0x10000 + ((character & 0x3FF) << 10 | code_unit(text, i, end) & 0x3FF)
                 i += 6
-            if character < 32 or character == 34 or character == 92 or character >> 11 == 0x1B:
+            if character < SPACE or character in (QUOTE, BACKSLASH) or character >> 11 == 0x1B:
                 return -1
             o = write_character(character, out, o)
     return o
@@ -539,7 +627,7 @@ def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> in
     """
     for i in range(start, end):
         c = text[i & UNSIGNED]
-        if c < 32 or c == 92:
+        if c < SPACE or c == BACKSLASH:
             return -1
         out[o & UNSIGNED] = c
         o += 1
@@ -551,12 +639,10 @@ def after_string_tag(text: Array, i: int, end: int) -> int:
     """The offset of the string after ``#uuid`` or ``#inst``, which stands for itself; `i` if there
     is no such tag.
     """
-    if i + 6 >= end or text[i + 5] != 32 or text[i + 6] != 34:
+    if i + 6 >= end or text[i + 5] != SPACE or text[i + 6] != QUOTE:
         return i
-    tag = 0
-    for at in range(i + 1, i + 5):
-        tag = tag << 8 | int(text[at])
-    return i + 6 if tag == 0x75756964 or tag == 0x696E7374 else i
+    tag = pack(text, i + 1, i + 5)
+    return i + 6 if tag in (UUID_LETTERS, INST_LETTERS) else i
 
 
 @kernel
@@ -570,27 +656,25 @@ def write(text: Array, start: int, end: int, out: Array, o: int) -> int:
 
 @kernel
 def word(text: Array, start: int, end: int, json: int) -> int:
-    """1 for nil (null), 2 for true, 3 for false, else 0."""
-    n = end - start
-    a = text[start]
-    b = text[start + 1 if n > 1 else start]
-    c = text[end - 1]
-    if n == 3 and not json and a == 110 and b == 105 and c == 108:
-        return 1
-    if n == 4 and text[start + 2] == 108 and json and a == 110 and b == 117 and c == 108:
-        return 1
-    if n == 4 and a == 116 and b == 114 and text[start + 2] == 117 and c == 101:
-        return 2
-    if (
-        n == 5
-        and a == 102
-        and b == 97
-        and text[start + 2] == 108
-        and text[start + 3] == 115
-        and c == 101
-    ):
-        return 3
-    return 0
+    """Recognizes nil (null in JSON), true and false."""
+    size = end - start
+    if not 3 <= size <= 5:
+        return NO_WORD
+    letters = pack(text, start, end)
+    if letters == (NULL_LETTERS if json else NIL_LETTERS):
+        return NIL_WORD
+    if letters == TRUE_LETTERS:
+        return TRUE_WORD
+    return FALSE_WORD if letters == FALSE_LETTERS else NO_WORD
+
+
+@kernel
+def pack(text: Array, start: int, end: int) -> int:
+    """Up to seven bytes as one number. It starts with their count, so that zero bytes matter."""
+    number = end - start
+    for at in range(start, end):
+        number = number << 8 | int(text[at])
+    return number
 
 
 @kernel
@@ -609,9 +693,9 @@ def gather(text: Array, spans: Array, out: Array, ends_out: Array) -> None:
 @kernel
 def write_quoted(text: Array, start: int, end: int, out: Array, o: int) -> int:
     """Copies bytes between quotation marks."""
-    out[o] = 34
+    out[o] = QUOTE
     o = write(text, start, end, out, o + 1)
-    out[o] = 34
+    out[o] = QUOTE
     return o + 1
 
 
@@ -621,12 +705,12 @@ def write_keyword(text: Array, start: int, end: int, out: Array, o: int) -> int:
 
     Returns the new offset, or -1 unless the bytes are one plain keyword.
     """
-    if end - start < 2 or text[start] != 58 or text[start + 1] == 58:
+    if end - start < 2 or text[start] != COLON or text[start + 1] == COLON:
         return -1
-    out[o] = out[o + end - start] = 34
+    out[o] = out[o + end - start] = QUOTE
     for k in range(1, end - start):
         c = text[(start + k) & UNSIGNED]
-        if ENDS_ATOM[c] & 1 << EDN or c == 92:
+        if ENDS_ATOM[c] & 1 << EDN or c == BACKSLASH:
             return -1
         out[(o + k) & UNSIGNED] = c
     return o + end - start + 1
@@ -639,18 +723,20 @@ def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int)
     Returns the new offset, or else -1.
     """
     c = text[start]
-    if c == 58 and not json:
+    if c == COLON and not json:
         return write_keyword(text, start, end, out, o)
-    if c == 34:
+    if c == QUOTE:
         return write_unescaped(text, start, end, out, o)
     which = word(text, start, end, json)
-    if which == 1:
-        out[o] = 110
-        out[o + 1] = 117
-        out[o + 2] = 108
-        out[o + 3] = 108
+    if which == NIL_WORD:
+        out[o] = LETTER_N
+        out[o + 1] = LETTER_U
+        out[o + 2] = LETTER_L
+        out[o + 3] = LETTER_L
         return o + 4
-    return write(text, start, end, out, o) if which > 0 or integer(text, start, end) else -1
+    if which != NO_WORD or integer(text, start, end):
+        return write(text, start, end, out, o)
+    return -1
 
 
 @kernel
@@ -661,8 +747,8 @@ def compare(out: Array, a: int, a_end: int, b: int, b_end: int, by_key: int) -> 
     """
     k = by_key
     while True:
-        x = -1 if a + k == a_end or (by_key and out[a + k] == 34) else int(out[a + k])
-        y = -1 if b + k == b_end or (by_key and out[b + k] == 34) else int(out[b + k])
+        x = -1 if a + k == a_end or (by_key and out[a + k] == QUOTE) else int(out[a + k])
+        y = -1 if b + k == b_end or (by_key and out[b + k] == QUOTE) else int(out[b + k])
         if x != y or x < 0:
             return x - y
         k += 1
@@ -699,15 +785,46 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
                     return False
                 if order <= 0:
                     break
-                marks[at, 0], marks[at, 1], at = marks[at - gap, 0], marks[at - gap, 1], at - gap
+                marks[at, 0] = marks[at - gap, 0]
+                marks[at, 1] = marks[at - gap, 1]
+                at -= gap
             marks[at, 0] = start
             marks[at, 1] = end
     at = o
     for k in range(first, last):
         at = write(out, marks[k, 0], marks[k, 1], out, at) + 1
-        out[at - 1] = 44
+        out[at - 1] = COMMA
     write(out, o, at - 1, out, begin)
     return True
+
+
+@kernel
+def write_scalar(
+    text: Array,
+    start: int,
+    end: int,
+    json: int,
+    exact: int,
+    is_key: bool,
+    is_nested: bool,
+    out: Array,
+    o: int,
+) -> int:
+    """Writes what `write_atom` cannot: a symbol, a string with escapes, or a fraction.
+
+    Returns the new offset, or else -1.
+    """
+    if not json and symbol(text, start, end):
+        return write_quoted(text, start, end, out, o)
+    if text[start] == QUOTE:
+        return write_escaped(text, start, end, json, is_key, out, o)
+    if is_key:
+        return -1
+    may_be_whole = is_nested or exact > 0  # Otherwise a whole one is an INTEGER.
+    written = write_fraction(text, start, end, may_be_whole, out, o)
+    if exact and written >= 0:
+        return write(text, start, end, out, o)
+    return written
 
 
 @kernel
@@ -724,100 +841,99 @@ def write_value(
 ) -> int:
     """Writes one value as canonical JSON at offset `o`.
 
-    Returns the new offset, or -1 if it is unusual.
+    Returns the new offset, or -1 if it is unusual. Vectors of plain atoms may be sloppy about
+    brackets and separators. Anything richer must be well-formed.
 
-    Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be
-    well-formed. `inside` is the innermost open bracket, `first` its first row of `marks`, and
-    `stack` holds those of the others.
+    stack: for each open bracket, its closer, and `inside` and `first_mark` as they were outside it.
+    marks: where the members of the open sets and maps start in `out`, so that they can be sorted.
     """
     i = start
     depth = 0
     inside = VECTOR
-    first = 0
-    marked = 0
-    comma = False
-    sloppy = json == JSON
-    rich = False
+    first_mark = 0
+    mark_count = 0
+    needs_separator = False
+    is_sloppy = json == JSON
+    is_rich = False
     while True:
         i = skip_blank(text, i, end, json)
         if i >= end:
-            return o if depth == 0 and not (sloppy and rich) else -1
+            return o if depth == 0 and not (is_sloppy and is_rich) else -1
         c = int(text[i])
-        if c == 93 or c == 41 or c == 125:
-            if depth == 0 or inside == VALUE_NEXT or (c == 125) == (inside == VECTOR):
+
+        # A closing bracket: sort the members, and return to the enclosing collection.
+        if c in (CLOSE_BRACKET, CLOSE_PAREN, CLOSE_BRACE):
+            if depth == 0 or inside == VALUE_NEXT or (c == CLOSE_BRACE) == (inside == VECTOR):
                 return -1
-            if marked - first > 1 and not sort_members(
-                out, o, marks, first, marked, int(inside == KEY_NEXT)
-            ):
+            is_map = inside == KEY_NEXT
+            has_several = mark_count - first_mark > 1
+            if has_several and not sort_members(out, o, marks, first_mark, mark_count, int(is_map)):
                 return -1
-            out[o] = 125 if inside == KEY_NEXT else 93
-            o = o + 1
-            i = i + 1
-            comma = True
-            depth = depth - 1
-            marked = first
-            sloppy |= stack[depth] & 255 != c
+            out[o] = CLOSE_BRACE if is_map else CLOSE_BRACKET
+            o += 1
+            i += 1
+            needs_separator = True
+            mark_count = first_mark
+            depth -= 1
+            is_sloppy |= stack[depth] & 255 != c
             inside = stack[depth] >> 8 & 3
-            first = stack[depth] >> 10
+            first_mark = stack[depth] >> 10
             continue
-        if comma:
-            out[o] = 58 if inside == VALUE_NEXT else 44
-            o = o + 1
-            sloppy = sloppy or depth == 0
+
+        # Anything else starts a member.
+        if needs_separator:
+            out[o] = COLON if inside == VALUE_NEXT else COMMA
+            o += 1
+            is_sloppy = is_sloppy or depth == 0
         is_key = inside == KEY_NEXT
         if is_key or inside == SET:
-            marks[marked, 0] = o
-            marked += 1
+            marks[mark_count, 0] = o
+            mark_count += 1
         if is_key:
             inside = VALUE_NEXT
         elif inside == VALUE_NEXT:
             inside = KEY_NEXT
-        else:
-            inside = inside
-        is_set = c == 35 and not json and i + 1 < end and text[i + 1] == 123
-        if c == 91 or c == 123 or is_set or (c == 40 and not json):
+
+        # The member is a collection.
+        is_set = not json and is_pair(text, i, end, HASH, OPEN_BRACE)
+        if c in (OPEN_BRACKET, OPEN_BRACE) or is_set or (c == OPEN_PAREN and not json):
             if is_key or depth == MAX_DEPTH:
                 return -1
-            stack[depth] = first << 10 | inside << 8 | (125 if is_set else 41 if c == 40 else c + 2)
-            out[o] = 123 if c == 123 else 91
+            closer = CLOSE_BRACE if is_set else closer_of(c)
+            stack[depth] = first_mark << 10 | inside << 8 | closer
+            depth += 1
             if is_set:
                 inside = SET
-            elif c == 123:
+            elif c == OPEN_BRACE:
                 inside = KEY_NEXT
             else:
                 inside = VECTOR
-            first = marked
-            o = o + 1
-            i = i + 1 + is_set
-            comma = False
-            depth = depth + 1
-            rich = rich or inside != VECTOR
+            out[o] = OPEN_BRACE if c == OPEN_BRACE else OPEN_BRACKET
+            o += 1
+            i += 2 if is_set else 1
+            first_mark = mark_count
+            needs_separator = False
+            is_rich = is_rich or inside != VECTOR
             continue
-        if c == 35 and not json:
+
+        # The member is a scalar.
+        if c == HASH and not json:
             i = after_string_tag(text, i, end)
-            rich = True
-            c = int(text[i])
-        stop = skip_string(text, i, end) if c == 34 else skip_atom(text, i, end, json)
+            is_rich = True
+        stop = skip_string(text, i, end) if text[i] == QUOTE else skip_atom(text, i, end, json)
         if stop < 0:
             return -1
         written = write_atom(text, i, stop, json, out, o)
-        rich |= written < 0
-        if not json and (
-            symbol(text, i, stop) if written < 0 else is_key and integer(text, i, stop)
-        ):
+        if written < 0:
+            is_rich = True
+            written = write_scalar(text, i, stop, json, exact, is_key, depth > 0, out, o)
+        elif is_key and not json and integer(text, i, stop):
             written = write_quoted(text, i, stop, out, o)
-        elif written < 0 and c == 34:
-            written = write_escaped(text, i, stop, json, is_key, out, o)
-        elif written < 0 and not is_key:
-            may_be_whole = depth > 0 or exact > 0  # Otherwise a whole one is an INTEGER.
-            written = write_fraction(text, i, stop, may_be_whole, out, o)
-            if exact and written >= 0:
-                written = write(text, i, stop, out, o)
-        if written < 0 or (is_key and out[o] != 34):
+        if written < 0 or (is_key and out[o] != QUOTE):
             return -1
         o = written
         i = stop
-        comma = True
+        needs_separator = True
 
 
 @kernel
@@ -865,7 +981,7 @@ def canonical(
                 kind_out[row] = INTEGER
                 number_out[row] = number
                 continue
-            if word(text, start, end, json) == 1:
+            if word(text, start, end, json) == NIL_WORD:
                 continue
             written = write_value(text, start, end, json, exact, bytes_out, o, stack, marks)
         kind_out[row] = OTHER if written < 0 else TEXT
@@ -883,7 +999,7 @@ def elements(
 
     Returns their number, or -1 if the value is not a vector or has more than `most` elements.
     """
-    if text[start] != 91 and (json or text[start] != 40):
+    if text[start] != OPEN_BRACKET and (json or text[start] != OPEN_PAREN):
         return -1
     i = start + 1
     count = 0
@@ -891,7 +1007,7 @@ def elements(
         i = skip_blank(text, i, end, json)
         if i >= end - 1:
             return count
-        if count == most or (text[i] == 35 and text[i + 1] == 95):
+        if count == most or (text[i] == HASH and text[i + 1] == UNDERSCORE):
             return -1
         stop = (
             skip_atom(text, i, end - 1, json)
@@ -961,7 +1077,7 @@ def micro_operations(
         start = spans[row, 0]
         end = spans[row, 1]
         count_out[row] = -1
-        if start < 0 or (text[start] != 91 and (json or text[start] != 40)):
+        if start < 0 or (text[start] != OPEN_BRACKET and (json or text[start] != OPEN_PAREN)):
             continue
         i = start + 1
         count = 0
@@ -974,7 +1090,7 @@ def micro_operations(
                 return ~total
             stop = skip_form(text, i, end - 1, json, stack)
             parts = elements(text, i, stop, json, parts_out, at, 3, stack) if stop > 0 else -1
-            named = parts >= 2 and text[parts_out[at, 0]] == (34 if json else 58)
+            named = parts >= 2 and text[parts_out[at, 0]] == (QUOTE if json else COLON)
             if parts == 2:
                 parts_out[at + 2, 0] = parts_out[at + 2, 1] = -1
             i = stop

@@ -93,45 +93,55 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
         size = 0
         for i in range(7):
             size |= (data[at + i] & 255) << (8 * i)
-        if not SMALLEST_FRAME <= 8 + size <= len(data) - at:
+        padding = data[at + 7] & 7
+        frame_end = at + 8 + size
+        if not at + SMALLEST_FRAME <= frame_end <= len(data):
             break
-        framed, kind, stated, _, start, stop = message(data, at + 8, at + 8 + size)
+
+        is_record, kind, stated, _, start, stop = message(data, at + 8, frame_end)
+        # The first record carries over the checksum of the earlier segments.
         computed = stated & 0xFFFFFFFF if count == 0 else crc(data, start, stop, checksum, table)
-        valid, first, second, third, start, stop = message(data, start, stop)
-        if kind == ENTRY:
-            term = second
-            index = third
-            value = crc(data, start, stop, first & 255, table)
-        elif kind == STATE:
-            term = first
-            index = third
-            value = second
-        elif kind == SNAPSHOT:
-            term = second
-            index = first
-            value = 0
-        else:
-            term = 0
-            index = second
-            value = first if kind == METADATA else stated
-        if count == 0:
-            in_place = kind == CHECKSUM
-        elif count == 1:
-            in_place = kind == METADATA
-        else:
-            in_place = min(term, index) >= 0
-        if not (framed and valid and in_place and computed == stated):
+        has_payload, term, index, value = decode_payload(data, start, stop, kind, stated, table)
+        if not (is_record and has_payload and computed == stated):
             break
-        if count > 1 and kind not in (ENTRY, STATE, SNAPSHOT):
+        if not is_in_place(count, kind, term, index):
             break
+
         out[count, TYPE] = kind
         out[count, TERM] = term
         out[count, INDEX] = index
         out[count, VALUE] = value
-        count = count + 1
-        at = at + 8 + size + (data[at + 7] & 7)
+        count += 1
+        at = frame_end + padding
         checksum = computed
     return count, at, checksum
+
+
+@kernel
+def decode_payload(
+    data: bytes, at: int, end: int, kind: int, checksum: int, table: Array
+) -> tuple[bool, int, int, int]:
+    """Returns whether a record's payload is valid, and its TERM, INDEX and VALUE."""
+    is_valid, first, second, third, start, stop = message(data, at, end)
+    if kind == ENTRY:
+        return is_valid, second, third, crc(data, start, stop, first & 255, table)
+    if kind == STATE:
+        return is_valid, first, third, second
+    if kind == SNAPSHOT:
+        return is_valid, second, first, 0
+    if kind == METADATA:
+        return is_valid, 0, second, first
+    return is_valid, 0, second, checksum
+
+
+@kernel
+def is_in_place(number: int, kind: int, term: int, index: int) -> bool:
+    """A segment starts with a checksum and the metadata. The other types follow."""
+    if number == 0:
+        return kind == CHECKSUM
+    if number == 1:
+        return kind == METADATA
+    return kind in (ENTRY, STATE, SNAPSHOT) and min(term, index) >= 0
 
 
 @kernel

@@ -8,12 +8,29 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    BACKSLASH,
+    CLOSE_BRACE,
+    CLOSE_BRACKET,
+    COLON,
+    COMMA,
+    LOWERCASE,
+    NEWLINE,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    QUOTE,
+    RETURN,
+    SPACE,
+    TAB,
+    UNDERSCORE,
+)
+
 Array = Any
 
 OWNER, KEY, START, STOP = range(4)
 """The rows of a field table: the enclosing object, the field's number or name hash, and the span of
 its value."""
-VALUE, NAME, COLON, COMMA = range(4)
+VALUE, NAME, NAME_SEPARATOR, VALUE_SEPARATOR = range(4)
 """What JSON's grammar expects next."""
 SIGN = -(2**63)
 
@@ -23,23 +40,34 @@ def name_hash(text: bytes, start: int, stop: int) -> int:
     """Hashes a name so that ``spanId`` and ``span_id`` are equal."""
     value = 0
     for i in range(start, stop):
-        if text[i] != 95:
-            value = (value * 33 + (text[i] | 32)) & (2**56 - 1)
+        if text[i] != UNDERSCORE:
+            value = (value * 33 + (text[i] | LOWERCASE)) & (2**56 - 1)
     return value
 
 
 @kernel
 def token_end(text: bytes, at: int) -> int:
     """The offset after the string, number or word that starts at an offset."""
-    if text[at] != 34:
-        while at < len(text) and text[at] not in (44, 125, 93, 32, 10, 13, 9, 34, 123, 91):
+    if text[at] != QUOTE:
+        while at < len(text) and text[at] not in (
+            COMMA,
+            CLOSE_BRACE,
+            CLOSE_BRACKET,
+            SPACE,
+            NEWLINE,
+            RETURN,
+            TAB,
+            QUOTE,
+            OPEN_BRACE,
+            OPEN_BRACKET,
+        ):
             at += 1
         return at
     escaped = -1
     for i in range(at + 1, len(text)):
-        if text[i] == 34 and i != escaped:
+        if text[i] == QUOTE and i != escaped:
             return i + 1
-        if text[i] == 92 and i != escaped:
+        if text[i] == BACKSLASH and i != escaped:
             escaped = i + 1
     return len(text)
 
@@ -65,41 +93,43 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
     while at < len(text):
         c = text[at]
         after = at + 1
-        if c == 58 and wanted == COLON:
+        if c == COLON and wanted == NAME_SEPARATOR:
             wanted = VALUE
-        elif c == 44 and wanted == COMMA and depth:
+        elif c == COMMA and wanted == VALUE_SEPARATOR and depth:
             wanted = NAME if in_object else VALUE
-        elif c == 34 and wanted == NAME:
+        elif c == QUOTE and wanted == NAME:
             after = token_end(text, at)
             key = name_hash(text, at + 1, after - 1)
-            wanted = COLON
-        elif c == 125 or c == 93:
-            if not depth or in_object != (c == 125) or (in_object and wanted in (VALUE, COLON)):
+            wanted = NAME_SEPARATOR
+        elif c in (CLOSE_BRACE, CLOSE_BRACKET):
+            is_mismatched = in_object != (c == CLOSE_BRACE)
+            lacks_value = in_object and wanted in (VALUE, NAME_SEPARATOR)
+            if not depth or is_mismatched or lacks_value:
                 return -1
             depth -= 1
             closed = stack[depth]
-            out[STOP, closed], owner, key, wanted = (
-                after,
-                out[OWNER, closed],
-                out[KEY, closed],
-                COMMA,
-            )
+            out[STOP, closed] = after
+            owner = out[OWNER, closed]
+            key = out[KEY, closed]
+            wanted = VALUE_SEPARATOR
             in_object = depth > 0 and stack[depth - 1] == owner
-        elif c > 32:
-            if wanted != VALUE or c == 44:
+        elif c > SPACE:
+            if wanted != VALUE or c == COMMA:
                 return -1
             out[OWNER, count] = owner
             out[KEY, count] = key
             out[START, count] = at
-            if c == 123 or c == 91:
+            if c in (OPEN_BRACE, OPEN_BRACKET):
                 stack[depth] = count
-                in_object = c == 123
                 depth += 1
-                owner, wanted = (count, NAME) if in_object else (owner, VALUE)
+                in_object = c == OPEN_BRACE
+                if in_object:
+                    owner = count
+                    wanted = NAME
             else:
                 after = token_end(text, at)
-                wanted = COMMA
                 out[STOP, count] = after
+                wanted = VALUE_SEPARATOR
             count += 1
         at = after
     return -1 if depth else count

@@ -204,44 +204,52 @@ def shortest_paths(
     number of pairs done and the steps taken. It stops after about `limit` steps, or if another path
     might not fit. O(n + e) per pair.
     """
-    n = len(first) - 1
-    size = len(head) + 2
-    seen = np.full(n, -1, np.int64)
-    by = np.empty(n, np.int64)
-    parent = np.empty(n, np.int64)
-    # This is a deque. Edges that do not count go to the front.
-    queue = np.empty((2 * size, 3), np.int32)
-    steps = used = 0
+    node_count = len(first) - 1
+    visited_for = np.full(node_count, -1, np.int64)
+    reached_by = np.empty(node_count, np.int64)
+    parent = np.empty(node_count, np.int64)
+
+    # This is a 0-1 search: edges that do not count go to the front of the deque. Its rows are a
+    # node, the edge that leads to it, and that edge's tail.
+    middle = len(head) + 2
+    deque = np.empty((2 * middle, 3), np.int32)
+
+    steps = 0
+    used = 0
     for pair in range(len(pairs)):
-        if steps > limit or used + n > len(edges_out):
+        if steps > limit or used + node_count > len(edges_out):
             return pair, steps
         source = pairs[pair, 0]
         target = pairs[pair, 1]
-        queue[size, 0] = source
-        front = size
-        back = size + 1
-        while front < back and seen[target] != pair:
-            node = queue[front, 0]
+
+        deque[middle, 0] = source
+        front = middle
+        back = middle + 1
+        while front < back and visited_for[target] != pair:
+            entry = front
             front += 1
-            if seen[node] == pair:
+            node = deque[entry, 0]
+            if visited_for[node] == pair:
                 continue
-            seen[node] = pair
-            by[node] = queue[front - 1, 1]
-            parent[node] = queue[front - 1, 2]
+            visited_for[node] = pair
+            reached_by[node] = deque[entry, 1]
+            parent[node] = deque[entry, 2]
             steps += 1 + first[node + 1] - first[node]
             for edge in range(first[node], first[node + 1]):
                 if counts[edge]:
                     slot = back
-                    back = back + 1
+                    back += 1
                 else:
-                    slot = front = front - 1
-                queue[slot, 0] = head[edge]
-                queue[slot, 1] = edge
-                queue[slot, 2] = node
-        node = target if seen[target] == pair else source
+                    front -= 1
+                    slot = front
+                deque[slot, 0] = head[edge]
+                deque[slot, 1] = edge
+                deque[slot, 2] = node
+
+        node = target if visited_for[target] == pair else source
         while node != source:
-            edges_out[used] = by[node]
-            node = parent[node]
+            edges_out[used] = reached_by[node]
             used += 1
+            node = parent[node]
         ends_out[pair] = used
     return len(pairs), steps

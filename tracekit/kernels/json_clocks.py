@@ -9,6 +9,19 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    BACKSLASH,
+    CLOSE_BRACE,
+    COLON,
+    COMMA,
+    NINE,
+    OPEN_BRACE,
+    QUOTE,
+    RETURN,
+    SPACE,
+    TAB,
+    ZERO,
+)
 from .edn import UNSIGNED
 
 Array = Any
@@ -17,7 +30,7 @@ Array = Any
 @kernel
 def blank(text: Array, i: int, end: int) -> int:
     """The offset after whitespace."""
-    while i < end and (text[i & UNSIGNED] == 32 or 9 <= text[i & UNSIGNED] <= 13):
+    while i < end and (text[i & UNSIGNED] == SPACE or TAB <= text[i & UNSIGNED] <= RETURN):
         i += 1
     return i
 
@@ -90,39 +103,41 @@ def json_clocks(
         i = int(spans[row, 0])
         end = int(spans[row, 1])
         i = blank(text, i, end)
-        good = i < end and text[i] == 123
+        good = i < end and text[i] == OPEN_BRACE
         i = blank(text, i + 1, end)
-        closed = good and i < end and text[i] == 125
+        closed = good and i < end and text[i] == CLOSE_BRACE
         i = i + 1 if closed else i
         while good and not closed:
-            escaped = i < end and text[i] == 92
+            escaped = i < end and text[i] == BACKSLASH
             i = i + 1 if escaped else i
             start = i + 1
-            good = i < end and text[i] == 34
+            good = i < end and text[i] == QUOTE
             i = start
             hashed = 5381
-            while i < end and text[i & UNSIGNED] != 34 and text[i & UNSIGNED] != 92:
+            while i < end and text[i & UNSIGNED] != QUOTE and text[i & UNSIGNED] != BACKSLASH:
                 hashed = (hashed * 131 + int(text[i & UNSIGNED])) & 0xFFFFFFF
                 i += 1
             stop = i
             i = i + 1 if escaped else i
-            good = good and i < end and text[i] == 34 and (not escaped or text[i - 1] == 92)
+            good = (
+                good and i < end and text[i] == QUOTE and (not escaped or text[i - 1] == BACKSLASH)
+            )
             i = blank(text, i + 1, end)
-            good = good and i < end and text[i] == 58
+            good = good and i < end and text[i] == COLON
             i = blank(text, i + 1, end)
             digits = i
             value = 0
             # so that it fits in 64 bits
-            limit = min(end, i + (18 if i < end and text[i] == 57 else 19))
-            while i < limit and 48 <= text[i & UNSIGNED] <= 57:
-                value = value * 10 + (int(text[i & UNSIGNED]) - 48)
+            limit = min(end, i + (18 if i < end and text[i] == NINE else 19))
+            while i < limit and ZERO <= text[i & UNSIGNED] <= NINE:
+                value = value * 10 + (int(text[i & UNSIGNED]) - ZERO)
                 i += 1
             good = good and i > digits
             i = blank(text, i, end)
-            good = good and i < end and (text[i] == 44 or text[i] == 125)
+            good = good and i < end and (text[i] == COMMA or text[i] == CLOSE_BRACE)
             if not good:
                 break
-            closed = text[i] == 125
+            closed = text[i] == CLOSE_BRACE
             i = i + 1 if closed else blank(text, i + 1, end)
             number = name_number(text, start, stop, hashed, table, names_out, known)
             if number < 0:

@@ -6,6 +6,20 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    BACKSLASH,
+    CLOSE_BRACE,
+    CLOSE_BRACKET,
+    COLON,
+    NEWLINE,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    QUOTE,
+    RETURN,
+    SPACE,
+    TAB,
+)
+
 Array = Any
 
 DEPTH, OBJECTS, KEY, ARRAY, PLACE, LINE = range(6)
@@ -25,9 +39,9 @@ def string_end(text: Array, i: int, by_line: int) -> int:
     """
     escaped = -1
     for at in range(i, len(text)):
-        if (text[at] == 34 or (text[at] == 10 and by_line)) and at != escaped:
+        if (text[at] == QUOTE or (text[at] == NEWLINE and by_line)) and at != escaped:
             return at
-        if text[at] == 92 and at != escaped:
+        if text[at] == BACKSLASH and at != escaped:
             escaped = at + 1
     return len(text)
 
@@ -45,11 +59,17 @@ def is_key(text: Array, start: int, end: int, key: Array) -> int:
 
 @kernel
 def add_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> int:
-    """Appends a run, and returns the new number of runs."""
+    """Appends a run or a marker, and returns the new number of runs."""
     runs_out[runs, 0] = start
     runs_out[runs, 1] = end
     runs_out[runs, 2] = records
     return runs + 1
+
+
+@kernel
+def close_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> int:
+    """Appends a run if it has any records, and returns the new number of runs."""
+    return add_run(runs_out, runs, start, end, records) if records else runs
 
 
 @kernel
@@ -81,92 +101,101 @@ def record_runs(
     line_out: int64: the line of each record. It must have space for all records.
     """
     depth = int(state[DEPTH])
-    objects = int(state[OBJECTS])
-    was_key = int(state[KEY])
-    array = int(state[ARRAY])
+    open_braces = int(state[OBJECTS])
+    after_key = int(state[KEY])
+    array_depth = int(state[ARRAY])
     i = int(state[PLACE])
     line = int(state[LINE])
-    end = len(text)
-    # The open record's offset, line and enclosing depth.
-    start = -1
-    first_line = 0
-    around = 0
-    # The current run's start, end and number of records.
-    run = -1
-    last = -1
-    held = 0
+
+    record_start = -1  # Negative between records.
+    record_line = 0
+    record_depth = 0
+    run_start = -1
+    run_end = -1
+    run_size = 0
     runs = 0
     records = 0
-    while i < end:
+    while i < len(text):
         c = int(text[i])
-        if c == 34:
+        in_record = record_start >= 0
+        if c == QUOTE:
             close = string_end(text, i + 1, by_line)
-            if close == end:
+            if close == len(text):
                 break
-            if text[close] == 34:
-                was_key = is_key(text, i + 1, close, key) if start < 0 and len(key) else 0
+            if text[close] == QUOTE:
+                after_key = is_key(text, i + 1, close, key) if not in_record and len(key) else 0
                 i = close + 1
                 continue
+            # The line ends inside the string, so its document is torn.
             i = close
-            c = 10
+            c = NEWLINE
             depth = max(depth, 1)
         i += 1
-        if c == 10:
+
+        if c == NEWLINE:
             line += 1
             if by_line and depth:
-                runs = add_run(runs_out, runs, run, last, held) if held else runs
+                runs = close_run(runs_out, runs, run_start, run_end, run_size)
                 runs = add_run(runs_out, runs, i, i, TORN)
-                depth = objects = was_key = array = held = 0
-                start = -1
-        elif c == 123 or c == 91:
-            if (
-                start < 0
-                and c == 123
-                and (depth == array if array else len(key) == 0 and depth > 0 and objects == 0)
-            ):
-                start = i - 1
-                first_line = line
-                around = depth
-                run = run if held else start
-            elif start < 0 and c == 91 and was_key and not array:
-                array = depth + 1
+                depth = open_braces = after_key = array_depth = run_size = 0
+                record_start = -1
+
+        elif c == OPEN_BRACE:
+            if array_depth:
+                is_record = depth == array_depth
+            else:
+                is_record = len(key) == 0 and depth > 0 and open_braces == 0
+            if is_record and not in_record:
+                record_start = i - 1
+                record_line = line
+                record_depth = depth
+                if not run_size:
+                    run_start = record_start
             depth += 1
-            objects += int(c == 123)
-            was_key = 0
-        elif (c == 125 or c == 93) and depth:
+            open_braces += 1
+            after_key = 0
+
+        elif c == OPEN_BRACKET:
+            if after_key and not in_record and not array_depth:
+                array_depth = depth + 1
+            depth += 1
+            after_key = 0
+
+        elif c in (CLOSE_BRACE, CLOSE_BRACKET) and depth:
             depth -= 1
-            objects -= int(c == 125)
-            if start >= 0:
-                if depth == around:
-                    line_out[records] = first_line
-                    records = records + 1
-                    held = held + 1
-                    last = i
-                    start = -1
-                    if last - run >= longest:
-                        runs = add_run(runs_out, runs, run, last, held)
-                        held = 0
-                continue
-            if c == 93:
-                runs = add_run(runs_out, runs, run, last, held) if held else runs
-                held = 0
-                array = 0 if depth < array else array
-            if depth == 0:
-                objects = array = 0
+            open_braces -= int(c == CLOSE_BRACE)
+            if in_record and depth == record_depth:
+                line_out[records] = record_line
+                records += 1
+                record_start = -1
+                run_size += 1
+                run_end = i
+                if run_end - run_start >= longest:
+                    runs = close_run(runs_out, runs, run_start, run_end, run_size)
+                    run_size = 0
+            if not in_record and c == CLOSE_BRACKET:
+                runs = close_run(runs_out, runs, run_start, run_end, run_size)
+                run_size = 0
+                if depth < array_depth:
+                    array_depth = 0
+            if not in_record and depth == 0:
+                open_braces = array_depth = 0
                 runs = add_run(runs_out, runs, i, i, DOCUMENT)
-        elif c != 58 and c != 32 and c != 9 and c != 13:
-            was_key = 0
-    runs = add_run(runs_out, runs, run, last, held) if held else runs
-    if start >= 0:
-        i = start
-        line = first_line
-        depth = around
-        objects = 0
-        was_key = 0
+
+        elif c not in (COLON, SPACE, TAB, RETURN):
+            after_key = 0
+
+    runs = close_run(runs_out, runs, run_start, run_end, run_size)
+    if record_start >= 0:  # The next call reads this record again.
+        i = record_start
+        line = record_line
+        depth = record_depth
+        open_braces = 0
+        after_key = 0
     state[DEPTH] = depth
-    state[OBJECTS] = objects
-    state[KEY] = was_key
-    state[ARRAY] = array
+    state[OBJECTS] = open_braces
+    state[KEY] = after_key
+    state[ARRAY] = array_depth
     state[PLACE] = i
     state[LINE] = line
     return runs

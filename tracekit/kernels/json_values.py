@@ -13,6 +13,33 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .characters import (
+    BACKSLASH,
+    CLOSE_BRACE,
+    COLON,
+    COMMA,
+    DASH,
+    DOT,
+    LETTER_A,
+    LETTER_B,
+    LETTER_E,
+    LETTER_F,
+    LETTER_N,
+    LETTER_R,
+    LETTER_T,
+    LOWERCASE,
+    NEWLINE,
+    NINE,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    PLUS,
+    QUOTE,
+    RETURN,
+    SLASH,
+    SPACE,
+    TAB,
+    ZERO,
+)
 from .edn import GAP, GAP_SIZE, MAX_DEPTH, NEXT, UNSIGNED, after_expected_key, code_unit, key_number
 
 ABSENT, NULL, INTEGER, BIG, FLOAT, BOOL, STRING, LIST, OBJECT, REFUSED = range(10)
@@ -31,7 +58,7 @@ def byte(text: Array, i: int, end: int) -> int:
 def blank(text: Array, i: int, end: int) -> int:
     """The offset after whitespace."""
     c = byte(text, i, end)
-    while c <= 32 and (c == 32 or c == 9 or c == 10 or c == 13):
+    while c <= SPACE and (c in (SPACE, TAB, NEWLINE, RETURN)):
         i += 1
         c = byte(text, i, end)
     return i
@@ -41,7 +68,7 @@ def blank(text: Array, i: int, end: int) -> int:
 def escape_end(text: Array, i: int, end: int) -> int:
     """The offset after the escape at `i`, or -1. Surrogates must come in pairs."""
     c = byte(text, i + 1, end)
-    if c == 34 or c == 92 or c == 47 or c == 98 or c == 102 or c == 110 or c == 114 or c == 116:
+    if c in (QUOTE, BACKSLASH, SLASH, LETTER_B, LETTER_F, LETTER_N, LETTER_R, LETTER_T):
         return i + 2
     unit = code_unit(text, i, end)
     if unit >> 11 != 0x1B:
@@ -52,16 +79,16 @@ def escape_end(text: Array, i: int, end: int) -> int:
 @kernel
 def string_end(text: Array, i: int, end: int) -> int:
     """The offset after the string at `i`, or -1."""
-    if byte(text, i, end) != 34:
+    if byte(text, i, end) != QUOTE:
         return -1
     i += 1
     while 0 <= i < end:
         c = text[i]
-        if c == 34:
+        if c == QUOTE:
             return i + 1
-        if c < 32:
+        if c < SPACE:
             break
-        i = escape_end(text, i, end) if c == 92 else i + 1
+        i = escape_end(text, i, end) if c == BACKSLASH else i + 1
     return -1
 
 
@@ -70,11 +97,11 @@ def digits(text: Array, i: int, end: int) -> tuple[int, int]:
     """The offset after the digits at `i`, and their value, which is -1 if it is 2^63 or more."""
     number = 0
     safe = min(end, i + 18)
-    while i < safe and 48 <= text[i & UNSIGNED] <= 57:
-        number = number * 10 + (int(text[i & UNSIGNED]) - 48)
+    while i < safe and ZERO <= text[i & UNSIGNED] <= NINE:
+        number = number * 10 + (int(text[i & UNSIGNED]) - ZERO)
         i = i + 1
-    while i < end and 48 <= text[i] <= 57:
-        digit = int(text[i]) - 48
+    while i < end and ZERO <= text[i] <= NINE:
+        digit = int(text[i]) - ZERO
         fits = 0 <= number < 922337203685477580 or (number == 922337203685477580 and digit < 8)
         number = number * 10 + digit if fits else -1
         i = i + 1
@@ -84,21 +111,21 @@ def digits(text: Array, i: int, end: int) -> tuple[int, int]:
 @kernel
 def number_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
     """Reads a number. See `value_at`."""
-    negative = int(byte(text, i, end) == 45)
+    negative = int(byte(text, i, end) == DASH)
     first = i + negative
     point, number = digits(text, first, end)
-    good = point - first == 1 or (point > first and byte(text, first, end) != 48)
+    good = point - first == 1 or (point > first and byte(text, first, end) != ZERO)
     i = point
     exponent = 0
-    if byte(text, i, end) == 46:
+    if byte(text, i, end) == DOT:
         i = digits(text, point + 1, end)[0]
         good &= i > point + 1
-    if byte(text, i, end) | 32 == 101:
+    if byte(text, i, end) | LOWERCASE == LETTER_E:
         sign = byte(text, i + 1, end)
-        start = i + 1 + int(sign == 43 or sign == 45)
+        start = i + 1 + int(sign in (PLUS, DASH))
         i, exponent = digits(text, start, end)
         good &= 0 < i - start < 5
-        exponent = 0 if sign == 45 else exponent
+        exponent = 0 if sign == DASH else exponent
     if not good or point - first + exponent > 300:
         return i, REFUSED, 0
     if i > point:
@@ -112,12 +139,12 @@ def number_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
 def scalar_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
     """Reads a value that has no parts. See `value_at`."""
     c = byte(text, i, end)
-    if c == 34:
+    if c == QUOTE:
         stop = string_end(text, i, end)
         return stop, (STRING if stop >= 0 else REFUSED), 0
-    if c < 97:
+    if c < LETTER_A:
         return number_at(text, i, end)
-    size = 4 + int(c == 102)
+    size = 4 + int(c == LETTER_F)
     word = 0
     for at in range(i, i + size):
         word = word << 8 | byte(text, at, end)
@@ -127,14 +154,14 @@ def scalar_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
         kind = BOOL
     else:
         kind = REFUSED
-    return i + size, kind, int(c == 116)
+    return i + size, kind, int(c == LETTER_T)
 
 
 @kernel
 def after_colon(text: Array, i: int, end: int) -> int:
     """The offset of the value of the key that ends at `i`, or -1. `i` may be -1."""
     i = blank(text, i, end) if i >= 0 else end
-    return blank(text, i + 1, end) if byte(text, i, end) == 58 else -1
+    return blank(text, i + 1, end) if byte(text, i, end) == COLON else -1
 
 
 @kernel
@@ -147,7 +174,7 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
     while i >= 0 and depth < MAX_DEPTH:
         c = byte(text, i, end)
         is_first = False
-        if c == 91 or c == 123:
+        if c in (OPEN_BRACKET, OPEN_BRACE):
             stack[depth] = c + 2
             i = i + 1
             depth = depth + 1
@@ -164,10 +191,10 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
             depth = depth - 1
             is_first = False
         if not is_first:
-            if byte(text, i, end) != 44:
+            if byte(text, i, end) != COMMA:
                 return -1
             i = blank(text, i + 1, end)
-        if stack[depth - 1] == 125:
+        if stack[depth - 1] == CLOSE_BRACE:
             i = after_colon(text, string_end(text, i, end), end)
     return -1
 
@@ -178,10 +205,10 @@ def value_at(text: Array, i: int, end: int, stack: Array) -> tuple[int, int, int
     BOOL.
     """
     c = byte(text, i, end)
-    if c != 91 and c != 123:
+    if c != OPEN_BRACKET and c != OPEN_BRACE:
         return scalar_at(text, i, end)
     stop = nested_end(text, i, end, stack)
-    return stop, (REFUSED if stop < 0 else LIST if c == 91 else OBJECT), 0
+    return stop, (REFUSED if stop < 0 else LIST if c == OPEN_BRACKET else OBJECT), 0
 
 
 @kernel
@@ -211,45 +238,52 @@ def members(
     cells_out: int64, shape (k, n, 3): the start, end and number of each value that is not ABSENT.
     """
     known = 0
-    most = len(kind_out)
+    no_key = len(kind_out)
     for row in range(len(spans)):
-        end = spans[row, 1]
-        key = most
         i = spans[row, 0]
+        end = spans[row, 1]
+        key = no_key
         good_out[row] = False
         while True:
             previous = key
-            start = after_expected_key(text, words, i, end, keys, key)
-            if start >= 0:
+            value = after_expected_key(text, words, i, end, keys, previous)
+            if value >= 0:
                 key = keys[previous, NEXT]
             else:
-                at = blank(text, i, end)
-                first = blank(text, at + 1, end)
-                if byte(text, at, end) != (123 if previous == most else 44):
-                    good_out[row] = previous != most and byte(text, at, end) == 125 and first == end
+                # A member follows the opening brace or a comma. Anything else ends the object.
+                is_first = previous == no_key
+                separator_at = blank(text, i, end)
+                separator = byte(text, separator_at, end)
+                key_start = blank(text, separator_at + 1, end)
+                if separator != (OPEN_BRACE if is_first else COMMA):
+                    good_out[row] = not is_first and separator == CLOSE_BRACE and key_start == end
                     break
-                stop = string_end(text, first, end)
-                start = after_colon(text, stop, end)
-                if start < 0:
-                    is_empty = previous == most and byte(text, first, end) == 125
-                    good_out[row] = is_empty and blank(text, first + 1, end) == end
+                key_end = string_end(text, key_start, end)
+                value = after_colon(text, key_end, end)
+                if value < 0:
+                    is_empty = is_first and byte(text, key_start, end) == CLOSE_BRACE
+                    good_out[row] = is_empty and blank(text, key_start + 1, end) == end
                     break
-                key = key_number(text, words, first, stop, keys, known)
-                if key == most:
+
+                # Number the key, and remember what led to it.
+                key = key_number(text, words, key_start, key_end, keys, known)
+                if key == no_key:
                     return -1
                 if key == known:
-                    keys[key, 0] = first
-                    keys[key, 1] = stop
-                    known = known + 1
+                    keys[key, 0] = key_start
+                    keys[key, 1] = key_end
+                    known += 1
                 keys[previous, NEXT] = key
                 keys[previous, GAP] = i
-                keys[previous, GAP_SIZE] = start - i
-            start = blank(text, start, end)
-            i, kind, number = value_at(text, start, end, stack)
-            if kind == REFUSED or kind_out[key, row] != ABSENT:
+                keys[previous, GAP_SIZE] = value - i
+
+            value = blank(text, value, end)
+            i, kind, number = value_at(text, value, end, stack)
+            is_repeated = kind_out[key, row] != ABSENT
+            if kind == REFUSED or is_repeated:
                 break
             kind_out[key, row] = kind
-            cells_out[key, row, 0] = start
+            cells_out[key, row, 0] = value
             cells_out[key, row, 1] = i
             cells_out[key, row, 2] = number
     return known

@@ -148,49 +148,68 @@ def split_reads(calls: Array, text: Text, bounds: Array, chains: Array) -> None:
     limits = np.zeros(KINDS, np.int64)
     steps = np.zeros(1, np.int64)
     for first in range(0, len(bounds) - 1, KINDS):
-        for put in range(bounds[first + PUT], bounds[first + APPEND]):
-            chains[ROOT, put] = put
-            chains[TIP, put] = put
-            chains[LENGTH, put] = calls[SIZE, put]
-            chains[SPELLED, put] = calls[OFFSET, put]
-            chains[SINCE, put] = calls[START, put]
-        for append in range(bounds[first + APPEND], bounds[first + CRASHED_APPEND]):
-            chains[REACH, append] = calls[END, append]
-            if append > bounds[first + APPEND]:
-                chains[REACH, append] = max(calls[END, append], chains[REACH, append - 1])
+        puts = bounds[first + PUT]
+        appends = bounds[first + APPEND]
+        crashed = bounds[first + CRASHED_APPEND]
+        reads = bounds[first + READ]
+        end = bounds[first + KINDS]
+        start_chains(calls, chains, puts, appends, crashed)
+        steps[0] = STEPS_PER_CALL * (end - puts)
+
         # The puts below limits[PUT] and the crashed appends below limits[READ] began before the
         # read ended.
-        limits[PUT] = bounds[first + PUT]
-        limits[APPEND] = bounds[first + APPEND]
-        limits[CRASHED_APPEND] = bounds[first + CRASHED_APPEND]
-        limits[READ] = bounds[first + CRASHED_APPEND]
-        steps[0] = STEPS_PER_CALL * (bounds[first + KINDS] - bounds[first])
-        for read in range(bounds[first + READ], bounds[first + KINDS]):
-            while (
-                limits[PUT] < bounds[first + APPEND]
-                and calls[START, limits[PUT]] <= calls[END, read]
-            ):
+        limits[PUT] = puts
+        limits[APPEND] = appends
+        limits[CRASHED_APPEND] = crashed
+        limits[READ] = crashed
+        for read in range(reads, end):
+            while limits[PUT] < appends and calls[START, limits[PUT]] <= calls[END, read]:
                 limits[PUT] += 1
-            while (
-                limits[READ] < bounds[first + READ]
-                and calls[START, limits[READ]] <= calls[END, read]
-            ):
+            while limits[READ] < reads and calls[START, limits[READ]] <= calls[END, read]:
                 limits[READ] += 1
-            put = limits[PUT] - 1
-            overwritten = calls[START, bounds[first]]
-            while put >= bounds[first] and steps[0] > 0:
-                steps[0] -= 1
-                if calls[END, put] >= overwritten and joins(
-                    calls, chains, text, limits, put, read, steps
-                ):
-                    chains[ROOT, read] = put
-                    chains[LENGTH, read] = calls[SIZE, read]
-                    break
-                if calls[END, put] < calls[START, read]:
-                    overwritten = max(overwritten, calls[START, put])
-                put -= 1
-            if chains[ROOT, read] < 0:
+
+            put = find_root(calls, chains, text, limits, puts, read, steps)
+            if put < 0:
                 break
+            chains[ROOT, read] = put
+            chains[LENGTH, read] = calls[SIZE, read]
+
+
+@kernel
+def start_chains(calls: Array, chains: Array, puts: int, appends: int, crashed: int) -> None:
+    """Starts a chain at each put of one key, and notes the latest end of its appends so far.
+
+    puts, appends, crashed: the key's first row of each kind.
+    """
+    for put in range(puts, appends):
+        chains[ROOT, put] = put
+        chains[TIP, put] = put
+        chains[LENGTH, put] = calls[SIZE, put]
+        chains[SPELLED, put] = calls[OFFSET, put]
+        chains[SINCE, put] = calls[START, put]
+    for append in range(appends, crashed):
+        chains[REACH, append] = calls[END, append]
+        if append > appends:
+            chains[REACH, append] = max(calls[END, append], chains[REACH, append - 1])
+
+
+@kernel
+def find_root(
+    calls: Array, chains: Array, text: Text, limits: Array, first_put: int, read: int, steps: Array
+) -> int:
+    """Joins a read to the chain of the latest put that fits. Returns that put, or -1."""
+    # A put that ended before this time was certainly overwritten before the read began.
+    overwritten_by = calls[START, first_put]
+    put = int(limits[PUT]) - 1
+    while put >= first_put and steps[0] > 0:
+        steps[0] -= 1
+        may_be_current = calls[END, put] >= overwritten_by
+        if may_be_current and joins(calls, chains, text, limits, put, read, steps):
+            return put
+        if calls[END, put] < calls[START, read]:
+            overwritten_by = max(overwritten_by, calls[START, put])
+        put -= 1
+    return -1
 
 
 @kernel

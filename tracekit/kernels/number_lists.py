@@ -7,6 +7,8 @@ from typing import Any
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.kernels.engine import kernel
 
+from .characters import COMMA, ZERO
+
 Array = Any
 
 
@@ -23,7 +25,7 @@ def write_lists(
     for row in range(len(begins)):
         for k in range(lengths[row]):
             if k:
-                text_out[end] = 44
+                text_out[end] = COMMA
                 end += 1
             number = int(items[begins[row] + k])
             digits = 1
@@ -32,7 +34,7 @@ def write_lists(
                 rest //= 10
                 digits += 1
             for back in range(digits):
-                text_out[end + digits - 1 - back] = 48 + number % 10
+                text_out[end + digits - 1 - back] = ZERO + number % 10
                 number //= 10
             end += digits
         ends_out[row] = end
