@@ -99,50 +99,51 @@ def _matters(field: str) -> bool:
 def doubts_of(execution: Execution) -> Doubts:
     """Collects the gaps that affect the clients. Use it through `execution.derive`."""
     trace = execution.trace
-    operations = execution.operations
     time = _event_times(execution)
     gaps = execution.derive(Gaps)
-    clients = {trace.processes[code]: int(code) for code in unique(operations.process)}
+    clients = {trace.processes[code]: int(code) for code in unique(execution.operations.process)}
+    missing: list[tuple[Statement, int]] = []
 
     def first_to_end(names: Iterable[str]) -> int:
-        return int(_last_times(trace, time)[[clients[name] for name in names]].min(initial=NEVER))
+        last_times = _last_times(trace, time)
+        return int(last_times[[clients[name] for name in names]].min(initial=NEVER))
 
-    missing: list[tuple[Statement, int]] = []
+    def note(what: str, since: int = ALWAYS) -> None:
+        missing.append((_events_missing(what), since))
+
     skipped = gaps.skipped(_matters)
     if skipped and not _skipped_rows_are_halves(execution):
         missing.append((skipped, ALWAYS))
     if sampled := trace.run.other.get(SAMPLED):
-        missing.append((_events_missing(str(sampled)), ALWAYS))
+        note(str(sampled))
+
+    # Logs that start late, end early, or are not there at all.
     late = [name for name in gaps.late_starts if name in clients]
     if unseen := late or _first_seen_in_a_call(execution):
-        missing.append(
-            (_events_missing(f"the first events of {listed(unseen[:3])} are not recorded"), ALWAYS)
-        )
+        note(f"the first events of {listed(unseen[:3])} are not recorded")
     if early := [name for name in gaps.early_ends if name in clients]:
-        missing.append(
-            (
-                _events_missing(f"the last events of {listed(early[:3])} are not recorded"),
-                first_to_end(early),
-            )
-        )
+        note(f"the last events of {listed(early[:3])} are not recorded", first_to_end(early))
     if absent := _absent_clients(execution):
-        missing.append(
-            (_events_missing(f"no events are recorded for {listed(absent[:3])}"), ALWAYS)
-        )
+        note(f"no events are recorded for {listed(absent[:3])}")
+
+    # Holes in the middle of a log.
     after_gaps = _gaps_with_room(execution)
     if len(after_gaps):
         in_seq = gaps.in_seq(trace.process[after_gaps])
         assert in_seq is not None, "there are gaps"
         missing.append((in_seq, _time_of_first_gap(execution, after_gaps, time)))
     if gaps.in_transport:
-        since = time_of_first_loss(trace, time)
-        missing.append((gaps.in_transport, ALWAYS if since is None else since))
-    if unclosed := _unclosed_log(execution):
+        first_loss = time_of_first_loss(trace, time)
+        missing.append((gaps.in_transport, ALWAYS if first_loss is None else first_loss))
+
+    unclosed = _unclosed_log(execution)
+    if unclosed:
         missing.append((unclosed, first_to_end(clients)))
     missing += _unrecorded_sends(execution, time)
+
     reasons = (skipped.reworded(f"{skipped}, which may belong to operations"),) if skipped else ()
-    counted_from_one = bool(late) and all(first_seqs(trace)[name] == 1 for name in late[:3])
-    return Doubts(tuple(missing), reasons, bool(late) and not counted_from_one, bool(unclosed))
+    began_late = any(first_seqs(trace)[name] != 1 for name in late[:3])
+    return Doubts(tuple(missing), reasons, began_late, bool(unclosed))
 
 
 def _events_missing(sentence: str) -> Statement:

@@ -202,63 +202,79 @@ def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
 
     A statement is a reason for UNKNOWN.
     """
-    a = subhistories.actions
     calls = subhistories.calls
-    history = subhistories.history
-    names = np.array(calls.functions)[calls.function]
-    unanswered = calls.answered == UNANSWERED
-    put = names == "enqueue"
-    took = isin(names, ("dequeue", "receive"))
-    got = took & ~unanswered & (calls.answered != ABSENT)
-    for entry in np.flatnonzero(got & ~isin(calls.answered, calls.given[put])).tolist():
-        who = history.client(a.operation[entry])
-        element = calls.values.text(int(calls.answered[entry]))
-        yield broken_by(
-            subhistories,
-            "never-inserted",
-            f"{who} dequeued {element}, but nobody had enqueued it.",
-            [entry],
-        )
-    left = Counter(calls.answered[got].tolist())
-    missing = []
-    for entry in sorted(np.flatnonzero(put & ~unanswered).tolist(), key=a.end.item):
-        left[code := calls.given.item(entry)] -= 1
-        missing += [entry] if left[code] < 0 else []
-    f = history.operations.f
+    functions = np.array(calls.functions)[calls.function]
+    is_open = calls.answered == UNANSWERED
+    is_enqueue = functions == "enqueue"
+    is_dequeue = isin(functions, ("dequeue", "receive"))
+    got_element = is_dequeue & ~is_open & (calls.answered != ABSENT)
+
+    never_enqueued = got_element & ~isin(calls.answered, calls.given[is_enqueue])
+    for entry in np.flatnonzero(never_enqueued).tolist():
+        yield _describe_never_enqueued(subhistories, entry)
+
+    missing = _find_undelivered(subhistories, is_enqueue & ~is_open, got_element)
+    if not missing:
+        return
+
+    # An element is lost only if the queue was drained after it had been acknowledged.
+    drain = _find_last_drain(subhistories, is_open)
+    lost = []
+    if drain is not None:
+        ended = _allow_for_skew(subhistories, drain).actions.end
+        lost = [entry for entry in missing if ended[entry] < subhistories.actions.start[drain]]
+
+    # An open dequeue may have taken one element, and an open drain all of them.
+    has_open_drain = (is_open & (functions == "drain")).any()
+    excused = len(lost) if has_open_drain else int((is_dequeue & is_open).sum())
+
+    elements = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
+    clause = f"{count(len(elements), 'acknowledged element')} ({_some(elements)}) never came out"
+    if drain is None or not lost:
+        advice = "Nobody drained the queue afterward, so end the run with a `drain` call"
+        yield Statement(Why.NOT_SETTLED, f"{clause}. {advice}")
+    elif len(lost) <= excused:
+        doubt = "A dequeue or a drain without a response may explain it"
+        yield Statement(Why.AMBIGUOUS, f"{clause}. {doubt}")
+    else:
+        who = subhistories.history.client(subhistories.actions.operation[drain])
+        text = f"{who} drained the queue, but {clause}."
+        if excused:
+            text += f" Dequeues without a response explain at most {excused}."
+        facts = {"elements": elements[:100]}
+        shown = [*lost[:4], drain]
+        yield broken_by(subhistories, "lost-elements", text, shown, breaks=drain, facts=facts)
+
+
+def _find_undelivered(subhistories: Subhistories, enqueues: Bool, dequeues: Bool) -> list[int]:
+    """Returns the enqueues that no dequeue accounts for, in the order in which they ended."""
+    calls = subhistories.calls
+    deliveries = Counter(calls.answered[dequeues].tolist())
+    undelivered = []
+    for entry in sorted(np.flatnonzero(enqueues).tolist(), key=subhistories.actions.end.item):
+        element = calls.given.item(entry)
+        deliveries[element] -= 1
+        if deliveries[element] < 0:
+            undelivered.append(entry)
+    return undelivered
+
+
+def _find_last_drain(subhistories: Subhistories, is_open: Bool) -> int | None:
+    """Returns the completed drain that started last, if there is one."""
+    actions = subhistories.actions
+    f = subhistories.history.operations.f
     assert f is not None, "the check needs the column"
-    drains = np.flatnonzero((f.values[a.operation] == f.code("drain")) & ~unanswered).tolist()
-    last = max(drains, key=a.start.item, default=-1)
-    ended = _allow_for_skew(subhistories, last).actions.end if drains else a.end
-    lost = [entry for entry in missing if drains and ended[entry] < a.start[last]]
-    excused = (
-        len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
-    )
-    texts = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
-    clause = (
-        f"{count(len(texts), 'acknowledged element')} ({_some(texts)}) never came out"
-        if texts
-        else ""
-    )
-    if len(lost) > excused:
-        text = f"{history.client(a.operation[last])} drained the queue, but {clause}."
-        text += f" Dequeues without a response explain at most {excused}." if excused else ""
-        yield broken_by(
-            subhistories,
-            "lost-elements",
-            text,
-            [*lost[:4], last],
-            breaks=last,
-            facts={"elements": texts[:100]},
-        )
-    elif lost:
-        yield Statement(
-            Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without a response may explain it"
-        )
-    elif missing:
-        yield Statement(
-            Why.NOT_SETTLED,
-            f"{clause}. Nobody drained the queue afterward, so end the run with a `drain` call",
-        )
+    is_drain = f.values[actions.operation] == f.code("drain")
+    drains: list[int] = np.flatnonzero(is_drain & ~is_open).tolist()
+    return max(drains, key=actions.start.item, default=None)
+
+
+def _describe_never_enqueued(subhistories: Subhistories, entry: int) -> Broken:
+    calls = subhistories.calls
+    who = subhistories.history.client(subhistories.actions.operation[entry])
+    element = calls.values.text(int(calls.answered[entry]))
+    text = f"{who} dequeued {element}, but nobody had enqueued it."
+    return broken_by(subhistories, "never-inserted", text, [entry])
 
 
 def _some(texts: list[str]) -> str:

@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement, Why
 from tracekit.base.words import listed
@@ -222,41 +223,40 @@ class History:
 
     def does(self, operation: Operation, past: bool = False) -> str:
         """A verb phrase, such as ``writes 3 to x`` or ``wrote 3 to x``."""
+
+        def verb(present_form: str, past_form: str) -> str:
+            return past_form if past else present_form
+
         f = self.call(operation)
-        place = self.object_name(operation)
+        target = self.object_name(operation)
         outcome = self.operations.outcome[operation]
+
         if f == "cas" and self.model.make is None:
             old, new = self._pair(operation)
             if outcome == Outcome.FAIL or self.answer(operation) in ("false", "0"):
-                return f"{'did' if past else 'does'} not find {old} in {place}"
-            return f"{'replaced' if past else 'replaces'} {old} with {new} in {place}"
+                return f"{verb('does', 'did')} not find {old} in {target}"
+            return f"{verb('replaces', 'replaced')} {old} with {new} in {target}"
+
         if f in VERBS:
-            present, ago, where = VERBS[f]
-            silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
-            return (
-                f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} "
-                f"{where} {place}"
-            )
+            present_form, past_form, preposition = VERBS[f]
+            action = verb(present_form, past_form)
+            if f in DESCRIBED_BY_RESULT and outcome != Outcome.OK:
+                return f"{action} {preposition} {target}"
+            return f"{action} {self.value(operation)} {preposition} {target}"
+
+        given = self.given(operation)
+        response = self.answer(operation)
         if f == "contains" and outcome == Outcome.OK:
-            if self.answer(operation) == "true":
-                verb = "found" if past else "finds"
-            else:
-                verb = None
-            return (
-                f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} "
-                f"in {place}"
-            )
-        argument = "" if self.given(operation) == "nil" else self.given(operation)
-        repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
-        silent = repeated or self.answer(operation) == "nil"
-        if silent:
-            answer = ""
-        else:
-            answer = f" and {'got' if past else 'gets'} {self.answer(operation)}"
-        return (
-            f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on "
-            f"{place}{answer}"
-        )
+            if response == "true":
+                return f"{verb('finds', 'found')} {given} in {target}"
+            return f"{verb('does', 'did')} not find {given} in {target}"
+
+        argument = "" if given == "nil" else given
+        call = f"{verb('calls', 'called')} {self.spelled(operation)}({argument}) on {target}"
+        is_echo = response == argument and f not in ("increment", "decrement")
+        if is_echo or response == "nil":
+            return call
+        return f"{call} and {verb('gets', 'got')} {response}"
 
     def brief(self, operation: Operation) -> str:
         """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
@@ -283,41 +283,47 @@ class History:
         return {"key": self.keys[1][int(self.keys[0][operation])], "client": self.client(operation)}
 
     def unwritten(self, read: Operation, anomaly: str = "") -> Violation:
-        """The violation for a read whose value was never written, was written only later, or by a
-        failed write.
+        """The violation for a read of a value that no earlier, successful write explains.
 
         anomaly: the name to report, if the model has its own.
         """
+        failed, later = self._find_writes_of_value(read)
+        name = "unwritten-value"
+        shown: list[Operation] = []
+        ties: list[Tie] = []
+        if len(failed):
+            clause = f"although {self.name(failed[0])} had failed"
+            shown = [failed[0]]
+            ties = [(failed[0], read, READS_FROM)]
+        elif len(later):
+            name = "read-before-write"
+            clause = f"but {self.who(later[0])} did not write it until later"
+            shown = [later[0]]
+            ties = [(read, later[0], BEFORE)]
+        else:
+            clause = "but no recorded operation wrote it"
+        summary = f"{self.did(read)}, {clause}."
+        return self.violation(anomaly or name, summary, read, shown, ties, self.facts(read))
+
+    def _find_writes_of_value(self, read: Operation) -> tuple[Int64, Int64]:
+        """Returns the failed writes that a read may have seen, and the other writes of its value."""
         operations = self.operations
         key, _ = self.keys
         invoked = operations.invoked
         returned = operations.returned
         assert invoked is not None and returned is not None, "values were read"
-        same = invoked.present & (invoked.values == returned.values[read]) & (key == key[read])
-        writes = np.flatnonzero(same & returned.present[read] & self._stores_argument())
+
+        has_value = invoked.present & (invoked.values == returned.values[read])
+        matches = has_value & (key == key[read]) & returned.present[read]
+        writes = np.flatnonzero(matches & self._stores_argument())
         writes = writes[writes != read]
-        # A failed write that began after the read had ended cannot be what the read saw.
-        refused = operations.outcome[writes] == Outcome.FAIL
-        in_time = (
-            self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
-        )
-        failed = writes[refused & in_time]
-        writes = writes[~refused]
-        others = [*failed[:1], *writes][:1]
-        ties: list[Tie] = []
-        name = "unwritten-value"
-        if len(failed):
-            text = f"although {self.name(failed[0])} had failed"
-            ties = [(failed[0], read, READS_FROM)]
-        elif others:
-            text = f"but {self.who(others[0])} did not write it until later"
-            name = "read-before-write"
-            ties = [(read, others[0], BEFORE)]
-        else:
-            text = "but no recorded operation wrote it"
-        return self.violation(
-            anomaly or name, f"{self.did(read)}, {text}.", read, others, ties, self.facts(read)
-        )
+
+        has_failed = operations.outcome[writes] == Outcome.FAIL
+        failed = writes[has_failed]
+        if self.skew is not None:
+            # A write that began after the read had ended cannot be what the read saw.
+            failed = failed[operations.start[failed] <= int(operations.end[read]) + self.skew]
+        return failed, writes[~has_failed]
 
     def _stores_argument(self) -> NDArray[np.bool_]:
         """Which operations put their argument into their object.

@@ -169,46 +169,59 @@ class SessionHistory(History):
 def session_history(execution: Execution, unread: Int64 | None = None) -> SessionHistory:
     """Builds the sessions. Use it through `execution.derive`. O(m log m).
 
-    unread: see `sessions_of`. Raises what `history_of` raises.
+    Raises what `history_of` raises.
+
+    unread: see `sessions_of`.
     """
     history = execution.derive(history_of)
-    trace = execution.trace
     operations = execution.operations
-    choice = history.choice
     subhistories = split_by_key(history)
+    build_sessions = partial(sessions_of, execution.trace, operations, subhistories.actions)
+
     initial = subhistories.initial
     assumes = assumed_empty(history.choice_or_default)
-    why = None
+    sessions = build_sessions(initial, unread=unread)
+    why_late = None
     first = None
-    sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
     if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
-        # Sessions are often listed one after another, so the order of the lines says nothing about
-        # them.
+        # Sessions are often listed one after another, so line order says nothing about them.
         first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
-        unwritten = (first.values != ABSENT) & ~first.written
-        if unwritten.any():
-            initial = np.where(unwritten, first.values, ABSENT)
-            assumes = (first.guess(unwritten),)
-            sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
+        is_unwritten = (first.values != ABSENT) & ~first.written
+        if is_unwritten.any():
+            initial = np.where(is_unwritten, first.values, ABSENT)
+            assumes = (first.guess(is_unwritten),)
+            sessions = build_sessions(initial, unread=unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
-            why = ONLY_READS
-            sessions = sessions_of(
-                trace, operations, subhistories.actions, initial, began_late=True
-            )
-    unjudged = None
-    if len(sessions.unclear):
-        event = history.event(sessions.unclear[0])
-        many = len(sessions.unclear)
-        where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
-        unjudged = Statement(
-            Why.UNSUPPORTED,
-            f"{count(many, 'operation')} cannot be interpreted as "
-            f"{'reads or writes' if many > 1 else 'a read or a write'} (first: {event}), "
-            f"so reads of {where} are not checked",
-        )
+            why_late = ONLY_READS
+            sessions = build_sessions(initial, began_late=True)
+
+    unjudged = _describe_unclear(history, sessions)
     ambiguity = _ambiguity(history, sessions)
     return SessionHistory(
-        execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first
+        execution,
+        history.choice,
+        history.undeclared,
+        sessions,
+        ambiguity,
+        unjudged,
+        why_late,
+        assumes,
+        first,
+    )
+
+
+def _describe_unclear(history: History, sessions: Sessions) -> Statement | None:
+    """Says which operations are neither reads nor writes, if there are any."""
+    total = len(sessions.unclear)
+    if not total:
+        return None
+    meaning = "reads or writes" if total > 1 else "a read or a write"
+    first = history.event(sessions.unclear[0])
+    keys = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
+    return Statement(
+        Why.UNSUPPORTED,
+        f"{count(total, 'operation')} cannot be interpreted as {meaning} (first: {first}), "
+        f"so reads of {keys} are not checked",
     )
 
 

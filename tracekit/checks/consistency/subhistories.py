@@ -92,8 +92,7 @@ def split_by_key(history: History) -> Subhistories:
 
 
 def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> Int64:
-    """Shape (keys,): the value that each register must have held at first, because it was read
-    before any write of it.
+    """Shape (keys,): each register's initial value, if it was read before any write of it.
 
     The code is `ANY` if every value that was read may have been written earlier. If several values
     qualify, the first one read wins. A value does not qualify if a failed write may have leaked it,
@@ -101,50 +100,72 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
 
     by_clock: whether times show that a read came before another client's write.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
+    history = subhistories.history
+    sees_one_value = (actions.equals != ANY) & (actions.or_equals == ANY)
+    reads = np.flatnonzero(sees_one_value & (actions.end != NEVER))
+    precedes_writes, never_written = _compare_with_first_writes(subhistories, reads, by_clock)
+
+    declared = history.execution.derive(history_of).choice
+    if declared is None or declared.initial != "any":
+        precedes_writes &= ~expect_failed_writes(subhistories)[reads]
+
+    # The best evidence is assigned last. A value that was never written is better than one written
+    # later, since clocks may be wrong.
+    proofs = reads[precedes_writes]
+    proofs = proofs[order_by(never_written[precedes_writes], -actions.end[proofs])]
+    initial = np.full(len(subhistories), ANY)
+    initial[subhistories.key[proofs]] = actions.equals[proofs]
+
+    # These operations may have written anything. Without a key, they may have done so anywhere.
+    key_of_operation, _ = history.keys
+    unreadable_keys = unique(key_of_operation[np.concatenate([actions.malformed, actions.lost])])
+    if any(subhistories.names[key] is None for key in unreadable_keys.tolist()):
+        initial[:] = ANY
+    else:
+        initial[unreadable_keys] = ANY
+    return initial
+
+
+def _compare_with_first_writes(
+    subhistories: Subhistories, reads: Int64, by_clock: bool
+) -> tuple[Bool, Bool]:
+    """Returns which reads precede all writes of their values, and which have no such write."""
+    actions = subhistories.actions
     key = subhistories.key
     operations = subhistories.history.operations
-    size = len(a.values) + 1
     skew = subhistories.history.skew
+    precedes_writes = np.ones(len(reads), np.bool_)
+    never_written = np.ones(len(reads), np.bool_)
+
     # A cas from 2 to 2 does not explain a 2.
-    writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))
-    # Find the earliest write of each key and value. An append can produce any value, so it gets the
-    # last code.
-    pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
-    order = order_by(pair, a.start[writes])
-    pairs, first = np.unique(pair[order], return_index=True)
-    reads = np.flatnonzero((a.equals != ANY) & (a.or_equals == ANY) & (a.end != NEVER))
-    unseen, never = np.ones((2, len(reads)), np.bool_)
-    for value in (a.equals[reads], size - 1) if len(pairs) else ():
-        place = np.minimum(np.searchsorted(pairs, key[reads] * size + value), len(pairs) - 1)
-        write = writes[order[first[place]]]
-        one = a.operation[reads]
-        other = a.operation[write]
-        later = (operations.process[one] == operations.process[other]) & (
-            operations.completion[one] < operations.row[other]
-        )
+    writes = np.flatnonzero((actions.effect != ANY) & (actions.effect != actions.equals))
+    if not len(writes):
+        return precedes_writes, never_written
+
+    # Find the earliest write of each key and value. An append can produce any value.
+    any_value = len(actions.values)
+    width = any_value + 1
+    written_value = np.where(actions.effect == COMPUTED, any_value, actions.effect)[writes]
+    written_pair = key[writes] * width + written_value
+    order = order_by(written_pair, actions.start[writes])
+    pairs, first = np.unique(written_pair[order], return_index=True)
+
+    reader = actions.operation[reads]
+    for value in (actions.equals[reads], any_value):
+        wanted = key[reads] * width + value
+        index = np.minimum(np.searchsorted(pairs, wanted), len(pairs) - 1)
+        is_unwritten = pairs[index] != wanted
+        write = writes[order[first[index]]]
+        writer = actions.operation[write]
+
+        same_client = operations.process[reader] == operations.process[writer]
+        is_written_later = same_client & (operations.completion[reader] < operations.row[writer])
         if skew is not None and by_clock:
-            later |= a.end[reads] + skew < a.start[write]
-        unwritten = pairs[place] != key[reads] * size + value
-        unseen = unseen & (later | unwritten)
-        never = never & unwritten
-    declared = subhistories.history.execution.derive(history_of).choice
-    if declared is None or declared.initial != "any":
-        unseen &= ~expect_failed_writes(subhistories)[reads]
-    # A value that was never written is better evidence than one written later, since clocks may be
-    # wrong.
-    proofs = np.flatnonzero(unseen)
-    initial = np.full(len(subhistories), ANY)
-    proofs = reads[proofs[order_by(never[proofs], -a.end[reads[proofs]])]]
-    initial[key[proofs]] = a.equals[proofs]
-    # These operations may have written anything.
-    unexplained = unique(subhistories.history.keys[0][np.concatenate([a.malformed, a.lost])])
-    initial[
-        unexplained
-        if None not in [subhistories.names[key] for key in unexplained.tolist()]
-        else slice(None)
-    ] = ANY
-    return initial
+            is_written_later |= actions.end[reads] + skew < actions.start[write]
+        precedes_writes &= is_written_later | is_unwritten
+        never_written &= is_unwritten
+    return precedes_writes, never_written
 
 
 def expect_failed_writes(subhistories: Subhistories) -> Bool:

@@ -72,54 +72,64 @@ def saturate(
     total: whether all clients must share one order. Then a read also precedes the writes that
         follow the one it saw.
     """
-    n = len(chains.nodes)
-    k = chains.count
-    heads, linked = lists(extra, n)
-    used = len(extra)
-    parts: list[Int32] = []
+    node_count = len(chains.nodes)
+    run = chains.kernels
+    heads, linked = lists(extra, node_count)
+    edge_count = len(extra)
+    added: list[Int32] = []
+
     starts = chains.starts[:-1]
     ends = chains.starts[1:]
-    cursor = np.empty(k, np.int32)
-    waits = np.full(k, -1, np.int32)
-    own = np.empty((chains.slots, k), np.int32)
+    cursor = np.empty(chains.count, np.int32)
+    waits = np.full(chains.count, -1, np.int32)
+    clocks = np.empty((chains.slots, chains.count), np.int32)
+
     rounds = 0
     while True:
+        # Compute vector clocks for the edges so far. A cycle leaves some nodes without one.
         budget.take(SETUP_STEPS + chains.work)
-        ordered = chains.kernels.clocks(
-            starts, ends, chains.nodes, heads, linked, own, cursor, waits, reader
+        ordered = run.clocks(
+            starts, ends, chains.nodes, heads, linked, clocks, cursor, waits, reader
         )
-        if ordered < n:
-            return Saturated(all_edges(chains, reader, extra, parts), cursor, waits, rounds=rounds)
+        if ordered < node_count:
+            return Saturated(all_edges(chains, reader, extra, added), cursor, waits, rounds=rounds)
         rounds += 1
-        known = (heads, linked, own)
-        forced = _find_forced_edges(
-            chains, chains.kernels.conflicts, known, of_chains, budget, reader
-        )
         waits[:] = -1
+
+        # Each forced edge is a row of its tail, its head and the read that forces it.
+        known = (heads, linked, clocks)
+        forced = _find_forced_edges(chains, run.conflicts, known, of_chains, budget, reader)
         if total:
-            followers = _find_forced_edges(
-                chains, chains.kernels.followers, (own,), of_chains, budget
-            )
+            followers = _find_forced_edges(chains, run.followers, (clocks,), of_chains, budget)
             forced = np.concatenate([forced[forced[:, 1] >= 0], followers])
-        initial = np.flatnonzero(forced[:, 1] < 0)
-        if len(initial):
-            first = forced[initial[0]]
-            missed = (int(first[2]), int(first[0]))
-            return Saturated(all_edges(chains, reader, extra, parts), cursor, waits, missed, rounds)
+
+        # No write can precede the initial value.
+        before_initial = np.flatnonzero(forced[:, 1] < 0)
+        if len(before_initial):
+            write, _, read = forced[before_initial[0], :3].tolist()
+            edges = all_edges(chains, reader, extra, added)
+            return Saturated(edges, cursor, waits, (read, write), rounds)
+
         if not len(forced) or budget.left < 0:
-            done = not len(forced) and budget.left >= 0
-            past = _past(own, starts) if total else None
             return Saturated(
-                extra, cursor, waits, rounds=rounds, finished=done, lists=(heads, linked), past=past
+                extra,
+                cursor,
+                waits,
+                rounds=rounds,
+                finished=budget.left >= 0,
+                lists=(heads, linked),
+                past=_past(clocks, starts) if total else None,
             )
-        forced = forced[
-            np.unique(forced[:, 0].astype(np.int64) * n + forced[:, 1], return_index=True)[1]
-        ]
-        parts.append(forced)
-        if used + len(forced) > len(linked):
-            linked = np.concatenate([linked, np.empty((used + 2 * len(forced), 2), np.int32)])
-        chains.kernels.link(forced, heads, linked, used)
-        used += len(forced)
+
+        tail_and_head = forced[:, 0].astype(np.int64) * node_count + forced[:, 1]
+        _, distinct = np.unique(tail_and_head, return_index=True)
+        forced = forced[distinct]
+        added.append(forced)
+        if edge_count + len(forced) > len(linked):
+            room = np.empty((edge_count + 2 * len(forced), 2), np.int32)
+            linked = np.concatenate([linked, room])
+        run.link(forced, heads, linked, edge_count)
+        edge_count += len(forced)
 
 
 def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:

@@ -9,7 +9,8 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import Int64, unique
+from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import client_check
@@ -223,63 +224,80 @@ def _remark(facts: dict[str, Any]) -> str:
     return f"a write took up to {took} to become visible to a client"
 
 
+@immutable
+class _Outcome:
+    """One of the values that the final reads of a key returned.
+
+    text: the value in a sentence.
+    reads: the operations that returned it.
+    source: the entry that wrote it, as in `Sessions.source`.
+    """
+
+    text: str
+    replicas: list[str]
+    reads: list[int]
+    source: int
+
+
 def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violation:
     """The violation for one key: which replica returned which value, and which ones lag behind."""
-    places = np.flatnonzero(final.key == key)
-    by_value: dict[int, list[int]] = {}
-    for place in places.tolist():
-        by_value.setdefault(int(final.value[place]), []).append(place)
-    replicas = {
-        v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps))
-        for v, ps in by_value.items()
-    }
-    of = history.sessions.operation
-    written = int(final.last_write[key])
-    sources = {
-        v: int(history.sessions.source[final.entry[ps[0]]]) for v, ps in by_value.items() if v
-    }
+    rows = np.flatnonzero(final.key == key)
+    outcomes = _group_by_value(history, final, rows)
+    last_write = int(final.last_write[key])
 
-    def how_recent(value: int) -> tuple[bool, int, int]:
-        """Values that the last write overwrote rank lowest.
+    def rank_by_recency(value: int) -> tuple[bool, int, int]:
+        """Values that the last write overwrote rank lowest. Among the others, the majority wins."""
+        source = outcomes[value].source
+        operations = history.operations
+        end = int(operations.end[history.sessions.operation[source]]) if source >= 0 else NEVER
+        is_current = source != UNWRITTEN and end >= operations.start[last_write]
+        return bool(is_current), len(outcomes[value].replicas), end
 
-        Among the others, the replicas' majority decides.
-        """
-        source = sources[value]
-        end = int(history.operations.end[of[source]]) if source >= 0 else NEVER
-        is_current = source != UNWRITTEN and end >= history.operations.start[written]
-        return bool(is_current), len(replicas[value]), end
+    newest = max((value for value in outcomes if value), key=rank_by_recency, default=None)
+    stale = [value for value in outcomes if value != newest]
+    laggards = [replica for value in stale for replica in outcomes[value].replicas]
+    lagging = stale or list(outcomes)
 
-    newest = max(sources, key=how_recent, default=None)
-    lagging = [v for v in by_value if v != newest] or list(by_value)
-    laggards = [name for v, names in replicas.items() if v != newest for name in names]
-    words = {v: history.answer(of[final.entry[ps[0]]]) for v, ps in by_value.items()}
-    clauses = [
-        f"{words[v]} ({', '.join(names[:MAX_SHOWN])})"
-        for v, names in list(replicas.items())[:MAX_SHOWN]
-    ]
-    where = history.key_name(key)
-    if len(by_value) > 1:
-        text = (
-            f"After the last write to {where}, the replicas still return different values: "
-            f"{', '.join(clauses)}."
-        )
-    else:
-        unwritten = final.unwritten[places[0]]
-        why = (
-            "which nobody wrote"
-            if unwritten
-            else "which is the initial value. The writes were lost"
-        )
-        text = f"After the last write to {where}, every replica returns {clauses[0]}, {why}."
-    shown = dict.fromkeys([lagging[0], *by_value])
-    reads = [int(of[final.entry[by_value[v][-1]]]) for v in list(shown)[:MAX_SHOWN]]
+    shown = list(dict.fromkeys([lagging[0], *outcomes]))[:MAX_SHOWN]
+    reads = [outcomes[value].reads[-1] for value in shown]
+    ties = [(last_write, read, BEFORE) for read in reads]
     facts = {
         "key": history.sessions.names[key],
-        "values": {words[v]: names[:MAX_LISTED] for v, names in replicas.items()},
+        "values": {outcome.text: outcome.replicas[:MAX_LISTED] for outcome in outcomes.values()},
         "laggards": laggards[:MAX_LISTED],
     }
-    ties = [(written, read, BEFORE) for read in reads]
-    violation = history.tied(
-        "replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0]
-    )
+    anomaly = "replicas-differ" if len(outcomes) > 1 else "writes-lost"
+    summary = _describe(history.key_name(key), [*outcomes.values()], final.unwritten[rows[0]])
+    violation = history.tied(anomaly, summary, ties, facts, reads[0])
     return replace(violation, moment=final_values(history, final, key, lagging))
+
+
+def _group_by_value(history: SessionHistory, final: FinalReads, rows: Int64) -> dict[int, _Outcome]:
+    rows_by_value: dict[int, list[int]] = {}
+    for row in rows.tolist():
+        rows_by_value.setdefault(int(final.value[row]), []).append(row)
+
+    outcomes = {}
+    for value, group in rows_by_value.items():
+        entries = final.entry[group]
+        reads = history.sessions.operation[entries].tolist()
+        replicas = dict.fromkeys(final.names[replica] for replica in final.replica[group].tolist())
+        source = int(history.sessions.source[entries[0]])
+        outcomes[value] = _Outcome(history.answer(reads[0]), list(replicas), reads, source)
+    return outcomes
+
+
+def _describe(key: str, outcomes: list[_Outcome], is_unwritten: bool) -> str:
+    values = ", ".join(
+        f"{outcome.text} ({', '.join(outcome.replicas[:MAX_SHOWN])})"
+        for outcome in outcomes[:MAX_SHOWN]
+    )
+    opening = f"After the last write to {key}"
+    if len(outcomes) > 1:
+        return f"{opening}, the replicas still return different values: {values}."
+    if is_unwritten:
+        return f"{opening}, every replica returns {values}, which nobody wrote."
+    return (
+        f"{opening}, every replica returns {values}, which is the initial value. "
+        "The writes were lost."
+    )

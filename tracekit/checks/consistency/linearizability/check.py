@@ -197,60 +197,84 @@ def _what_is_doubtful(operations: Operations) -> str:
 
 def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
     subhistories = judgement.subhistories
-    final = judgement.found
-    history = judgement.subhistories.history
+    history = subhistories.history
     operations = history.operations
-    skew = history.skew
-    reasons = [*unclear.reasons, *_why_not_by_revisions(subhistories, final), *judgement.reasons]
-    for why, keys in unclear.excuses:
-        if excused := [key for key in final.broken if keys[key]]:
-            reasons.append(
-                why.reworded(
-                    f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"
-                )
-            )
-            final = replace(
-                final, broken={key: one for key, one in final.broken.items() if not keys[key]}
-            )
-    reasons += [
-        _why_undecided(subhistories, key, left)
-        for key, left in list(final.undecided.items())[:MAX_LISTED]
-    ]
-    checked = len(history.actions.checked)
-    steps = tuple[str, ...]()
-    if not reasons and not final.broken:
-        if not checked:
-            reasons.append(why_no_response(operations, _why_nothing_checked(history)))
-            steps = _how_to_check_updates(history)
-        elif (history.actions.effect != ANY).any() and (coarse := why_no_real_time(operations)):
-            reasons = [coarse]
-            steps = (FINER_TIMES, *responses_only.ADVICE[1:])
-    real_time = operations.real_time.text
-    if operations.real_time.overridden:
-        real_time = real_time.reworded(f"{real_time}, checked with a skew of {duration(skew or 0)}")
-    about_clocks = (GIVE_SKEW,) if operations.real_time.refuted and not final.broken else ()
     assert history.choice is not None, "judged under a model"
+
+    reasons = [
+        *unclear.reasons,
+        *_why_not_by_revisions(subhistories, judgement.found),
+        *judgement.reasons,
+    ]
+    findings, excuses = _withdraw_excused(subhistories, judgement.found, unclear)
+    reasons += excuses
+    for key, left in list(findings.undecided.items())[:MAX_LISTED]:
+        reasons.append(_why_undecided(subhistories, key, left))
+
+    advice: tuple[str, ...] = ()
+    if not reasons and not findings.broken:
+        reasons, advice = _why_vacuous(history)
+    if operations.real_time.refuted and not findings.broken:
+        advice += (GIVE_SKEW,)
+
+    examined = {}
+    if (operations.outcome != Outcome.INFO).any():
+        examined = {"operations": len(operations), "keys": len(subhistories)}
+    problems = [f"{problem.count} × {what}" for what, problem in operations.problems.items()]
     return CheckResult(
-        examined={"operations": len(operations), "keys": len(subhistories)}
-        if (operations.outcome != Outcome.INFO).any()
-        else {},
-        violations=_violations(judgement, final, skew, options),
-        violations_total=sum(one.count for one in final.broken.values()),
+        examined=examined,
+        violations=_violations(judgement, findings, history.skew, options),
+        violations_total=sum(broken.count for broken in findings.broken.values()),
         reasons=tuple(reasons),
-        tried=(*steps, *about_clocks, *_advice(subhistories, final, options)),
-        method=final.method,
-        certificate=None if reasons or final.broken else _certificate(subhistories, final),
-        facts=_facts(subhistories, final, np.flatnonzero(unclear.keys).tolist()),
+        tried=(*advice, *_advice(subhistories, findings, options)),
+        method=findings.method,
+        certificate=None if reasons or findings.broken else _certificate(subhistories, findings),
+        facts=_facts(subhistories, findings, np.flatnonzero(unclear.keys).tolist()),
         rests_on=(
-            real_time,
+            _describe_real_time(history),
             history.choice.text,
             *judgement.assumes,
-            *_about_results(history, bool(final.broken)),
+            *_about_results(history, bool(findings.broken)),
         ),
-        remark=", ".join(
-            f"{problem.count} × {what}" for what, problem in operations.problems.items()
-        ),
+        remark=", ".join(problems),
     )
+
+
+def _withdraw_excused(
+    subhistories: Subhistories, findings: Findings, unclear: _Unclear
+) -> tuple[Findings, list[Statement]]:
+    """Turns the violations that unclear operations may explain into reasons for UNKNOWN."""
+    reasons = []
+    for why, is_excused in unclear.excuses:
+        excused = [key for key in findings.broken if is_excused[key]]
+        if not excused:
+            continue
+        keys = subhistories.listed(excused)
+        reasons.append(why.reworded(f"{keys}: not linearizable as recorded, but {why}"))
+        remaining = {key: broken for key, broken in findings.broken.items() if not is_excused[key]}
+        findings = replace(findings, broken=remaining)
+    return findings, reasons
+
+
+def _why_vacuous(history: History) -> tuple[list[Statement], tuple[str, ...]]:
+    """Returns a reason and advice if the check could not have failed on this history."""
+    operations = history.operations
+    if not len(history.actions.checked):
+        reason = why_no_response(operations, _why_nothing_checked(history))
+        return [reason], _how_to_check_updates(history)
+    if (history.actions.effect != ANY).any():
+        too_coarse = why_no_real_time(operations)
+        if too_coarse:
+            return [too_coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
+    return [], ()
+
+
+def _describe_real_time(history: History) -> Statement:
+    real_time = history.operations.real_time
+    if not real_time.overridden:
+        return real_time.text
+    skew = duration(history.skew or 0)
+    return real_time.text.reworded(f"{real_time.text}, checked with a skew of {skew}")
 
 
 def _why_nothing_checked(history: History) -> str:

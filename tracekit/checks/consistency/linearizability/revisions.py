@@ -85,57 +85,62 @@ def _judge_key(
 
 
 def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Broken | Int64 | None:
-    """Replays the operations in order, inserts open writes where they were seen, and checks real
-    time.
+    """Replays the operations in order, with open writes where they were seen, and checks real time.
+
+    Returns the linearization, a violation, or None to leave the key to the other methods.
     """
-    a = subhistories.actions
-    equals, either, effect, argument = (
-        c.tolist() for c in (a.equals, a.or_equals, a.effect, a.argument)
-    )
-    writes: dict[int, list[int]] = {}
-    for entry in unanswered[order_by(-a.start[unanswered])].tolist():
+    actions = subhistories.actions
+    equals = actions.equals.tolist()
+    or_equals = actions.or_equals.tolist()
+    effect = actions.effect.tolist()
+    argument = actions.argument.tolist()
+    # An open update could take effect anywhere, so a replay that fails then proves nothing.
+    is_conclusive = not len(unanswered)
+
+    # The open writes of each value. The one that began first is popped first.
+    open_writes: dict[int, list[int]] = {}
+    for entry in unanswered[order_by(-actions.start[unanswered])].tolist():
         if equals[entry] == ANY and effect[entry] >= 0:
-            # The write that began first is used first.
-            writes.setdefault(effect[entry], []).append(entry)
+            open_writes.setdefault(effect[entry], []).append(entry)
+
     state = int(subhistories.initial[subhistories.key[order[0]]]) if len(order) else ABSENT
-    last = -1
-    placed: list[int] = []
+    last_write = -1
+    replayed: list[int] = []
     for entry in order.tolist():
         wanted = equals[entry]
-        if wanted != ANY and state != wanted and (either[entry] == ANY or state != either[entry]):
-            if not writes.get(wanted):
-                # Some other open update may have produced this value. Leave that case to the other
-                # methods.
-                return (
-                    None
-                    if len(unanswered)
-                    else _describe_wrong_read(subhistories, entry, last, state)
-                )
-            last = writes[wanted].pop()
-            placed.append(last)
-            state = wanted
-        placed.append(entry)
+        is_refused = wanted != ANY and state != wanted
+        if is_refused and (or_equals[entry] == ANY or state != or_equals[entry]):
+            if open_writes.get(wanted):
+                last_write = open_writes[wanted].pop()
+                replayed.append(last_write)
+                state = wanted
+            elif is_conclusive:
+                return _describe_wrong_read(subhistories, entry, last_write, state)
+            else:
+                return None
+
+        replayed.append(entry)
         if effect[entry] == COMPUTED:
             try:
-                after = a.values.successors(state, argument[entry])
+                successors = actions.values.successors(state, argument[entry])
             except OutOfTime:
                 return None
-            if not after:
+            if not successors:
                 return None
-            state = after[0]
-            last = entry
+            state = successors[0]
+            last_write = entry
         elif effect[entry] != ANY:
             state = effect[entry]
-            last = entry
-    sequence = np.array(placed, np.int64)
-    late = _find_inversion(a.start[sequence], a.end[sequence])
-    if late is None:
+            last_write = entry
+
+    sequence = np.array(replayed, np.int64)
+    inversion = _find_inversion(actions.start[sequence], actions.end[sequence])
+    if inversion is None:
         return sequence
-    return (
-        None
-        if len(unanswered)
-        else _describe_inversion(subhistories, int(sequence[late[0]]), int(sequence[late[1]]))
-    )
+    if not is_conclusive:
+        return None
+    one, other = inversion
+    return _describe_inversion(subhistories, int(sequence[one]), int(sequence[other]))
 
 
 def _find_inversion(start: Int64, end: Int64) -> tuple[int, int] | None:

@@ -64,18 +64,21 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     real_time = execution.operations.real_time
     staleness = execution.derive(staleness_of)
     over = _over_bound(staleness, bounds.get(VERSIONS), bounds.get(TIME))
-    if real_time.skew_ns is None and not (
-        _declared(execution) and len(over) + len(staleness.early)
-    ):
+    total = len(staleness.early) + len(over)
+    is_declared = _declared(execution)
+
+    if real_time.skew_ns is None and not (is_declared and total):
         why = f"reads and writes of different clients cannot be compared ({real_time.text})"
         tried = (GIVE_SKEW,) if real_time.refuted else ()
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),), tried=tried)
+
     facts = _facts(staleness)
     rests_on = (real_time.text,)
-    if not _declared(execution):
+    if not is_declared:
         method = "no bound on staleness is declared"
         measured = CheckResult(applicable=False, facts=facts, method=method, rests_on=rests_on)
         return replace(measured, remark=_remark(staleness), remarkable=bool(len(staleness.stale)))
+
     broken: list[Callable[[], Violation]] = [
         partial(_describe_early_read, staleness, entry)
         for entry in staleness.early[: options.listed].tolist()
@@ -84,7 +87,7 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
         partial(_describe_stale_read, staleness, at, bounds)
         for at in over[: options.listed].tolist()
     ]
-    total = len(staleness.early) + len(over)
+
     reasons = _why_time_unknown(staleness, bounds)
     if not total and (coarse := why_no_real_time(execution.operations)):
         reasons = (*reasons, coarse)
@@ -92,12 +95,12 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
         broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on
     )
     result = result_of(history, judged, "writes that each read certainly missed")
-    initial = isin(history.sessions.operation[staleness.early], reads_of_initial_values(history))
-    return (
-        doubt_empty_start(result, history)
-        if 0 < result.violations_total == initial.sum()
-        else result
-    )
+
+    early_reads = history.sessions.operation[staleness.early]
+    may_read_initial = isin(early_reads, reads_of_initial_values(history))
+    if 0 < result.violations_total == may_read_initial.sum():
+        return doubt_empty_start(result, history)
+    return result
 
 
 def _over_bound(staleness: Staleness, versions: int | None, time_ns: int | None) -> Int64:

@@ -148,43 +148,56 @@ def elements_of(subhistories: Subhistories) -> Elements:
     O(n log n).
     """
     calls = subhistories.calls
+    key = subhistories.key
     line = line_of(subhistories)
     inserting, removing, empty = roles(subhistories)
-    key = subhistories.key
-    run = kernels("containers", work=4 * len(subhistories.key))
-    seen = np.empty(len(key), np.int32)
-    table = np.zeros(len(calls.values), np.int32)
-    run.find_inserts(order_by(key), key, inserting, calls.given, calls.answered, table, seen)
-    del table
-    matched = seen >= 0
+    run = kernels("containers", work=4 * len(key))
+
+    insert_seen = np.empty(len(key), np.int32)
+    scratch = np.zeros(len(calls.values), np.int32)
+    run.find_inserts(
+        order_by(key), key, inserting, calls.given, calls.answered, scratch, insert_seen
+    )
+    del scratch
+    is_matched = insert_seen >= 0
+
     # An insert that never completed and that nobody saw need not have happened.
     happened = inserting & (subhistories.actions.end != NEVER)
-    happened[seen[matched]] = True
+    happened[insert_seen[is_matched]] = True
     inserts = np.flatnonzero(happened).astype(np.int32)
     number = np.cumsum(happened, dtype=np.int32) - 1
-    seen = np.where(matched, number[seen], np.where(happened, number, -1))
-    del number, happened
+    seen = np.where(is_matched, number[insert_seen], np.where(happened, number, -1))
+    del number, happened, insert_seen
+
     sightings = np.full((3, len(inserts)), -1, np.int32)
     run.find_sightings(seen, inserting, removing, line.start, line.end, sightings)
     remove, first, last = sightings
-    never = line.never[subhistories.key[inserts]]
-    began = line.start[inserts]
-    ended = line.end[inserts]
-    enter = np.stack(
-        [began, np.where(first >= 0, np.minimum(ended, line.end[first]), ended)], axis=1
-    )
-    last_seen = np.where(last >= 0, np.maximum(began, line.start[last]), began)
-    leave = np.stack(
-        [np.where(remove >= 0, last_seen, never), np.where(remove >= 0, line.end[remove], never)],
-        axis=1,
-    )
+    enter = _narrow_inserts(line, inserts, first)
+    leave = _narrow_removals(line, inserts, last, remove, line.never[key[inserts]])
+
     elements = Elements(
         subhistories, line, inserts, remove, first, last, enter, leave, seen, np.flatnonzero(empty)
     )
-    _find_anomalies(
-        elements, np.flatnonzero(~inserting & ~empty & ~matched), np.flatnonzero(matched), removing
-    )
+    unmatched = np.flatnonzero(~inserting & ~empty & ~is_matched)
+    _find_anomalies(elements, unmatched, np.flatnonzero(is_matched), removing)
     return elements
+
+
+def _narrow_inserts(line: Line, inserts: Int32, first: Int32) -> Int32:
+    """Returns `Elements.enter`. An element is in by the time that anybody has seen it."""
+    ended = line.end[inserts]
+    latest = np.where(first >= 0, np.minimum(ended, line.end[first]), ended)
+    return np.stack([line.start[inserts], latest], axis=1)
+
+
+def _narrow_removals(line: Line, inserts: Int32, last: Int32, remove: Int32, never: Int32) -> Int32:
+    """Returns `Elements.leave`. An element stays until the last operation that sees it starts."""
+    began = line.start[inserts]
+    last_seen = np.where(last >= 0, np.maximum(began, line.start[last]), began)
+    is_removed = remove >= 0
+    earliest = np.where(is_removed, last_seen, never)
+    latest = np.where(is_removed, line.end[remove], never)
+    return np.stack([earliest, latest], axis=1)
 
 
 def _find_anomalies(

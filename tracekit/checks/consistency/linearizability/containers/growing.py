@@ -12,7 +12,7 @@ from __future__ import annotations
 import json
 import sys
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
 import numpy as np
@@ -34,22 +34,24 @@ def decidable(subhistories: Subhistories) -> Bool:
     if subhistories.history.model.name != "set" or subhistories.program is not None:
         return np.zeros(len(subhistories), np.bool_)
     calls = subhistories.calls
-    a = subhistories.actions
-    add, read = (
-        isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
-        for name in ("add", "read")
-    )
-    reports_change = isin(
-        calls.answered, [calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")]
-    )
-    added = np.sort((subhistories.key * (len(calls.values) + 1) + calls.given)[add])
-    twice = added[1:][added[1:] == added[:-1]] // (len(calls.values) + 1)
-    fits = (
-        subhistories.having(read)
-        & ~subhistories.having(~(add | read) | (add & reports_change))
-        & ~isin(np.arange(len(subhistories)), twice)
-    )
-    return fits & (len(a.end) > 0)
+
+    def calls_to(function: str) -> Bool:
+        codes = [code for code, name in enumerate(calls.functions) if name == function]
+        return isin(calls.function, codes)
+
+    is_add = calls_to("add")
+    is_read = calls_to("read")
+    yes_or_no = [calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")]
+    reports_change = is_add & isin(calls.answered, yes_or_no)
+    has_other_calls = subhistories.having(~(is_add | is_read) | reports_change)
+
+    width = len(calls.values) + 1
+    added = np.sort((subhistories.key * width + calls.given)[is_add])
+    added_twice = added[1:][added[1:] == added[:-1]]
+    has_repeats = isin(np.arange(len(subhistories)), added_twice // width)
+
+    fits = subhistories.having(is_read) & ~has_other_calls & ~has_repeats
+    return fits & (len(subhistories.actions.end) > 0)
 
 
 def decide(subhistories: Subhistories) -> Findings:
@@ -57,21 +59,18 @@ def decide(subhistories: Subhistories) -> Findings:
     broken: dict[int, Broken] = {}
     orders: dict[int, Int64] = {}
     declined: set[int] = set()
-    for key, part in each_key(subhistories):
-        one = _Growing(part)
-        if one.repeated:
+    for key, subhistory in each_key(subhistories):
+        growing = _Growing(subhistory)
+        if growing.repeated:
             declined.add(key)
             continue
-        order = one.order(NEVER)
+        operation = subhistory.actions.operation
+        order = growing.order(NEVER)
         if order is not None:
-            orders[key] = one.subhistories.actions.operation[order]
-            continue
-        ends = sorted({one.end[read] for read in one.members})
-        time = ends[bisect_left(ends, True, key=lambda time: one.order(time) is None)]
-        read = next(read for read in one.members if one.end[read] == time)
-        broken[key] = Broken(
-            int(one.subhistories.actions.operation[read]), partial(one.describe, time, read)
-        )
+            orders[key] = operation[order]
+        else:
+            read = growing.find_first_wrong_read()
+            broken[key] = Broken(int(operation[read]), partial(growing.describe, read))
     return Findings(
         broken, orders=orders if keeps_orders(subhistories) else {}, declined=frozenset(declined)
     )
@@ -90,56 +89,68 @@ class _Growing:
 
     def __init__(self, subhistories: Subhistories) -> None:
         calls = subhistories.calls
-        a = subhistories.actions
-        choice = subhistories.history.choice
         self.subhistories = subhistories
-        self.start = a.start.tolist()
-        self.end = a.end.tolist()
-        names = [calls.functions[f] for f in calls.function.tolist()]
-        text = calls.values.text
+        self.start = subhistories.actions.start.tolist()
+        self.end = subhistories.actions.end.tolist()
+        functions = [calls.functions[code] for code in calls.function.tolist()]
+
+        # Members are interned, so that all reads share one copy of each.
         self.add = {
-            sys.intern(text(calls.given[e])): e for e, name in enumerate(names) if name == "add"
+            sys.intern(calls.values.text(calls.given[entry])): entry
+            for entry, function in enumerate(functions)
+            if function == "add"
         }
-        known: dict[int, frozenset[str]] = {}
+
         self.repeated = False
         self.members: dict[int, frozenset[str]] = {}
-        for e, (name, code) in enumerate(zip(names, calls.answered.tolist(), strict=True)):
-            # with an unknown start, open reads are not dropped
-            if name == "read" and code != UNANSWERED:
-                if code not in known:
-                    members = calls.values.members(code)
-                    # All reads share one copy of each member.
-                    known[code] = frozenset(map(sys.intern, members))
-                    self.repeated |= len(known[code]) < len(members)
-                self.members[e] = known[code]
-        began = choice.initial if choice is not None else None
-        self.initial = (
-            None if began == "any" else frozenset(map(json_text, json.loads(began or "null") or ()))
-        )
+        parsed: dict[int, frozenset[str]] = {}
+        for entry, response in enumerate(calls.answered.tolist()):
+            # With an unknown initial state, open reads have not been dropped.
+            if functions[entry] != "read" or response == UNANSWERED:
+                continue
+            if response not in parsed:
+                members = calls.values.members(response)
+                parsed[response] = frozenset(map(sys.intern, members))
+                self.repeated |= len(parsed[response]) < len(members)
+            self.members[entry] = parsed[response]
+
+        choice = subhistories.history.choice
+        declared = choice.initial if choice is not None else None
+        self.initial: frozenset[str] | None = None
+        if declared != "any":
+            self.initial = frozenset(map(json_text, json.loads(declared or "null") or ()))
 
     def order(self, time: int) -> list[int] | None:
         """A linearization of the history up to a time, or None if there is none."""
-        reads = sorted(
-            (r for r in self.members if self.end[r] <= time),
-            key=lambda r: (len(self.members[r]), self.start[r]),
-        )
+        reads = [read for read in self.members if self.end[read] <= time]
+        reads.sort(key=lambda read: (len(self.members[read]), self.start[read]))
         initial = self._initial(reads)
-        placed: list[int] = []
-        there = initial
+
+        order: list[int] = []
+        state = initial
         for read in reads:
-            new = self.members[read] - there
-            if len(self.members[read]) != len(there) + len(new) or not new <= self.add.keys():
+            new = self.members[read] - state
+            has_all_earlier = len(self.members[read]) == len(state) + len(new)
+            if not has_all_earlier or not new <= self.add.keys():
                 return None
-            placed += [*self._by_start(self.add[m] for m in new), read]
-            there = self.members[read]
-        rest = (
-            e
-            for m, e in self.add.items()
-            if m not in there and self.end[e] <= time and m not in initial
+            order += self._by_start(self.add[member] for member in new)
+            order.append(read)
+            state = self.members[read]
+        order += self._by_start(
+            add
+            for member, add in self.add.items()
+            if member not in state and self.end[add] <= time and member not in initial
         )
-        placed += self._by_start(rest)
-        latest = np.maximum.accumulate(np.array([self.start[e] for e in placed]))
-        return None if (np.array([self.end[e] for e in placed]) < latest).any() else placed
+
+        latest_start = np.maximum.accumulate(np.array([self.start[entry] for entry in order]))
+        ends = np.array([self.end[entry] for entry in order])
+        return None if (ends < latest_start).any() else order
+
+    def find_first_wrong_read(self) -> int:
+        """Returns the read whose response first makes the history impossible to linearize."""
+        ends = sorted({self.end[read] for read in self.members})
+        time = ends[bisect_left(ends, True, key=lambda time: self.order(time) is None)]
+        return next(read for read in self.members if self.end[read] == time)
 
     def _by_start(self, entries: Iterable[int]) -> list[int]:
         return sorted(entries, key=lambda e: (self.start[e], e))
@@ -149,61 +160,73 @@ class _Growing:
             return self.initial or frozenset()
         return frozenset.intersection(*(self.members[read] for read in reads))
 
-    def describe(self, time: int, read: int, budget: Budget) -> Violation:
+    def describe(self, read: int, budget: Budget) -> Violation:
         """Says which member the read lacks or should not have, and which operation shows that."""
         history = self.subhistories.history
-        of = self.subhistories.actions.operation
-        returned = self.members[read]
-        who = history.who(of[read])
-        place = self.subhistories.name(0)
-        others = [r for r in self.members if r != read and self.end[r] <= time]
-        initial = self._initial([*others, read])
-        never_added = [
-            m for m in returned - initial if m not in self.add or self.start[self.add[m]] > time
-        ]
-        lost = [
-            (m, e)
-            for m, e in self.add.items()
-            if m not in returned and self.end[e] < self.start[read]
-        ]
-        lost += [
-            (m, r)
-            for r in others
-            if self.end[r] < self.start[read]
-            for m in sorted(self.members[r] - returned)
-        ]
-        if never_added:
-            text = (
-                f"{who} found {listed(sorted(never_added)[:3])} in {place}, but nobody had added it"
-            )
-            shown: list[int] = []
-        elif lost:
-            member = lost[0][0]
-            shown = [lost[0][1]]
-            did = "added" if self.add.get(member) == shown[0] else "found"
-            text = (
-                f"{who} read {place} without {member}, which {history.who(of[shown[0]])} had "
-                f"already {did}"
-            )
-        else:
-            text = f"{who} read a state of {place} that contradicts the other reads"
-            shown = others[-2:]
-            for other in others:
-                here = returned - self.members[other]
-                if here and (there := self.members[other] - returned):
-                    mine = min(here)
-                    theirs = min(there)
-                    text = f"{who} read {place} with {mine} but without {theirs}"
-                    shown = [other]
-                    text += f", and {history.who(of[other])} read the opposite"
+        operation = self.subhistories.actions.operation
+        summary, shown = self._explain(read)
         ties: list[Tie] = [
-            (of[e], of[read], BEFORE) for e in shown if self.end[e] < self.start[read]
+            (operation[entry], operation[read], BEFORE)
+            for entry in shown
+            if self.end[entry] < self.start[read]
         ]
         return history.violation(
             "no-linearization",
-            f"{text}.",
-            of[read],
-            of[shown].tolist(),
+            summary,
+            operation[read],
+            operation[shown].tolist(),
             ties,
-            history.facts(of[read]),
+            history.facts(operation[read]),
         )
+
+    def _explain(self, read: int) -> tuple[str, list[int]]:
+        """Returns the simplest reason why a read is wrong, and the operations that show it."""
+        who = self._who(read)
+        name = self.subhistories.name(0)
+        others = [
+            other for other in self.members if other != read and self.end[other] <= self.end[read]
+        ]
+
+        never_added = self._find_never_added(read, others)
+        if never_added:
+            return f"{who} found {listed(never_added[:3])} in {name}, but nobody had added it.", []
+
+        lost = next(self._find_lost(read, others), None)
+        if lost is not None:
+            member, proof = lost
+            did = "added" if self.add.get(member) == proof else "found"
+            clause = f"which {self._who(proof)} had already {did}"
+            return f"{who} read {name} without {member}, {clause}.", [proof]
+
+        for other in reversed(others):
+            extra = self.members[read] - self.members[other]
+            missing = self.members[other] - self.members[read]
+            if extra and missing:
+                state = f"with {min(extra)} but without {min(missing)}"
+                clause = f"and {self._who(other)} read the opposite"
+                return f"{who} read {name} {state}, {clause}.", [other]
+
+        return f"{who} read a state of {name} that contradicts the other reads.", others[-2:]
+
+    def _find_never_added(self, read: int, others: list[int]) -> list[str]:
+        """Returns the members that a read returned before any add of them had started."""
+        not_initial = self.members[read] - self._initial([*others, read])
+        return sorted(
+            member
+            for member in not_initial
+            if member not in self.add or self.start[self.add[member]] > self.end[read]
+        )
+
+    def _find_lost(self, read: int, others: list[int]) -> Iterator[tuple[str, int]]:
+        """Yields the members that a read lacks, each with an earlier add or read that had it."""
+        returned = self.members[read]
+        for member, add in self.add.items():
+            if member not in returned and self.end[add] < self.start[read]:
+                yield member, add
+        for other in others:
+            if self.end[other] < self.start[read]:
+                for member in sorted(self.members[other] - returned):
+                    yield member, other
+
+    def _who(self, entry: int) -> str:
+        return self.subhistories.history.who(self.subhistories.actions.operation[entry])

@@ -28,50 +28,63 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     line = elements.line
     choice = elements.subhistories.history.choice
-    largest = choice is not None and choice.settings["order"] == "max"
+    largest_first = choice is not None and choice.settings["order"] == "max"
     priority = _priority(elements)
-    order = order_by(-priority if largest else priority)
-    nth = inverse_permutation(order)
+    by_priority = order_by(-priority if largest_first else priority)
+    rank = inverse_permutation(by_priority)
+
+    # Heads are the peeks and removals that returned an element.
     heads = np.flatnonzero(elements.seen >= 0)
     heads = heads[elements.insert[elements.seen[heads]] != heads]
-    heads = heads[order_by(nth[elements.seen[heads]])]
-    of = elements.seen[heads]
-    taking = elements.remove[of] == heads
-    since = np.where(
-        taking, elements.leave[of, 0], np.maximum(line.start[heads], elements.enter[of, 0])
-    )
-    until = np.where(
-        taking, elements.leave[of, 1], np.minimum(line.end[heads], elements.leave[of, 1])
-    )
+    heads = heads[order_by(rank[elements.seen[heads]])]
+    element = elements.seen[heads]
+    since, until = _find_intervals(elements, heads)
+
+    # This gets the first and last point of each interval without a better element, or -1.
     unblocked = np.full((2, len(heads)), -1, np.int64)
-    run = kernels("containers", work=8 * len(line.start) * scale)
-    spans = np.stack([elements.enter[order, 1], elements.leave[order, 0]])
+    certainly_present = np.stack([elements.enter[by_priority, 1], elements.leave[by_priority, 0]])
+    intervals = np.stack([rank[element], since, until])
     following = np.arange(line.length + 2)
     preceding = np.arange(line.length + 2)
-    run.priority_moments(spans, np.stack([nth[of], since, until]), following, preceding, unblocked)
+    run = kernels("containers", work=8 * len(line.start) * scale)
+    run.priority_moments(certainly_present, intervals, following, preceding, unblocked)
+
     broken: dict[int, Broken] = {}
-    bad = np.flatnonzero(unblocked[0] < 0)
-    word = "larger" if largest else "smaller"
-    for place in bad[order_by(line.end[heads[bad]])].tolist():
-        entry = int(heads[place])
-        v = int(of[place])
+    blocked = np.flatnonzero(unblocked[0] < 0)
+    for index in blocked[order_by(line.end[heads[blocked]])].tolist():
+        entry = int(heads[index])
         key = int(elements.subhistories.key[entry])
         if key in broken:
             broken[key] = replace(broken[key], count=broken[key].count + 1)
-        else:
-            better = np.flatnonzero((elements.key == key) & (nth < nth[v]))
-            what = (
-                f"{elements.subhistories.history.did(elements.subhistories.actions.operation[entry])}, "
-                f"but the {word}"
-            )
-            between = int(since[place]), int(until[place])
-            broken[key] = describe_blocked(
-                elements, "priority-inversion", entry, better, what, between
-            )
+            continue
+        better = np.flatnonzero((elements.key == key) & (rank < rank[element[index]]))
+        interval = int(since[index]), int(until[index])
+        broken[key] = _describe_inversion(elements, entry, better, interval, largest_first)
+
     empty_at = check_empty_responses(elements, broken)
     return findings_of(
-        elements, broken, lambda: _linearizations(elements, nth, heads, unblocked, empty_at)
+        elements, broken, lambda: _linearizations(elements, rank, heads, unblocked, empty_at)
     )
+
+
+def _find_intervals(elements: Elements, heads: Int64) -> tuple[Int32, Int32]:
+    """Returns the first and last point at which each peek or removal can have seen its element."""
+    element = elements.seen[heads]
+    is_removal = elements.remove[element] == heads
+    peek_since = np.maximum(elements.line.start[heads], elements.enter[element, 0])
+    peek_until = np.minimum(elements.line.end[heads], elements.leave[element, 1])
+    since = np.where(is_removal, elements.leave[element, 0], peek_since)
+    until = np.where(is_removal, elements.leave[element, 1], peek_until)
+    return since, until
+
+
+def _describe_inversion(
+    elements: Elements, entry: int, better: Int64, interval: tuple[int, int], largest_first: bool
+) -> Broken:
+    subhistories = elements.subhistories
+    did = subhistories.history.did(subhistories.actions.operation[entry])
+    opening = f"{did}, but the {'larger' if largest_first else 'smaller'}"
+    return describe_blocked(elements, "priority-inversion", entry, better, opening, interval)
 
 
 def _priority(elements: Elements) -> Int64:
@@ -91,32 +104,38 @@ def _priority(elements: Elements) -> Int64:
 
 
 def _linearizations(
-    elements: Elements, nth: Int64, heads: Int64, unblocked: Int64, empty_at: Int32
+    elements: Elements, rank: Int64, heads: Int64, unblocked: Int64, empty_at: Int32
 ) -> dict[int, Int64]:
-    """A linearization of each key, with removals as early as possible and peeks and inserts as late
-    as possible.
+    """A linearization of each key: removals as early as possible, peeks and inserts as late.
 
-    At one position, the elements that can have left by then come first, best first. The others
-    follow, worst first.
+    At one point, the elements that can have left by then come first, best first. The others follow,
+    worst first.
     """
-    m = len(elements)
-    n = len(elements.subhistories.key)
+    size = len(elements)
     line = elements.line
-    at = np.full(n, -1, np.int64)
-    rank = np.zeros(n, np.int64)
-    of = elements.seen[heads]
-    taking = elements.remove[of] == heads
-    leaving = np.full(m, line.length, np.int64)
-    leaving[of[taking]] = unblocked[0, taking]
-    at[heads] = np.where(taking, unblocked[0], np.minimum(unblocked[1], leaving[of]))
-    entering = np.minimum(line.end[elements.insert], leaving)
-    np.minimum.at(entering, of, at[heads])
-    at[elements.insert] = entering
-    seen = np.flatnonzero(elements.seen >= 0)
-    of = elements.seen[seen]
-    closed = elements.leave[of, 0] <= at[seen]
-    step = np.where(elements.insert[of] == seen, 0, np.where(elements.remove[of] == seen, 2, 1))
-    rank[seen] = np.where(closed, 3 * nth[of], 3 * (2 * m + 1 - nth[of])) + step
-    at[elements.empties] = empty_at
-    rank[elements.empties] = 3 * m + 1
-    return by_key(elements.subhistories, at, rank)
+    point = np.full(len(elements.subhistories.key), -1, np.int64)
+    first_unblocked, last_unblocked = unblocked
+
+    element = elements.seen[heads]
+    is_removal = elements.remove[element] == heads
+    removed_at = np.full(size, line.length, np.int64)
+    removed_at[element[is_removal]] = first_unblocked[is_removal]
+    peeked_at = np.minimum(last_unblocked, removed_at[element])
+    point[heads] = np.where(is_removal, first_unblocked, peeked_at)
+
+    inserted_at = np.minimum(line.end[elements.insert], removed_at)
+    np.minimum.at(inserted_at, element, point[heads])
+    point[elements.insert] = inserted_at
+
+    # Each element has three turns at a point: its insert, its peeks, and its removal.
+    entries = np.flatnonzero(elements.seen >= 0)
+    owner = elements.seen[entries]
+    can_have_left = elements.leave[owner, 0] <= point[entries]
+    element_turn = np.where(can_have_left, rank[owner], 2 * size + 1 - rank[owner])
+    inserts_or_removes = [elements.insert[owner] == entries, elements.remove[owner] == entries]
+    turn = np.zeros(len(point), np.int64)
+    turn[entries] = 3 * element_turn + np.select(inserts_or_removes, [0, 2], default=1)
+
+    point[elements.empties] = empty_at
+    turn[elements.empties] = 3 * size + 1
+    return by_key(elements.subhistories, point, turn)

@@ -161,32 +161,41 @@ def decide(subhistories: Subhistories) -> Findings:
 
 
 def _linearizations(
-    g: _Members, has_add: Bool, spans: Bool, added: Int64, removed: Int64
+    members: _Members, has_add: Bool, spans: Bool, added: Int64, removed: Int64
 ) -> dict[int, Int64]:
-    line = g.line
-    of = g.of
-    role = g.role
-    at = line.start.copy()
-    rank = np.zeros(len(of), np.int64)
-    there = role.there
-    in_at = added[of]
-    out_at = removed[of]
-    at[there] = np.maximum(at, in_at)[there]
-    rank[there] = 2
-    late = role.absent & spans[of] & (line.start > in_at)
-    at[late] = np.maximum(at, out_at)[late]
-    rank[late] = 4
-    adds = role.adds & has_add[of]
-    at[adds] = in_at[adds]
-    rank[adds] = 1
-    removes = role.removes & spans[of]
-    at[removes] = out_at[removes]
-    rank[removes] = 3
-    at[
-        (role.adds & ~has_add[of])
-        | (role.removes & ~spans[of] & (g.subhistories.actions.end == NEVER))
-    ] = -1
-    return by_key(g.subhistories, at, rank)
+    """A linearization of each key, given the points at which each member is added and removed.
+
+    At one point, the turns are: those who find the member absent before its add, the add, those who
+    find it present, the removal, and those who find it absent afterward.
+    """
+    member = members.of
+    role = members.role
+    start = members.line.start
+    added_at = added[member]
+    removed_at = removed[member]
+    point = start.copy()
+    turn = np.zeros(len(member), np.int64)
+
+    finds_present = role.there
+    point[finds_present] = np.maximum(point, added_at)[finds_present]
+    turn[finds_present] = 2
+
+    finds_removed = role.absent & spans[member] & (start > added_at)
+    point[finds_removed] = np.maximum(point, removed_at)[finds_removed]
+    turn[finds_removed] = 4
+
+    adds = role.adds & has_add[member]
+    point[adds] = added_at[adds]
+    turn[adds] = 1
+
+    removes = role.removes & spans[member]
+    point[removes] = removed_at[removes]
+    turn[removes] = 3
+
+    is_open = members.subhistories.actions.end == NEVER
+    never_happens = (role.adds & ~has_add[member]) | (role.removes & ~spans[member] & is_open)
+    point[never_happens] = -1
+    return by_key(members.subhistories, point, turn)
 
 
 def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Broken:

@@ -29,41 +29,50 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     # If an element's push and pop overlap, they can be adjacent in any linearization of the others.
     lasting = np.flatnonzero(elements.enter[:, 1] < elements.leave[:, 0])
-    order = lasting[order_by(elements.enter[lasting, 1])]
-    m = len(lasting)
-    low = elements.enter[order, 1]
-    high = elements.leave[order, 0]
-    points = unique(np.concatenate([low, high, elements.line.never]))
-    rows = np.stack(
-        [
-            np.searchsorted(points, low),
-            np.searchsorted(points, high),
-            np.searchsorted(points, elements.enter[order, 0]),
-            np.searchsorted(points, elements.leave[order, 1], side="right") - 1,
-        ]
-    )
-    first = np.searchsorted(rows[0], np.arange(len(points) + 1))
-    trees = np.full((2, 2 * _power(m)), layout.NONE, np.int64)
+    lasting = lasting[order_by(elements.enter[lasting, 1])]
+    points, spans = _number_points(elements, lasting)
+    first_at = np.searchsorted(spans[0], np.arange(len(points) + 1))
+
+    trees = np.full((2, 2 * _power(len(lasting))), layout.NONE, np.int64)
     cover = np.zeros((2, 2 * _power(len(points))), np.int64)
-    parts = np.zeros((len(points) + 2, 2), np.int64)
+    pending = np.zeros((len(points) + 2, 2), np.int64)
     stuck = np.zeros((len(points) + 1, 2), np.int64)
-    place = np.full((m, 3), -1, np.int64)
-    run = kernels("containers", work=40 * m * scale)
-    count = run.stack_order(rows, first, trees, cover, parts, place, stuck)
+    placement = np.full((len(lasting), 3), -1, np.int64)
+    run = kernels("containers", work=40 * len(lasting) * scale)
+    stuck_count = run.stack_order(spans, first_at, trees, cover, pending, placement, stuck)
+
+    # Each key reports the violation that is complete first.
     broken: dict[int, Broken] = {}
     ended = elements.subhistories.history.operations.end
-    for left, right in stuck[:count].tolist():
-        members = order[
-            np.arange(first[left], first[right])[place[first[left] : first[right], 2] < 0]
-        ]
-        key = int(elements.key[members[0]])
-        wrong = _no_bottom(elements, members, int(points[left]), int(points[right]))
-        if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
-            broken[key] = wrong
+    for left, right in stuck[:stuck_count].tolist():
+        inside = np.arange(first_at[left], first_at[right])
+        unplaced = lasting[inside[placement[inside, 2] < 0]]
+        key = int(elements.key[unplaced[0]])
+        violation = _no_bottom(elements, unplaced, int(points[left]), int(points[right]))
+        if key not in broken or ended[violation.breaks] < ended[broken[key].breaks]:
+            broken[key] = violation
+
     empty_at = check_empty_responses(elements, broken)
     return findings_of(
-        elements, broken, lambda: _linearizations(elements, order, points, place, empty_at)
+        elements, broken, lambda: _linearizations(elements, lasting, points, placement, empty_at)
     )
+
+
+def _number_points(elements: Elements, lasting: Int64) -> tuple[Int32, Int64]:
+    """Returns the points where a push ends or a pop starts, and four of them for each element.
+
+    The element is certainly present between the first two, and can be between the other two.
+    """
+    push_start, push_end = elements.enter[lasting].T
+    pop_start, pop_end = elements.leave[lasting].T
+    points = unique(np.concatenate([push_end, pop_start, elements.line.never]))
+    spans = [
+        np.searchsorted(points, push_end),
+        np.searchsorted(points, pop_start),
+        np.searchsorted(points, push_start),
+        np.searchsorted(points, pop_end, side="right") - 1,
+    ]
+    return points, np.stack(spans)
 
 
 def deadlines(elements: Elements, lost: Int64) -> Int32:
@@ -126,31 +135,35 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
 
 
 def _linearizations(
-    elements: Elements, lasting: Int64, points: Int32, place: Int64, empty_at: Int32
+    elements: Elements, lasting: Int64, points: Int32, placement: Int64, empty_at: Int32
 ) -> dict[int, Int64]:
-    """A linearization of each key, with every lasting element pushed at its first cut and popped at
-    its last.
+    """A linearization of each key, with every lasting element where `stack_order` placed it.
 
-    At one position, pops come first, inner elements before outer ones. Then come the elements that
-    are pushed and popped at once, and finally the pushes, outer elements first.
+    At one point, pops come first, inner elements before outer ones. Then come the elements that are
+    pushed and popped at once, then the empty responses, and finally the pushes, outer ones first.
     """
-    m = len(elements)
-    n = len(elements.subhistories.key)
-    push_at = elements.leave[:, 0].copy()
-    pop_at = elements.leave[:, 0].copy()
-    push_rank = 2 * np.arange(m)
-    pop_rank = 2 * np.arange(m) + 1
-    push_at[lasting] = points[place[:, 0]]
-    pop_at[lasting] = points[place[:, 1]]
-    push_rank[lasting] = 2 * (m + 1) + place[:, 2]
-    pop_rank[lasting] = -1 - place[:, 2]
-    at = np.full(n, -1, np.int64)
-    rank = np.zeros(n, np.int64)
-    out = elements.remove >= 0
-    at[elements.insert] = push_at
-    rank[elements.insert] = push_rank
-    at[elements.remove[out]] = pop_at[out]
-    rank[elements.remove[out]] = pop_rank[out]
-    at[elements.empties] = empty_at
-    rank[elements.empties] = 2 * (m + 1) - 1
-    return by_key(elements.subhistories, at, rank)
+    size = len(elements)
+    empty_turn = 2 * size + 1
+
+    # An element that does not last is pushed right before it is popped.
+    push_point = elements.leave[:, 0].copy()
+    pop_point = elements.leave[:, 0].copy()
+    push_turn = 2 * np.arange(size)
+    pop_turn = push_turn + 1
+
+    first_point, last_point, nesting = placement.T
+    push_point[lasting] = points[first_point]
+    pop_point[lasting] = points[last_point]
+    push_turn[lasting] = empty_turn + 1 + nesting
+    pop_turn[lasting] = -1 - nesting
+
+    point = np.full(len(elements.subhistories.key), -1, np.int64)
+    turn = np.zeros(len(point), np.int64)
+    point[elements.insert] = push_point
+    turn[elements.insert] = push_turn
+    is_popped = elements.remove >= 0
+    point[elements.remove[is_popped]] = pop_point[is_popped]
+    turn[elements.remove[is_popped]] = pop_turn[is_popped]
+    point[elements.empties] = empty_at
+    turn[elements.empties] = empty_turn
+    return by_key(elements.subhistories, point, turn)

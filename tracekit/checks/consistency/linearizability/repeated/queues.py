@@ -27,7 +27,7 @@ This is Python rather than a kernel, because sets of members are integers of arb
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from tracekit.checks.consistency.linearizability.repeated.beam import GROWTH, Sweep
 from tracekit.checks.consistency.subhistories import Subhistories
@@ -85,6 +85,7 @@ class Queue(Sweep):
             if configuration[0] >> self.member[entry] & 1:
                 yield from self._drain(configuration)
             return
+        after: Iterable[Configuration]
         for ready in (configuration, *self._drain(configuration)):
             if entry in ready[2]:
                 after = [ready]

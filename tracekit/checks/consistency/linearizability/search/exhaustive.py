@@ -9,7 +9,9 @@ operations are pending at once.
 from __future__ import annotations
 
 import itertools
+from collections.abc import Sequence
 from functools import partial
+from typing import Any
 
 import numpy as np
 
@@ -18,7 +20,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import BEFORE, Tie, either
-from tracekit.checks.consistency.linearizability.search.core import core_of
+from tracekit.checks.consistency.linearizability.search.core import Core, core_of
 from tracekit.checks.consistency.linearizability.search.refinement import NARROW, decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, words_of
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once, timeline
@@ -205,69 +207,92 @@ def _describe_stuck(
     subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget
 ) -> Violation:
     """The violation for an operation that could not take effect anywhere in its interval."""
-    a = subhistories.actions
-    values = subhistories.actions.values
+    actions = subhistories.actions
     history = subhistories.history
-    operation = int(a.operation[stuck.entry])
-    wanted = int(a.equals[stuck.entry])
-    written = (subhistories.key == subhistories.key[stuck.entry]) & (
-        (a.effect == wanted) | (a.effect == COMPUTED)
-    )
-    if (
-        wanted not in (ANY, ABSENT, subhistories.initial[subhistories.key[stuck.entry]])
-        and a.effect[stuck.entry] == ANY
-        and not written.any()
-    ):
+    operation = int(actions.operation[stuck.entry])
+    if _reads_unwritten_value(subhistories, stuck.entry):
         return history.unwritten(operation)
+
     core = core_of(subhistories, stuck, budget, scale)
-    possible = [values.text(state) for state in stuck.values]
-    if a.calls is None:
-        why = f"{history.object_name(operation)} was {either(possible)} by then"
+    possible_states = list(stuck.values[:4])
+    ties: Sequence[Tie] = ()
+    if core is None:
+        wanted = int(actions.equals[stuck.entry])
+        shown = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
+        shown += _last_writes(subhistories, possible_states, stuck.entry, 1)
     else:
-        why = either(
-            [values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]]
-        )
-    orders = (
-        " in every order that explains the other responses"
-        if stuck.open or len(possible) > 1
-        else ""
+        shown = list(core.entries[-MAX_SHOWN:])
+        if len(shown) == 1 and actions.calls is None:
+            # The earlier state contradicts it, so show the last writes of that state.
+            shown = _last_writes(subhistories, possible_states, stuck.entry, 1) + shown
+        ties = _ties(subhistories, shown)
+
+    return history.violation(
+        "no-linearization",
+        _say_why_stuck(subhistories, stuck),
+        operation,
+        actions.operation[shown].tolist(),
+        ties,
+        history.facts(operation) | _list_stuck_facts(subhistories, stuck, core),
     )
-    text = f"{history.did(operation)}, but {why}{orders}."
-    facts = history.facts(operation) | {
-        f"possible_{'values' if a.calls is None else 'states'}": possible[:20],
+
+
+def _reads_unwritten_value(subhistories: Subhistories, entry: int) -> bool:
+    actions = subhistories.actions
+    key = subhistories.key[entry]
+    wanted = int(actions.equals[entry])
+    if actions.effect[entry] != ANY or wanted in (ANY, ABSENT, subhistories.initial[key]):
+        return False
+    may_write_it = (actions.effect == wanted) | (actions.effect == COMPUTED)
+    return not (may_write_it & (subhistories.key == key)).any()
+
+
+def _say_why_stuck(subhistories: Subhistories, stuck: Stuck) -> str:
+    actions = subhistories.actions
+    history = subhistories.history
+    operation = int(actions.operation[stuck.entry])
+    if actions.calls is None:
+        values = [actions.values.text(state) for state in stuck.values]
+        why = f"{history.object_name(operation)} was {either(values)} by then"
+    else:
+        argument = int(actions.argument[stuck.entry])
+        why = either([actions.values.refusal(state, argument) for state in stuck.values[:50]])
+    if stuck.open or len(stuck.values) > 1:
+        why += " in every order that explains the other responses"
+    return f"{history.did(operation)}, but {why}."
+
+
+def _list_stuck_facts(
+    subhistories: Subhistories, stuck: Stuck, core: Core | None
+) -> dict[str, Any]:
+    actions = subhistories.actions
+
+    def name_events(entries: Sequence[int]) -> list[str]:
+        return [subhistories.history.event(actions.operation[entry]) for entry in entries]
+
+    def name_states(states: Sequence[int]) -> list[str]:
+        return [actions.values.text(state) for state in states]
+
+    possible = "possible_values" if actions.calls is None else "possible_states"
+    facts = {
+        possible: name_states(stuck.values[:20]),
         "operations_before": stuck.before,
-        "open_then": [history.event(a.operation[e]) for e in stuck.open[:20]],
+        "open_then": name_events(stuck.open[:20]),
         "open_then_total": len(stuck.open),
         "minimal": core is not None and core.minimal,
     }
-    if core is None:
-        sources = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
-        sources += _last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1)
-        return history.violation(
-            "no-linearization", text, operation, a.operation[sources].tolist(), (), facts
-        )
-    facts |= {
-        "core": [history.event(a.operation[e]) for e in core.entries],
-        "states_before": [values.text(s) for s in core.states[:20]],
-        "states_before_total": len(core.states),
-        "completed_before": core.completed,
-        "relaxed": len(core.relaxed),
-    }
-    shown = core.entries[-MAX_SHOWN:]
-    # The earlier state contradicts it, so show the last writes of that state.
-    if len(shown) == 1 and a.calls is None:
-        shown = (*_last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1), *shown)
-    return history.violation(
-        "no-linearization",
-        text,
-        operation,
-        a.operation[list(shown)].tolist(),
-        _ties(subhistories, shown),
-        facts,
-    )
+    if core is not None:
+        facts |= {
+            "core": name_events(core.entries),
+            "states_before": name_states(core.states[:20]),
+            "states_before_total": len(core.states),
+            "completed_before": core.completed,
+            "relaxed": len(core.relaxed),
+        }
+    return facts
 
 
-def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
+def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
     """The edges among a core's operations: program order, and real time from each one's nearest
     predecessors.
     """
