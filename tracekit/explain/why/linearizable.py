@@ -119,7 +119,7 @@ class _Story:
         if isinstance(values, Values):
             return "" if code in values.unseen else shorten(values.text(code), MAX_STATE)
         partial = (
-            choice.specification is None or choice.specification.narrowed or choice.initial == "any"
+            choice.specification is None or choice.specification.narrow or choice.initial == "any"
         )
         if partial or choice.model.name in ("unique-ids", "bank", "echo"):
             return ""

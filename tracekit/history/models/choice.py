@@ -136,7 +136,7 @@ class Choice:
             return made
         # The first observation determines the state, so no call is a pure observer.
         if self.initial == "any":
-            return replace(made, initial=made.anything, observers=frozenset())
+            return replace(made, initial=made.unknown_initial, observers=frozenset())
         return replace(made, initial=self.model.begins(frozen(json.loads(self.initial))))
 
 

@@ -64,19 +64,20 @@ class Specification:
         same.
     step: a pure function; see `Step`.
     observers: the calls that never change the state. Naming them saves a search most of its work.
-    argued: the calls that mean nothing without their argument.
+    needs_argument: the calls that mean nothing without their argument.
     arguments, answers: for each call that restricts its values, a test of them. An operation that
         fails the test is not refused. It is treated as malformed, with an unknown effect.
     describe: describes a state for use in a sentence.
-    narrowed: given all results of the observers in a history, returns the same object with the
+    narrow: given all results of the observers in a history, returns the same object with the
         states merged that none of them distinguishes.
-    refusing: the calls whose failure means "empty", which others express by returning null.
-    drained: the calls that stand for several others: one per member of the result, and one that
+    fails_if_empty: the calls whose failure means "empty", which others express by returning null.
+    drains: the calls that stand for several others: one per member of the result, and one that
         found nothing.
-    beside: for some calls, the renaming of other calls that applies if this one occurs in the
-        history.
-    foreign: whether a user wrote it, so that a step may never end or may mutate its state.
-    anything: the state that represents an unknown initial state. With it, no call is an observer.
+    aliases_if_present: for some calls, the renaming of other calls that applies if this one occurs
+        in the history.
+    is_user_defined: whether a user wrote it, so that a step may never end or may mutate its state.
+    unknown_initial: the state that represents an unknown initial state. With it, no call is an
+        observer.
     acknowledged: the calls that the object never refuses, and whose response only acknowledges
         them.
     yes_or_no: the calls that may return true or false. The step function gets 1 and 0 as those, and
@@ -91,16 +92,16 @@ class Specification:
     initial: Hashable
     step: Step
     observers: frozenset[str] = frozenset()
-    argued: frozenset[str] = frozenset()
+    needs_argument: frozenset[str] = frozenset()
     arguments: Mapping[str, Fits] = field(default_factory=dict)
     answers: Mapping[str, Fits] = field(default_factory=dict)
     describe: Callable[[Any], str] = shown
-    narrowed: Callable[[Iterable[Any]], Specification] | None = None
-    refusing: frozenset[str] = frozenset()
-    drained: Mapping[str, str] = field(default_factory=dict)
-    beside: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    foreign: bool = False
-    anything: Hashable = None
+    narrow: Callable[[Iterable[Any]], Specification] | None = None
+    fails_if_empty: frozenset[str] = frozenset()
+    drains: Mapping[str, str] = field(default_factory=dict)
+    aliases_if_present: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    is_user_defined: bool = False
+    unknown_initial: Hashable = None
     _: KW_ONLY
     acknowledged: frozenset[str] = frozenset()
     yes_or_no: frozenset[str] = frozenset()

@@ -135,14 +135,14 @@ def _counters(options: Mapping[str, str]) -> Specification:
     return Specification(
         UNTOUCHED,
         partial(_counter, returns=returns),
-        frozenset({"read"}),
-        _UPDATES,
-        {"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
-        {
+        observers=frozenset({"read"}),
+        needs_argument=_UPDATES,
+        arguments={"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
+        answers={
             "read": _number_or_null,
             **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement),
         },
-        lambda state: shown(_count(state)),
+        describe=lambda state: shown(_count(state)),
         optional_results=_UPDATES,
         may_repeat=_UPDATES if option == "auto" else frozenset(),
         ignored_results=frozenset() if returns else _UPDATES,
@@ -256,11 +256,11 @@ def _queues(options: Mapping[str, str]) -> Specification:
     return Specification(
         (),
         _queue,
-        observers,
-        argued,
+        observers=observers,
+        needs_argument=argued,
         describe=_list,
-        anything=(REST,),
-        refusing=refusing,
+        unknown_initial=(REST,),
+        fails_if_empty=refusing,
         acknowledged=argued,
     )
 
@@ -303,11 +303,11 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
     return Specification(
         (),
         step,
-        frozenset({"peek"}),
-        insert,
-        {"insert": _number},
-        answers,
-        _list,
+        observers=frozenset({"peek"}),
+        needs_argument=insert,
+        arguments={"insert": _number},
+        answers=answers,
+        describe=_list,
         acknowledged=insert,
     )
 
@@ -418,7 +418,15 @@ def _log(answers: Iterable[Any]) -> Specification:
     answers = {"read": _list_or_null}
     append = frozenset({"append"})
     return Specification(
-        0, step, frozenset({"read"}), append, {}, answers, describe, _log, acknowledged=append
+        0,
+        step,
+        observers=frozenset({"read"}),
+        needs_argument=append,
+        arguments={},
+        answers=answers,
+        describe=describe,
+        narrow=_log,
+        acknowledged=append,
     )
 
 
@@ -459,14 +467,14 @@ OBJECTS = (
             Specification(
                 frozenset(),
                 _set,
-                frozenset({"read", "contains"}),
-                frozenset({"add", "remove", "contains"}),
-                {},
-                {"read": _list_or_null, "contains": _flag},
-                lambda state: _list(
+                observers=frozenset({"read", "contains"}),
+                needs_argument=frozenset({"add", "remove", "contains"}),
+                arguments={},
+                answers={"read": _list_or_null, "contains": _flag},
+                describe=lambda state: _list(
                     sorted(state[0] if isinstance(state, tuple) else state, key=str)
                 ),
-                anything=(frozenset(), frozenset()),
+                unknown_initial=(frozenset(), frozenset()),
                 yes_or_no=frozenset({"add", "remove", "contains"}),
                 optional_results=frozenset({"add", "remove"}),
             )
@@ -499,8 +507,8 @@ OBJECTS = (
             Specification(
                 (),
                 _stack,
-                frozenset({"peek"}),
-                frozenset({"push"}),
+                observers=frozenset({"peek"}),
+                needs_argument=frozenset({"push"}),
                 describe=lambda s: _list(s[::-1]),
                 acknowledged=frozenset({"push"}),
             )
@@ -545,11 +553,11 @@ OBJECTS = (
             Specification(
                 Record(),
                 _multi_register,
-                frozenset({"read"}),
-                frozenset({"write"}),
-                {"write": _record},
-                {"read": _record},
-                anything=Record({REST: True}),
+                observers=frozenset({"read"}),
+                needs_argument=frozenset({"write"}),
+                arguments={"write": _record},
+                answers={"read": _record},
+                unknown_initial=Record({REST: True}),
                 acknowledged=frozenset({"write"}),
             )
         ),

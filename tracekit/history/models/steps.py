@@ -109,7 +109,7 @@ class States:
         known = self._known.get((state, argument))
         if known is not None:
             return known
-        foreign = self.specification.foreign
+        foreign = self.specification.is_user_defined
         before = hash(self.states[state]) if foreign else 0
         result = self._step(state, argument)
         if foreign and hash(self.states[state]) != before:
@@ -155,7 +155,7 @@ class States:
         return f"{f}({'' if given is None else shown(given)}) {result}"
 
     def _step(self, state: int, argument: int) -> Any:
-        foreign = self.specification.foreign
+        foreign = self.specification.is_user_defined
         alarm = time_limit(self.seconds_left()) if self.seconds_left and foreign else nullcontext()
         started = time.monotonic()
         try:
@@ -182,7 +182,7 @@ class States:
             )
             raise self._model_error(what, before, self.call_text(argument)) from error
         if code is None:
-            if self.specification.foreign and compared_by_identity(state):
+            if self.specification.is_user_defined and compared_by_identity(state):
                 what = (
                     f"step returned a {type(state).__name__}, which is compared by identity; "
                     "define __eq__ and __hash__"
@@ -213,10 +213,10 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     n = len(operations)
     texts = [] if column is None or column.texts is None else column.texts.to_pylist()
     names = [model.canonical(text) for text in texts]
-    for name, others in specification.beside.items():
+    for name, others in specification.aliases_if_present.items():
         names = [others.get(str(n), n) for n in names] if name in names else names
     functions = tuple(
-        sorted({name for name in names if name is not None} | set(specification.drained.values()))
+        sorted({name for name in names if name is not None} | set(specification.drains.values()))
     )
     table = np.array(
         [*(-1 if name is None else functions.index(name) for name in names), -1], np.int64
@@ -229,7 +229,7 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     invoked, returned, values = coded(operations)
     # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
-    empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.refusing)
+    empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.fails_if_empty)
     if empty.any():
         outcome = np.where(empty, Outcome.OK, outcome)
         returned = np.where(empty, ABSENT, returned)
@@ -240,7 +240,7 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     happened = outcome != Outcome.FAIL
     observer, argued = (
         _among(function, functions, some)
-        for some in (specification.observers, specification.argued)
+        for some in (specification.observers, specification.needs_argument)
     )
     wrong = happened & (function < 0)
     contradictory = np.zeros(n, np.bool_)
@@ -271,14 +271,14 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     # Most histories keep every operation, and need no copies.
     chosen = kept if len(kept) < n else slice(None)
     calls = Calls(function[chosen], given[chosen], answered[chosen], functions, values)
-    for whole, one in specification.drained.items():
+    for whole, one in specification.drains.items():
         kept, calls = _expand_drains(kept, calls, _place(functions, whole), _place(functions, one))
         chosen = kept
     # If it is odd, all digits affect the low bits, which the search hashes.
     radix = (len(values) + 1) | 1
-    if specification.narrowed is not None:
+    if specification.narrow is not None:
         returned_by = unique(answered[kept][observer[kept]])
-        specification = specification.narrowed(
+        specification = specification.narrow(
             values.value(code) for code in returned_by.tolist() if code != UNANSWERED
         )
     checked = ok & ~wrong & ~lost & ~_among(function, functions, specification.acknowledged)

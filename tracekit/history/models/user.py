@@ -72,7 +72,7 @@ def model_of(found: Any, text: str, at: str) -> Model:
         step,
         observers=frozenset(getattr(model, "observers", ())),
         describe=getattr(model, "describe", shown),
-        foreign=True,
+        is_user_defined=True,
     )
     return Model(
         name=text,

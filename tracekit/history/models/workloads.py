@@ -67,14 +67,14 @@ def _bags(options: Mapping[str, str]) -> Specification:
     return Specification(
         ((), ()),
         _bag,
-        frozenset({"peek"}),
-        frozenset({"enqueue", "ack", "nack"}),
-        {},
-        {"drain": _list_or_null},
-        lambda state: _list((*state[0], *state[1])),
-        drained={"drain": "dequeue"},
-        beside={"ack": {"dequeue": "receive"}, "nack": {"dequeue": "receive"}},
-        refusing=frozenset({"dequeue"} if options["fail"] == "empty" else ()),
+        observers=frozenset({"peek"}),
+        needs_argument=frozenset({"enqueue", "ack", "nack"}),
+        arguments={},
+        answers={"drain": _list_or_null},
+        describe=lambda state: _list((*state[0], *state[1])),
+        drains={"drain": "dequeue"},
+        aliases_if_present={"ack": {"dequeue": "receive"}, "nack": {"dequeue": "receive"}},
+        fails_if_empty=frozenset({"dequeue"} if options["fail"] == "empty" else ()),
         acknowledged=frozenset({"enqueue"}),
     )
 
