@@ -85,9 +85,9 @@ class Network:
 
     def _omitted(self, sender: str, receiver: str) -> bool:
         chance = self.random.random
-        return chance() < self.send_omission.get(
-            sender, 0.0
-        ) or chance() < self.receive_omission.get(receiver, 0.0)
+        if chance() < self.send_omission.get(sender, 0.0):
+            return True
+        return chance() < self.receive_omission.get(receiver, 0.0)
 
     def delay(self, now: int) -> int:
         """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms, which has an unbounded

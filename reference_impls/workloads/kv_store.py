@@ -69,9 +69,8 @@ class KvStore:
     def digest(self) -> str:
         """A hash that is equal for equal states."""
         values, sessions = self.state()
-        return blake2b(
-            json.dumps([sorted(values), sorted(sessions)]).encode(), digest_size=6
-        ).hexdigest()
+        state = json.dumps([sorted(values), sorted(sessions)])
+        return blake2b(state.encode(), digest_size=6).hexdigest()
 
     def known(self, command: Command) -> Result | None:
         """The stored result if the command has already been executed, or else None."""

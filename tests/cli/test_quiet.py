@@ -31,11 +31,11 @@ main()
 """
 SLOW_READER = """
 import time
-import tracekit.cli.analyze as analyze
+import tracekit.cli.checking as checking
 from tracekit.cli.main import main
 
-read = analyze.read_with_progress
-analyze.read_with_progress = lambda *arguments: time.sleep(3) or read(*arguments)
+read = checking.read_with_progress
+checking.read_with_progress = lambda *arguments: time.sleep(3) or read(*arguments)
 main()
 """
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}

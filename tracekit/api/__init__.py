@@ -40,9 +40,10 @@ KEYWORDS = {
     "--expect": "expect=",
     "--from": "format=",
     "--line": "lines=",
-} | {
-    f"--{name}": f"{name.replace('-', '_')}="
-    for name in ("model", "max-memory", "engine", "horizon")
+    "--model": "model=",
+    "--max-memory": "max_memory=",
+    "--engine": "engine=",
+    "--horizon": "horizon=",
 }
 """How errors spell an option of the command line in Python."""
 OPTION_FIELDS = {

@@ -103,7 +103,9 @@ def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
         low = int(column.min(initial=0))
         width = int(column.max(initial=0)) - low + 1
         if span * width >= 1 << 62:  # Renumber both, so that the product cannot overflow.
-            column, low, width = factorize(column)[1], 0, len(column) + 1
+            low = 0
+            width = len(column) + 1
+            _, column = factorize(column)
             codes = factorize(codes)[1]
             span = len(column) + 1
         codes *= width  # In place, because fresh memory is slow.

@@ -50,9 +50,8 @@ def is_near_miss(wanted: str, found: str) -> bool:
     if len(short) < 3:
         return False
     has_ending = long.startswith(short) and long.removeprefix(short) in ENDINGS
-    return (has_ending or _are_one_slip_apart(short, long)) and re.findall(
-        r"\d+", short
-    ) == re.findall(r"\d+", long)
+    are_similar = has_ending or _are_one_slip_apart(short, long)
+    return are_similar and re.findall(r"\d+", short) == re.findall(r"\d+", long)
 
 
 def _are_one_slip_apart(short: str, long: str) -> bool:

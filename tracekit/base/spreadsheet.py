@@ -22,11 +22,8 @@ INNER_FORMULA = rf"(?s){BREAK}'* *(=|[+\-@].*[(|])"
 
 def has_formulas(cells: pa.Array) -> bool:
     """Whether `escape` would change any cell."""
-    return bool(
-        pc.any(
-            pc.or_(_starts_formula(cells), pc.match_substring_regex(cells, INNER_FORMULA))
-        ).as_py()
-    )
+    is_formula = pc.or_(_starts_formula(cells), pc.match_substring_regex(cells, INNER_FORMULA))
+    return bool(pc.any(is_formula).as_py())
 
 
 def escape(cells: pa.Array) -> pa.Array:

@@ -109,7 +109,9 @@ def clock_reading(ns: int) -> str:
         ((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0)
     )
     whole, part = divmod(abs(ns), 10**digits)
-    return "-" * (ns < 0) + f"{whole:,}.{part:0{digits}}".rstrip("0").rstrip(".") + f" {unit}"
+    sign = "-" if ns < 0 else ""
+    amount = f"{whole:,}.{part:0{digits}}".rstrip("0").rstrip(".")
+    return f"{sign}{amount} {unit}"
 
 
 def parse_duration(text: str) -> float:

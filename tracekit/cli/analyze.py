@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,37 +9,25 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from tracekit.base import shell
-from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, models, offer
+from tracekit.cli.delivery import OUTPUTS, Delivery, Report, split_outputs
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
-from tracekit.cli.output import emit
 from tracekit.cli.reading_options import BRIEF_READING, from_option, line_option
 from tracekit.cli.text import (
     Bytes,
     Seconds,
     avoid_pandas_import,
-    check_progress,
     colour_option,
-    interruptible,
-    read_with_progress,
-    stages,
-    status,
     stopwatch,
-    style,
-    width,
     writable,
 )
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
     from tracekit.report.ci.baseline import Baseline
-    from tracekit.report.ci.outcome import CheckedRun, Outcome
 
-OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
-LOGS = ("text", "github")
 
 GROUPS = {
     "What to check": (
@@ -421,194 +405,39 @@ def command(
     fail a run.
     """
     elapsed = stopwatch()
-    from tracekit.analysis.analyst import Analyst, Resources
-    from tracekit.analysis.whole import NOT_CHECKED
+    from tracekit.analysis.analyst import Resources
+    from tracekit.cli.checking import check_files, check_followed
     from tracekit.inputs.paths import find_files
-    from tracekit.inputs.runs import unjoined_logs
-    from tracekit.report.ci.log import describe_run, summarize
-    from tracekit.report.ci.outcome import CheckedRun, Outcome
-    from tracekit.trace.memory import limited_to
 
-    shown, files = _destinations(outputs)
+    shown, files = split_outputs(outputs)
     if shown != "text":
         write_for_programs()
     config = config_of(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
+    delivery = Delivery(shown, files, known, update_baseline, verbose, elapsed)
+
     if follow:
-        from tracekit.cli.follow import followed, log_names, without_stories
+        from tracekit.cli.follow import log_names
 
         unusable = {
             "--report": report,
             "--engine": engine not in (None, "local"),
             "--scratch": scratch,
+            "--separate": settings["join"] is False,
         }
-        logs = log_names(traces, unusable | {"--separate": settings["join"] is False})
-        _validate_outputs(
-            logs, config, known, None, [*(file for _, file in files), *filter(None, [state])]
-        )
+        logs = log_names(traces, unusable)
+        delivery.validate(logs, config, state=state)
         avoid_pandas_import()
-        resources = Resources(max_memory, horizon=horizon)
-        with (
-            limited_to(resources.memory),
-            followed(logs, config, resources, state, shown, known) as last,
-        ):
-            line = shell.command(*sys.argv[1:])
-            run = CheckedRun(
-                replace(last, command=line, rests_on=(*last.rests_on, *config.describe(*logs))),
-                (*logs,),
-            )
-            run = known.apply(run, widen=update_baseline) if known else run
-            _log(
-                describe_run(run if verbose else without_stories(run), 1, style, verbose, width()),
-                shown,
-            )
-            outcome = _deliver(Outcome([run], {}), known, update_baseline, shown, files)
-            _log(
-                summarize(
-                    outcome, style, verbose, width(), "--report, without --follow", elapsed()
-                ),
-                shown,
-            )
-        return outcome.exit_code
+        return check_followed(logs, config, Resources(max_memory, horizon=horizon), state, delivery)
+
     if state:
         raise TracekitError("TK346", "--state requires --follow", at="--state", help="add --follow")
     sources = find_files(traces)
-    _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
+    delivery.validate(sources.on_disk, config, report=report)
     avoid_pandas_import()
     resources = Resources(max_memory, engine, scratch, horizon)
-    context = click.get_current_context()
-    is_stopped = context.with_resource(interruptible())
-    advance = context.with_resource(stages())
-    analyst = context.with_resource(Analyst(resources, advance, for_report=bool(report)))
-    context.with_resource(limited_to(resources.memory))
-    inputs = analyst.read(sources, config, read_with_progress)
-    advance("", 0, 0)
-    runs = inputs.runs
-    unused = config.unused(list(sources.paths))
-    for note in (*inputs.notes, *(f"note: {note}" for note in unused)):
-        _warn(clean(note))
-    if alone := unjoined_logs(runs, config):
-        _warn(
-            f"note: {len(alone)} single-process logs are checked separately. If they are one run, "
-            "add --join"
-        )
-    for error in inputs.errors.values():
-        # One such error speaks for all.
-        if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:
-            _warn(str(error))
-    checked = []
-    pages = []
-    arguments = []
-    among = len(runs) + len(inputs.errors)
-    start_check = context.with_resource(check_progress(advance, named=len(runs) == 1))
-    for paths, result in analyst.check_all(
-        runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped
-    ):
-        advance("", 0, 0)
-        if isinstance(result, TracekitError):  # the other runs still get their verdicts
-            inputs.errors[paths[0]] = result
-            _warn(str(result))
-            continue
-        execution = result.execution
-        result = replace(result, notes=(*result.notes, *unused), execution=None)
-        run = CheckedRun(result, tuple(paths))
-        checked.append(known.apply(run, widen=update_baseline) if known else run)
-        if report and execution:
-            pages.append((result, execution))
-            arguments.append(
-                shell.inputs(traces if among == 1 else paths, config.settings(*paths).from_)
-            )
-        if NOT_CHECKED not in result:
-            _log(describe_run(checked[-1], among, style, verbose, width()), shown)
-    _suggest_lines(checked, sources.paths)
-    if left_out := sum(NOT_CHECKED in run.result for run in checked):
-        _warn(f"interrupted: {count(left_out, 'run')} not checked")
-    outcome = _deliver(
-        Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files
-    )
-    reported = None
-    unwritten = list(outcome.unwritten)
-    if report and pages:
-        with _collect_error(unwritten), status("writing the report"):
-            from tracekit.report.html import write_report
-
-            size = round(report_size * 1e6)
-            write_report(
-                pages, report, size=size, assets=assets, arguments=arguments, lines=report_lines
-            )
-            reported = report
-    outcome = replace(outcome, unwritten=unwritten)
-    if checked:
-        _log(summarize(outcome, style, verbose, width(), reported, elapsed()), shown)
-    return outcome.exit_code
-
-
-def _deliver(
-    outcome: Outcome,
-    known: Baseline | None,
-    update_baseline: bool,
-    shown: str,
-    files: Sequence[tuple[str, str]],
-) -> Outcome:
-    """Writes the baseline and all formats but text.
-
-    Returns the outcome with the files that could not be written.
-    """
-    unwritten: list[TracekitError] = []
-    if known and update_baseline:
-        with _collect_error(unwritten):
-            known.write(outcome.runs)
-            _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
-    outcome = replace(outcome, runs=known.mark_gone(outcome.runs)) if known else outcome
-    _print(outcome, shown)
-    for name, file in files:  # after the verdict, so that a failure here cannot hide it
-        with _collect_error(unwritten):
-            _write(outcome, name, file)
-    return replace(outcome, unwritten=unwritten)
-
-
-@contextmanager
-def _collect_error(errors: list[TracekitError]) -> Iterator[None]:
-    """Reports a file that cannot be written, and carries on with the others."""
-    try:
-        yield
-    except TracekitError as error:
-        errors.append(error)
-        _warn(str(error))
-
-
-def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
-    """The format of standard output, and the other formats with their files."""
-    shown = []
-    files = []
-    for output in dict.fromkeys(outputs):
-        name, to_file, file = output.partition("=")
-        at = f"--format {output}"
-        if name not in OUTPUTS:
-            raise TracekitError(
-                "TK345", f"unknown output format {name}", at=at, want=", ".join(OUTPUTS)
-            )
-        if to_file and name in LOGS:
-            raise TracekitError(
-                "TK345",
-                f"the {name} format can only go to standard output",
-                at=at,
-                want=f"--format {name}",
-            )
-        if to_file and not file:
-            raise TracekitError(
-                "TK345", "the file name is missing", at=at, want=f"--format {name}=FILE"
-            )
-        if file:
-            files.append((name, file))
-        else:
-            shown.append(name)
-    if len(shown) > 1:
-        hint = "keep one, or send the others to files: --format junit=junit.xml"
-        raise TracekitError(
-            "TK345", "only one format can go to standard output", found=", ".join(shown), help=hint
-        )
-    return shown[0] if shown else "text", files
+    html = Report(report, round(report_size * 1e6), assets, report_lines) if report else None
+    return check_files(traces, sources, config, resources, delivery, html)
 
 
 def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
@@ -651,101 +480,3 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
     if update:
         writable(file, "--baseline")
     return read_baseline(Path(file), create=update)
-
-
-def _validate_outputs(
-    paths: Sequence[str],
-    config: Config,
-    baseline: Baseline | None,
-    report: str | None,
-    files: Sequence[str],
-) -> None:
-    """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
-    from tracekit.trace.output import same_file
-
-    hint = "write to another file"
-    reads = {
-        str(config.path),
-        *paths,
-        *(name for path in paths for name in config.settings(path).files),
-    }
-    reads |= {str(baseline.path)} if baseline else set()
-    writes = [("--format", file) for file in files] + ([("--report", report)] if report else [])
-    for k, (option, file) in enumerate(writes):
-        writable(file, option)
-        if any(same_file(file, source) for source in reads if source):
-            raise TracekitError(
-                "TK305",
-                "the report would overwrite an input file",
-                at=option,
-                found=file,
-                help=hint,
-            )
-        if any(same_file(file, other) for _, other in writes[:k]):
-            raise TracekitError(
-                "TK345",
-                "two outputs would be written to the same file",
-                at=option,
-                found=file,
-                help=hint,
-            )
-
-
-def _log(text: str, shown: str) -> None:
-    """Prints text for people.
-
-    If standard output carries a CI host's format, the text goes to standard error.
-    """
-    if shown not in ("json", "jsonl"):
-        emit(text, err=shown not in LOGS)
-
-
-def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
-    """Shows the shapes of the logs whose drafts decide nothing, unless READ has shown lines to
-    start from.
-    """
-    from tracekit.results import Verdict
-    from tracekit.trace.accounts import DRAFTED
-
-    logs = []
-    for run in runs:
-        drafted = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
-        if run.result.verdict is not Verdict.UNKNOWN or not drafted:
-            continue
-        from tracekit.inputs.unknown_logs import Survey
-
-        own = [files[path] for path in run.files if path in files]
-        is_idle = all(check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required)
-        if is_idle or (
-            not any(account.templates for account in drafted) and Survey(own[:1]).is_prose
-        ):
-            logs += own
-    if logs and (survey := Survey(logs)).shapes:
-        _warn(f"\nThe draft gives no verdict. Instead, {survey.as_options()}")
-
-
-def _warn(text: str) -> None:
-    emit(clean(text, lines=True), err=True)
-
-
-def _print(outcome: Outcome, shown: str) -> None:
-    if shown == "text":
-        return
-    from tracekit.report.ci.github import append_summary
-    from tracekit.report.ci.outputs import RENDERERS
-
-    if text := RENDERERS[shown](outcome):
-        emit(text, format=shown)
-    if shown == "github" and (summary := os.environ.get("GITHUB_STEP_SUMMARY")):
-        try:
-            append_summary(outcome, Path(summary))
-        except OSError as error:
-            _warn(f"note: cannot write the step summary: {error}")
-
-
-def _write(outcome: Outcome, name: str, path: str) -> None:
-    from tracekit.report.ci.outputs import RENDERERS
-    from tracekit.trace.output import write_whole
-
-    text = RENDERERS[name](outcome) + "\n"
-    write_whole(path, lambda file: file.write(text.encode()), f"the {name} report")

@@ -89,16 +89,7 @@ def _command(protocol: Protocol) -> click.Command:
             ["--network"],
             type=click.Choice(["sync", "async", "partial-sync"]),
             default=protocol.networks[0],
-            help=(
-                "Choose whether message delays are bounded (sync), unbounded (async), "
-                "or bounded only after an unknown time (partial-sync)."
-            )
-            + (
-                ""
-                if len(protocol.networks) > 2
-                else f" The protocol assumes {' or '.join(protocol.networks)}."
-            )
-            + f" Default: {protocol.networks[0]}.",
+            help=_describe_networks(protocol),
         ),
         click.Option(
             ["--faults"],
@@ -173,6 +164,16 @@ def _command(protocol: Protocol) -> click.Command:
         epilog=_page(protocol),
         short_help=protocol.summary,
     )
+
+
+def _describe_networks(protocol: Protocol) -> str:
+    text = (
+        "Choose whether message delays are bounded (sync), unbounded (async), "
+        "or bounded only after an unknown time (partial-sync)."
+    )
+    if len(protocol.networks) <= 2:
+        text += f" The protocol assumes {' or '.join(protocol.networks)}."
+    return f"{text} Default: {protocol.networks[0]}."
 
 
 def _page(protocol: Protocol) -> str:

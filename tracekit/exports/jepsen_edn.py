@@ -61,10 +61,11 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         )
     # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch
     # are concurrent.
-    times = np.stack(
-        [operations.start, np.maximum(operations.start, operations.end)], axis=1
-    ).ravel()
+    end_times = np.maximum(operations.start, operations.end)
+    times = np.stack([operations.start, end_times], axis=1).ravel()
     order = order_by(times, np.arange(len(times)) % 2)
+
+    # A Jepsen process has one operation open at a time, so a client may need several.
     process = np.empty(len(operations), np.int64)
     free = np.full(len(trace.processes), -1)
     owner = operations.process.astype(np.int64)
@@ -72,21 +73,19 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     used = kernels("lanes", work=len(order)).lanes(order, owner, process, free, below)
 
     steps = recorded_steps(trace.columns)
-    steps = None if steps is None or isinstance(steps.items, Column) else steps
+    if steps is not None and isinstance(steps.items, Column):
+        steps = None
 
-    def history(file: BinaryIO) -> None:
+    def write_history(file: BinaryIO) -> None:
         for start, end in batches(len(order)):
-            which = order[start:end] // 2
-            completes = order[start:end] % 2 == 1
-            members = _members(trace, steps, operations, which, completes)
-            write_lines(
-                file,
-                concatenate(
-                    "{:index ", np.arange(start, end), ", :process ", process[which], members
-                ),
-            )
+            index = np.arange(start, end)
+            operation = order[start:end] // 2
+            is_completion = order[start:end] % 2 == 1
+            members = _members(trace, steps, operations, operation, is_completion)
+            lines = concatenate("{:index ", index, ", :process ", process[operation], members)
+            write_lines(file, lines)
 
-    write_whole(path, history)
+    write_whole(path, write_history)
     return (
         *_left_out(trace, operations, split=used > len(np.unique(owner))),
         *_unknown_to_elle(steps, operations),

@@ -109,13 +109,12 @@ def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Arra
 def _of_spans(table: SpanTable) -> _Spans:
     trace = table.trace
     left_out = ["span events, scopes, and attributes of resources other than service and instance"]
-    if others := int((~trace.named("span.start", "span.end", "span.send", "span.receive")).sum()):
+    is_of_span = trace.named("span.start", "span.end", "span.send", "span.receive")
+    others = int((~is_of_span).sum())
+    if others:
         left_out.append(f"{count(others, 'event')} outside of spans, and the messages between them")
+
     start, end = _since_1970(*table.times(), left_out)
-    process = pa.array(trace.processes).take(trace.process[table.starts])
-    links = table.links()
-    owners, requests, ids = ([link[k] for link in links] for k in range(3))
-    error = concatenate(',"message":', as_json(table.text("span.error"))).fill_null("")
     members = {
         "traceId": _ids(table.text("span.trace").fill_null("1"), 32),
         "spanId": _ids(table.text("span.id"), 16),
@@ -125,18 +124,21 @@ def _of_spans(table: SpanTable) -> _Spans:
         "startTimeUnixNano": start,
         "endTimeUnixNano": end,
     }
+
+    links = table.links()
+    owners = pa.array([owner for owner, _, _ in links], pa.int64())
+    requests = pa.array([request for _, request, _ in links], pa.string())
+    span_ids = pa.array([span_id for _, _, span_id in links], pa.string())
+    error = concatenate(',"message":', as_json(table.text("span.error"))).fill_null("")
     nested = {
         "status": concatenate('{"code":', table.failed() + 1, error, "}"),
-        "links": _links(
-            len(table),
-            pa.array(owners, pa.int64()),
-            *(pa.array(x, pa.string()) for x in (requests, ids)),
-        ),
+        "links": _links(len(table), owners, requests, span_ids),
     }
-    service = pc.coalesce(table.text("span.service"), process)
+
+    process = pa.array(trace.processes).take(trace.process[table.starts])
     instance = table.text("span.instance")
     resource = {
-        "service.name": service,
+        "service.name": pc.coalesce(table.text("span.service"), process),
         "service.instance.id": pc.if_else(pc.equal(instance, ""), None, instance),
     }
     return _Spans(resource, members, nested, table.attributes(), left_out)

@@ -55,7 +55,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
         f"viewers draw no arrow for {count(early, 'message')} received before being sent, "
         "by the recorded clocks"
     )
-    return (MEANING, DECLARATIONS, *[skew] * (early > 0))
+    return (MEANING, DECLARATIONS, skew) if early > 0 else (MEANING, DECLARATIONS)
 
 
 class _Writer:

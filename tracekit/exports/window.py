@@ -52,9 +52,8 @@ class Window:
         self.sends = edges.sources[sent & received]
         self.receives = edges.targets[sent & received]
         cut = int((sent != received).sum())
-        self.left_out = [
-            f"the arrows of {count(cut, 'message')} with one end outside the window"
-        ] * (cut > 0)
+        arrows = f"the arrows of {count(cut, 'message')} with one end outside the window"
+        self.left_out = [arrows] if cut else []
 
     def limit(self, most: int, what: str) -> None:
         """Raises TracekitError TK241 if the window has too many events."""

@@ -294,11 +294,8 @@ class Spellings:
     def respelled(self) -> set[float]:
         """The numbers with spellings that differ by more than a final ``.0``."""
         shortened = pc.replace_substring_regex(self._rivals["numeral"], r"\.0$", "")
-        return set(
-            _with_several_spellings(self._rivals.set_column(1, "numeral", shortened))[
-                "number"
-            ].to_pylist()
-        )
+        respelled = _with_several_spellings(self._rivals.set_column(1, "numeral", shortened))
+        return set(respelled["number"].to_pylist())
 
     def _rewrite(self, key: int, code: int) -> str:
         text: str = self.texts[code].as_py()

@@ -166,8 +166,9 @@ def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]
     present = column.present
     distinct, key = factorize(column.values if present.all() else column.values[present])
     if len(key) < n:
-        key, of = np.full(n, len(distinct)), key
-        key[present] = of
+        recorded_key = key
+        key = np.full(n, len(distinct))
+        key[present] = recorded_key
     names = distinct.tolist()
     if column.texts is not None:
         texts = column.texts.to_pylist()

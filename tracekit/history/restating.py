@@ -79,7 +79,9 @@ def restate_workload(trace: Trace, model: str) -> Trace:
 
 def _foreign_call_error(trace: Trace, row: int, workload: Workload) -> TracekitError:
     call = trace.fields(row)
-    hint = "; for sequential consistency, --expect sequential" * (workload.name == "sequential")
+    hint = ""
+    if workload.name == "sequential":
+        hint = "; for sequential consistency, --expect sequential"
     return TracekitError(
         "TK248",
         f"this call does not belong to the workload {workload.name}",
@@ -238,12 +240,11 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
 
     It stands for any other, so its session order proves nothing.
     """
-    assumption = (
-        (
-            "values that no increment returned were written by the earliest increments without a "
-            "response"
-        ),
-    ) * bool(calls)
+    filled_in = (
+        "values that no increment returned were written by the earliest increments without a "
+        "response"
+    )
+    assumption = (filled_in,) if calls else ()
     # A client left without events would count as unrecorded.
     calls = [call for call in calls if trace.seq[call.rows[0]]]
     process = trace.process.copy()

@@ -113,85 +113,93 @@ def sessions_of(
         constrains nothing.
     unread: operations whose reads are ignored.
     """
-    a = actions
     key_of, names = operations.keys
-    answered = operations.outcome[a.operation] == Outcome.OK
+    answered = operations.outcome[actions.operation] == Outcome.OK
+    is_known = ~operations.doubtful[actions.operation] & (actions.effect != COMPUTED)
+    has_guard = actions.equals != ANY
     # A compare-and-set from 2 to 2 changes nothing.
-    assigns = (a.effect >= 0) & (a.effect != a.equals)
-    guarded = assigns & (a.equals != ANY)
-    known = ~operations.doubtful[a.operation] & (a.effect != COMPUTED)
-    seen = known & answered & (a.equals != ANY)
+    assigns = (actions.effect >= 0) & (actions.effect != actions.equals)
+    observes = is_known & answered & has_guard
     if unread is not None:
-        seen &= ~isin(a.operation, unread)
-    reads = np.flatnonzero(seen)
-    writes = np.flatnonzero(known & assigns)
-    part = np.sort(np.concatenate([2 * reads, 2 * writes + 1]), kind="stable")
-    part, starts, process = _in_program_order(trace, operations, a.operation[part >> 1], part)
-    entry = part >> 1
-    write = (part & 1).astype(np.bool_)
-    order = a.operation[entry]
-    key = key_of[order]
-    value = np.where(write, a.effect[entry], a.equals[entry])
-    blank = ~write & (a.or_equals[entry] != ANY)
+        observes &= ~isin(actions.operation, unread)
+
+    # Half 2a is the read of action a, and half 2a + 1 its write.
+    reads = 2 * np.flatnonzero(observes)
+    writes = 2 * np.flatnonzero(is_known & assigns) + 1
+    halves = np.sort(np.concatenate([reads, writes]), kind="stable")
+    halves, starts, process = _in_program_order(
+        trace, operations, actions.operation[halves >> 1], halves
+    )
+    action = halves >> 1
+    is_write = (halves & 1).astype(np.bool_)
+    operation = actions.operation[action]
+    key = key_of[operation]
+    value = np.where(is_write, actions.effect[action], actions.equals[action])
+
+    is_blank = ~is_write & (actions.or_equals[action] != ANY)
     if initial is not None and initial.any():
+        # Swapping the two codes lets ABSENT stand for the initial value of every key.
         first = initial[key]
         value = np.where(value == first, ABSENT, np.where(value == ABSENT, first, value))
-        blank &= first == ABSENT
-    is_open = write & ~answered[entry]
-    left_out = is_open & ~_looked_for(key, value, write) if is_open.any() else is_open
+        is_blank &= first == ABSENT
+
+    # An open write that nobody read need not have happened.
+    is_open = is_write & ~answered[action]
+    is_unread = is_open & ~_looked_for(key, value, is_write) if is_open.any() else is_open
+
     # An open compare-and-set whose value was read has happened, but what it found is unknown.
-    unclear = unique(
-        np.concatenate(
-            [
-                np.flatnonzero(operations.doubtful),
-                actions.malformed,
-                actions.lost,
-                a.operation[a.effect == COMPUTED],
-                order[is_open & ~left_out & guarded[entry]],
-            ]
-        )
-    )
+    open_conditionals = operation[is_open & ~is_unread & has_guard[action]]
+    unclear = _list_unclear(operations, actions, open_conditionals)
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:
         unclear_keys[:] = True  # An operation without a key may affect any key.
-    source = _sources(key, value, write, unclear_keys, blank)
-    free = (
-        ~write & ((source == INITIAL) | (source == UNWRITTEN))
-        if began_late
-        else np.zeros(len(order), np.bool_)
-    )
-    entries = ~(left_out | free)
-    renumbered = np.cumsum(entries, dtype=np.int32) - 1
-    source = np.where(source >= 0, renumbered[np.maximum(source, 0)], source)[entries].astype(
-        np.int32
-    )
-    kept_before = np.zeros(len(order) + 1, np.int64)
-    np.cumsum(entries, out=kept_before[1:])
-    starts = kept_before[starts]
-    nonempty = np.diff(starts) > 0
-    process = process[nonempty]
-    starts = np.concatenate([starts[:1], starts[1:][nonempty]])
+
+    source = _sources(key, value, is_write, unclear_keys, is_blank)
+    is_kept = ~is_unread
+    if began_late:
+        is_kept &= is_write | ((source != INITIAL) & (source != UNWRITTEN))
+
+    renumbered = np.cumsum(is_kept, dtype=np.int32) - 1
+    source = np.where(source >= 0, renumbered[np.maximum(source, 0)], source)
+    starts, process = _shrink_sessions(starts, process, is_kept)
     lengths = np.diff(starts)
-    n = int(starts[-1])
+    position = np.arange(starts[-1]) - np.repeat(starts[:-1], lengths)
     return Sessions(
-        operation=order[entries].astype(np.int32),
+        operation=operation[is_kept].astype(np.int32),
         starts=starts,
         process=process,
         session=np.repeat(np.arange(len(process), dtype=np.int32), lengths),
-        key=key[entries].astype(np.int32),
-        place=(np.arange(n) - np.repeat(starts[:-1], lengths)).astype(np.int32),
-        value=value[entries],
-        write=write[entries],
-        source=source,
-        open=is_open[entries],
+        key=key[is_kept].astype(np.int32),
+        place=position.astype(np.int32),
+        value=value[is_kept],
+        write=is_write[is_kept],
+        source=source[is_kept].astype(np.int32),
+        open=is_open[is_kept],
         names=names,
         unclear=unclear,
         unclear_keys=unclear_keys,
         overlapping=np.flatnonzero(overlapping(trace, operations)),
-        initial=(ABSENT, *unique(value[blank]).tolist()),
-        unread=int(left_out.sum()),
+        initial=(ABSENT, *unique(value[is_blank]).tolist()),
+        unread=int(is_unread.sum()),
     )
+
+
+def _list_unclear(operations: Operations, actions: Actions, open_conditionals: Int64) -> Int64:
+    """Returns the operations that cannot be taken as plain reads and writes."""
+    doubtful = np.flatnonzero(operations.doubtful)
+    appends = actions.operation[actions.effect == COMPUTED]
+    groups = [doubtful, actions.malformed, actions.lost, appends, open_conditionals]
+    return unique(np.concatenate(groups))
+
+
+def _shrink_sessions(starts: Int64, process: Int32, is_kept: Bool) -> tuple[Int64, Int32]:
+    """Returns the starts and processes of the sessions that have entries left."""
+    kept_before = np.zeros(len(is_kept) + 1, np.int64)
+    np.cumsum(is_kept, out=kept_before[1:])
+    starts = kept_before[starts]
+    has_entries = np.diff(starts) > 0
+    return np.concatenate([starts[:1], starts[1:][has_entries]]), process[has_entries]
 
 
 def _in_program_order(

@@ -38,12 +38,12 @@ JUMP = 2
 """distance"""
 SAVE = 3
 """slot: notes the position as the start or stop of a group."""
-BEGIN, END, BOUNDARY, ACCEPT = 4, 5, 6, 7
+BEGIN, END, BOUNDARY, ACCEPT = range(4, 8)
 
 TARGET, HIGHEST, LOWEST = range(3)
 """The columns of the stack in `match`."""
 
-MATCH, NO_MATCH, UNDECIDED = 0, 1, 2
+MATCH, NO_MATCH, UNDECIDED = range(3)
 # A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear.
 STEPS_PER_BYTE = 32
 DEPTH = 1024

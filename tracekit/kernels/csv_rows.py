@@ -40,7 +40,8 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
             opens = i in (begin, closed) or text[i - 1] == delimiter
             if padded and not opens and not quoted:
                 opens = follows_padding(text, begin, i, delimiter)
-            quoted, closed = opens and not quoted, (i + 1 if quoted else -1)
+            closed = i + 1 if quoted else -1
+            quoted = opens and not quoted
         elif c <= RETURN and (c in (NEWLINE, RETURN)):
             line += int(c == NEWLINE)
             if not quoted:

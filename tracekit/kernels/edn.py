@@ -67,7 +67,7 @@ OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
 """The entries of `state` in `scan`."""
 START, END, OUTCOME, FIRST_LINE, LAST_LINE = range(5)
 """The rows of `maps_out` in `scan`."""
-NEXT, GAP, GAP_SIZE = 2, 3, 4
+NEXT, GAP, GAP_SIZE = range(2, 5)
 """The last columns of `keys`: the key that last followed, and the text between the values of the
 two."""
 VECTOR, SET, KEY_NEXT, VALUE_NEXT = range(4)

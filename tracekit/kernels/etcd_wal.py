@@ -15,9 +15,9 @@ from tracekit.kernels.engine import kernel
 
 Array = Any
 
-METADATA, ENTRY, STATE, CHECKSUM, SNAPSHOT = 1, 2, 3, 4, 5
+METADATA, ENTRY, STATE, CHECKSUM, SNAPSHOT = range(1, 6)
 """The record types."""
-TYPE, TERM, INDEX, VALUE = 0, 1, 2, 3
+TYPE, TERM, INDEX, VALUE = range(4)
 """The columns of a decoded record. For a state, INDEX is the commit index and VALUE the vote. For
 an entry, VALUE is the digest of its command. For metadata, INDEX is the cluster's id and VALUE the
 member's.

@@ -170,7 +170,9 @@ def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int
             else:
                 value, at = varint(data, at)
                 if tag & 2:
-                    value, at = at, at + value
+                    length = value
+                    value = at
+                    at += length
             out[OWNER, count] = owner
             out[KEY, count] = tag >> 3
             out[START, count] = value

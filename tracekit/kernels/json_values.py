@@ -208,7 +208,9 @@ def value_at(text: Array, i: int, end: int, stack: Array) -> tuple[int, int, int
     if c != OPEN_BRACKET and c != OPEN_BRACE:
         return scalar_at(text, i, end)
     stop = nested_end(text, i, end, stack)
-    return stop, (REFUSED if stop < 0 else LIST if c == OPEN_BRACKET else OBJECT), 0
+    if stop < 0:
+        return stop, REFUSED, 0
+    return stop, (LIST if c == OPEN_BRACKET else OBJECT), 0
 
 
 @kernel

@@ -15,17 +15,17 @@ from tracekit.kernels.engine import kernel
 Array = NDArray[np.int64]
 Text = NDArray[np.uint8]
 
-PUT, APPEND, CRASHED_APPEND, READ, KINDS = 0, 1, 2, 3, 4
+PUT, APPEND, CRASHED_APPEND, READ, KINDS = range(5)
 
 # The fields of `calls`. OFFSET and SIZE locate the string in `text`. NIL is 1 for a put or a read
 # of nil.
-START, END, OFFSET, SIZE, NIL = 0, 1, 2, 3, 4
+START, END, OFFSET, SIZE, NIL = range(5)
 
 # The fields of `chains`. ROOT is the put of the operation's chain, or -1, and LENGTH the length of
 # the string after it. PARENT is the update before an append. For a put, TIP is the last update of
 # its chain, SPELLED the offset of the string after that update, and SINCE the latest start among
 # the updates. For an append, REACH is the latest end so far.
-ROOT, LENGTH, PARENT, TIP, SPELLED, SINCE, REACH = 0, 1, 2, 3, 4, 5, 6
+ROOT, LENGTH, PARENT, TIP, SPELLED, SINCE, REACH = range(7)
 FIELDS = 7
 
 STEPS_PER_CALL = 500

@@ -18,7 +18,7 @@ Array = NDArray[np.int64]
 # HEAD are two hash tables stored alongside the rows: one of whole rows, and one of the last row for
 # each value. PLACE and AMONG are the row's slots in them. LINK is the previous row with the same
 # value, plus 1.
-VALUE_OF, NODE, PLACE, BUCKET, AMONG, HEAD, LINK, MASKS = 0, 1, 2, 3, 4, 5, 6, 7
+VALUE_OF, NODE, PLACE, BUCKET, AMONG, HEAD, LINK, MASKS = range(8)
 
 MAX_SCANNED = 256
 """How many earlier configurations with the same value a new one is compared with."""

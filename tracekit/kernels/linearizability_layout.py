@@ -58,17 +58,17 @@ PROGRESS = 27
 UNLIMITED = 2**40
 
 # The stages of a key.
-NOT_BEGUN, BETWEEN_EVENTS, COMPLETING = 0, 1, 2
+NOT_BEGUN, BETWEEN_EVENTS, COMPLETING = range(3)
 
 # The masks in `work`.
-PLAIN_WRITES, OBSERVERS, UNANSWERED = 0, 1, 2
+PLAIN_WRITES, OBSERVERS, UNANSWERED = range(3)
 WORK_MASKS = 3
 BITS = 62
 
 # The columns of `keys`, which has one row per key. FINAL is the log entry of one final
 # configuration.
-FIRST_EVENT, END_EVENT, INITIAL, VERDICT, FAILED_AT, FINAL = 0, 1, 2, 3, 4, 5
+FIRST_EVENT, END_EVENT, INITIAL, VERDICT, FAILED_AT, FINAL = range(6)
 KEY_COLUMNS = 6
 
 # Why the sweep stops. Only its caller reports OVERFLOW.
-HOLDS, STUCK, PAUSED, FULL, MISSING, OVERFLOW = 1, 2, 3, 4, 5, 6
+HOLDS, STUCK, PAUSED, FULL, MISSING, OVERFLOW = range(1, 7)

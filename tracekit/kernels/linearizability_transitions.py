@@ -15,8 +15,8 @@ Array = NDArray[np.int64]
 # actions. REQUIRED is 1 if the operation certainly took effect. PLAIN is 1 if it can happen at any
 # value and writes a fixed one. DEADLINE is the event at which it completes. SLOT is set by the
 # sweep. AFTER is an operation that must take effect first, or -1.
-EQUALS, OR_EQUALS, DIFFERS, EFFECT, VALUE, SAME = 0, 1, 2, 3, 4, 5
-REQUIRED, PLAIN, DEADLINE, SLOT, AFTER = 6, 7, 8, 9, 10
+EQUALS, OR_EQUALS, DIFFERS, EFFECT, VALUE, SAME = range(6)
+REQUIRED, PLAIN, DEADLINE, SLOT, AFTER = range(6, 11)
 ACTION = 11
 
 # `transitions` is a hash table of rows (state, argument, index of the successor, result). The

@@ -15,18 +15,11 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 
-PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = 0, 1, 2, 3, 4, 5, 6
-LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = (
-    0,
-    1,
-    2,
-    3,
-    4,
-    5,
-    6,
-    7,
+PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = range(7)
+LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = range(
+    8
 )
-LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = 0, 1, 2, 3, 4
+LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = range(5)
 ROOT = 0
 UNKNOWN = -1
 BASE = -2

@@ -35,7 +35,7 @@ def describe_broken(execution: Execution, statement: str, broken: Broken) -> Vio
 def describe_dead_end(execution: Execution, part: str, search: Search) -> Violation:
     """Describes the first event that cannot follow a longest explained prefix.
 
-    `part` labels the group of events.
+    part: labels the group of events.
     """
     # The first one tried is closest to the recorded order.
     number, cut = next(iter(search.refusals))
@@ -43,48 +43,47 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
     # The state in which the action got furthest has the most natural reason.
     refusals = sorted(search.refusals[number, cut], key=lambda refusal: -refusal.progress)
     steps = _steps((refusals[0].trail, event))
-    rows = _rows(execution, [event for event, _ in steps[-MAX_EVENTS:]])
-    for at, (_, hidden) in enumerate(steps[-MAX_EVENTS:]):
+
+    shown = steps[-MAX_EVENTS:]
+    rows = _rows(execution, [step for step, _ in shown])
+    for index, (_, hidden) in enumerate(shown):
         if hidden:
-            taken = [
-                action if times == 1 else f"{times} × {action}"
-                for action, times in Counter(hidden).items()
-            ]
-            rows[at] = (
-                rows[at][0],
-                f"{rows[at][1]} (preceded by hidden actions: {', '.join(taken)})",
-            )
-    extent = (
-        f"{search.longest:,} of "
-        f"{count(search.schedule.certain, 'event')}{f' of {part}' if part else ''}"
-    )
-    summary = (
-        f"{_sentence(refusals[0].reason)} The specification explains {extent}, "
-        f"but cannot explain {event}."
-    )
+            row, text = rows[index]
+            rows[index] = row, f"{text} (preceded by hidden actions: {_list_actions(hidden)})"
+
+    extent = f"{search.longest:,} of {count(search.schedule.certain, 'event')}"
+    if part:
+        extent += f" of {part}"
+    reason = _sentence(refusals[0].reason)
+    summary = f"{reason} The specification explains {extent}, but cannot explain {event}."
+
+    last_of_process = {step.process: str(step) for step, _ in steps[:-1]}
     facts = {
         "part": part,
         "explained": search.longest,
-        "prefix_ends": list({done.process: str(done) for done, _ in steps[:-1]}.values()),
+        "prefix_ends": list(last_of_process.values()),
         "states_total": len(refusals),
         "states": [
-            {n: _show(value) for n, value in vars(r.state).items()} for r in refusals[:MAX_STATES]
+            {name: _show(value) for name, value in vars(refusal.state).items()}
+            for refusal in refusals[:MAX_STATES]
         ],
     }
+    picture = _table(event, refusals)
     dead_end = violation(
-        execution,
-        "no-behaviour",
-        summary,
-        rows,
-        facts=facts,
-        ties=(),
-        moment=_table(event, refusals),
+        execution, "no-behaviour", summary, rows, facts=facts, ties=(), moment=picture
     )
-    before = dead_end.events[-2:][0].event
-    argument = (Statement(Link.ARGUMENT, sentence) for sentence in _states(event, refusals))
-    return replace(
-        dead_end, edges=tuple(Edge(before, str(event), sentence) for sentence in argument)
-    )
+
+    previous = dead_end.events[-2:][0].event
+    edges = [
+        Edge(previous, str(event), Statement(Link.ARGUMENT, sentence))
+        for sentence in _states(event, refusals)
+    ]
+    return replace(dead_end, edges=tuple(edges))
+
+
+def _list_actions(actions: Iterable[str]) -> str:
+    counts = Counter(actions)
+    return ", ".join(name if times == 1 else f"{times} × {name}" for name, times in counts.items())
 
 
 def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:

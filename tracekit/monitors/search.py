@@ -124,7 +124,9 @@ class Search:
         if depth > self.longest:
             self.longest = depth
             self.refusals = {}
-        moves = self.schedule.due(cut) + [HIDDEN] * bool(state._hidden_actions)
+        moves = self.schedule.due(cut)
+        if state._hidden_actions:
+            moves = [*moves, HIDDEN]
         self._waiting += len(moves)
         self.budget.take(STEPS_PER_CHAIN * len(cut))
         for number in reversed(moves):
@@ -213,6 +215,5 @@ def _locate(disabled: Disabled, action: Action) -> tuple[float, str]:
     code = inspect.unwrap(action).__code__
     lines = (line for frame, line in walk_tb(disabled.__traceback__) if frame.f_code is code)
     line = next(lines, code.co_firstlineno)
-    return line - code.co_firstlineno, str(
-        disabled
-    ) or f"{action.__name__} is not possible (line {line})"
+    why = str(disabled) or f"{action.__name__} is not possible (line {line})"
+    return line - code.co_firstlineno, why

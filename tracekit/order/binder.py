@@ -269,34 +269,37 @@ class Binder:
         return States(values.astype(column.values.dtype), known)
 
     def _against_literal(self, comparison: Comparison, process: int) -> Truth:
-        assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, Literal), (
-            "as asked"
-        )
-        value = comparison.right.value
+        field = comparison.left
+        literal = comparison.right
+        assert isinstance(field, FieldOf) and isinstance(literal, Literal), "as asked"
+        value = literal.value
         operator = comparison.operator
-        column = self.column(comparison.left)
-        states = self.states(comparison.left, process)
-        ordered = operator not in ("==", "!=")
-        kind = _kind(column)
-        if value is None and not ordered:
+        column = self.column(field)
+        states = self.states(field, process)
+
+        is_equality = operator in ("==", "!=")
+        if value is None and is_equality:
             return ~states.known if operator == "==" else states.known
+
+        kind = _kind(column)
         if kind == "bool":
-            fits = isinstance(value, bool)
+            fits = is_equality and isinstance(value, bool)
+            expected = "== or != with True or False"
         elif kind == "text":
-            fits = isinstance(value, str)
+            fits = is_equality and isinstance(value, str)
+            expected = "== or != with a string"
         else:
-            fits = _number(value)
-        if value is None or not fits or (ordered and kind != "number"):
-            wanted = {"text": "== or != with a string", "bool": "== or != with True or False"}.get(
-                kind, "a number below 2^63"
-            )
-            summary = f"{comparison.left.name} is {_WORDS[kind]} and cannot be compared like this"
-            raise_error(self.text, comparison.right.at, summary, want=wanted)
+            fits = (is_equality or kind == "number") and _number(value)
+            expected = "a number below 2^63"
+        if value is None or not fits:
+            summary = f"{field.name} is {_WORDS[kind]} and cannot be compared like this"
+            raise_error(self.text, literal.at, summary, want=expected)
+
         if isinstance(value, str):
-            text = value
-            value = column.code(value)
-            if value < 0:
-                self.unseen[f'{comparison.left.name} is never "{text}" in this run'] = None
+            code = column.code(value)
+            if code < 0:
+                self.unseen[f'{field.name} is never "{value}" in this run'] = None
+            value = code
         truth: Truth = states.known & OPERATORS[operator](states.values, value)
         return truth | ~states.known if operator == "!=" else truth
 

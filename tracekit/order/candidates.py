@@ -49,25 +49,28 @@ class Candidates:
         clock, present: shape (n,): the Lamport timestamps, and which events have one.
         """
         peer = trace.get("peer")
-        codes = np.full(len(trace), NOBODY, np.int64)
+        peer_of = np.full(len(trace), NOBODY, np.int64)
         if peer is not None:
-            codes[peer.present] = trace.process_codes(peer)[peer.present]
+            peer_of[peer.present] = trace.process_codes(peer)[peer.present]
         sends = np.flatnonzero(trace.kind == Kind.SEND)
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & present)
-        stamps = np.where(present[sends], clock[sends], UNSTAMPED)
-        at = trace.process[receives].astype(np.int64)
-        sender = codes[receives]
+        send_stamps = np.where(present[sends], clock[sends], UNSTAMPED)
+
         counts = np.zeros((3, len(receives)), np.int64)
-        for named in (False, True):
-            mine = np.flatnonzero((sender != NOBODY) == named)
-            if not len(mine):
+        for names_sender in (False, True):
+            chosen = np.flatnonzero((peer_of[receives] != NOBODY) == names_sender)
+            if not len(chosen):
                 continue
-            ends = Ends(
-                len(trace.processes), trace.process[sends] if named else None, codes[sends], stamps
-            )
-            who = sender[mine] if named else None
-            for receiver in (at[mine], np.full(len(mine), NOBODY)):
-                counts[:, mine] += ends.counts(who, receiver, clock[receives[mine]])
+            rows = receives[chosen]
+
+            # A receive that does not name its sender can match the sends of any process.
+            senders = trace.process[sends] if names_sender else None
+            wanted_sender = peer_of[rows] if names_sender else None
+            index = Ends(len(trace.processes), senders, peer_of[sends], send_stamps)
+
+            # The send may name this receiver, or none.
+            for receiver in (trace.process[rows].astype(np.int64), np.full(len(rows), NOBODY)):
+                counts[:, chosen] += index.counts(wanted_sender, receiver, clock[rows])
         return cls(receives, *counts)
 
 
@@ -90,29 +93,33 @@ class Ends:
         self.processes = processes
         self.stamps, rank = factorize(stamps)
         self.groups, group = factorize(self._group(sender, receiver))
-        self.wide = len(self.stamps) + 1
-        self.places = np.sort(group * self.wide + rank)
+        self.width = len(self.stamps) + 1
+        self.sort_keys = np.sort(group * self.width + rank)
 
     def counts(self, sender: Int64 | None, receiver: Int64, limit: Int64) -> Int64:
-        """Shape (3, k): the sends with these endpoints, those stamped below the limit, and those
-        exactly one below.
+        """Shape (3, k): the `addressed`, `earlier` and `exact` counts of `Candidates`.
+
+        limit: the timestamp of each receive.
         """
         wanted = self._group(sender, receiver)
         group = np.searchsorted(self.groups, wanted)
-        known = group < len(self.groups)
-        known[known] = self.groups[group[known]] == wanted[known]
-        out = np.zeros((3, len(wanted)), np.int64)
-        start = group[known] * self.wide
-        limit = limit[known]
-        begin = np.searchsorted(self.places, start)
-        end = np.searchsorted(self.places, start + self.wide)
-        below = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit))
-        one_less = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit - 1))
-        unstamped = np.searchsorted(
-            self.places, start + np.searchsorted(self.stamps, UNSTAMPED, side="right")
-        )
-        out[:, known] = end - begin, below - begin, below - one_less + unstamped - begin
-        return out
+        has_sends = group < len(self.groups)
+        has_sends[has_sends] = self.groups[group[has_sends]] == wanted[has_sends]
+        group_start = group[has_sends] * self.width
+        sends_before_group = np.searchsorted(self.sort_keys, group_start)
+
+        def count_below(rank: Any) -> Int64:
+            return np.searchsorted(self.sort_keys, group_start + rank) - sends_before_group
+
+        # Sends without a timestamp rank lowest, and are never excluded.
+        addressed = count_below(self.width)
+        unstamped = count_below(np.searchsorted(self.stamps, UNSTAMPED, side="right"))
+        earlier = count_below(np.searchsorted(self.stamps, limit[has_sends]))
+        too_early = count_below(np.searchsorted(self.stamps, limit[has_sends] - 1))
+
+        counts = np.zeros((3, len(wanted)), np.int64)
+        counts[:, has_sends] = addressed, earlier, earlier - too_early + unstamped
+        return counts
 
     def _group(self, sender: NDArray[Any] | None, receiver: Int64) -> Int64:
         return (

@@ -95,11 +95,9 @@ class Pair:
     operator: str
 
     def holds(self, counts: Counts) -> bool:
-        return bool(
-            related(
-                self.left.at(counts[self.first]), self.right.at(counts[self.second]), self.operator
-            )[0]
-        )
+        left = self.left.at(counts[self.first])
+        right = self.right.at(counts[self.second])
+        return bool(related(left, right, self.operator)[0])
 
     def changes(self) -> Iterator[tuple[int, Truth]]:
         for process, states in ((self.first, self.left), (self.second, self.right)):

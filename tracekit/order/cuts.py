@@ -356,47 +356,49 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
         return ""  # Vector clocks already give the whole past of each event.
     if lost := trace.set_aside.describe_losses():
         return Statement(Why.EVENTS_MISSING, f"{lost}, which may have recorded a message")
-    whole = np.ones(len(trace), np.bool_)
-    inside = whole if cut is None else order.program.index < cut.counts[trace.process]
-    outside = whole if cut is None else ~inside
+
+    # A cut is inconsistent if an event inside it received what an event outside it sent.
+    if cut is None:
+        inside = outside = np.ones(len(trace), np.bool_)
+    else:
+        inside = order.program.index < cut.counts[trace.process]
+        outside = ~inside
+
+    def name_first(rows: Int64) -> str:
+        return trace.event(int(rows[0]))
+
     gaps = order.program.gaps(trace)
-    within = gaps[
-        order.program.index[gaps]
-        < (cut.counts[trace.process[gaps]] if cut is not None else len(trace))
-    ]
-    if len(within):
-        gap = trace.event(int(within[0]))
-        why = (
-            f"events before {gap} are not recorded (a gap in seq), and one may have received a "
-            "message"
+    gaps_inside = gaps[inside[gaps]]
+    if len(gaps_inside):
+        return Statement(
+            Why.EVENTS_MISSING,
+            f"events before {name_first(gaps_inside)} are not recorded (a gap in seq), "
+            "and one may have received a message",
         )
-        return Statement(Why.EVENTS_MISSING, why)
-    taken = np.flatnonzero((trace.kind == Kind.RECEIVE) & (messages.send_of < 0) & inside)
-    if len(taken) and len(gaps):
-        receive = trace.event(int(taken[0]))
-        gap = trace.event(int(gaps[0]))
-        why = (
-            f"the message that {receive} received may have been sent before {gap}, "
-            "where events are not recorded"
+
+    is_matched = messages.send_of >= 0
+    receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & ~is_matched & inside)
+    if len(receives) and len(gaps):
+        return Statement(
+            Why.EVENTS_MISSING,
+            f"the message that {name_first(receives)} received may have been sent before "
+            f"{name_first(gaps)}, where events are not recorded",
         )
-        return Statement(Why.EVENTS_MISSING, why)
-    unreceived = (trace.kind == Kind.SEND) & outside
-    unreceived[messages.send_of[messages.send_of >= 0]] = False
-    sent = np.flatnonzero(unreceived)
-    if len(taken) and len(sent):
-        receive = trace.event(int(taken[0]))
-        send = trace.event(int(sent[0]))
+
+    is_unreceived = (trace.kind == Kind.SEND) & outside
+    is_unreceived[messages.send_of[is_matched]] = False
+    sends = np.flatnonzero(is_unreceived)
+    if len(receives) and len(sends):
         return Statement(
             Why.ORDER_UNKNOWN,
-            f"{receive} may have received the message that {send} sent: "
-            f"{len(taken):,} such receives and {len(sent):,} such sends could not be matched",
+            f"{name_first(receives)} may have received the message that {name_first(sends)} sent: "
+            f"{len(receives):,} such receives and {len(sends):,} such sends could not be matched",
         )
-    copies = messages.uncertain[inside[messages.uncertain]]
-    again = messages.sends[outside[messages.sends]]
-    copies = copies[isin(messages.identity[copies], messages.identity[again])]
-    if not len(copies):
-        return ""
-    return Statement(
-        Why.AMBIGUOUS,
-        f"{trace.event(int(copies[0]))} may have received a later copy of its message",
-    )
+
+    uncertain = messages.uncertain[inside[messages.uncertain]]
+    sent_outside = messages.identity[messages.sends[outside[messages.sends]]]
+    of_resent = uncertain[isin(messages.identity[uncertain], sent_outside)]
+    if len(of_resent):
+        why = f"{name_first(of_resent)} may have received a later copy of its message"
+        return Statement(Why.AMBIGUOUS, why)
+    return ""

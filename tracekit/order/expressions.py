@@ -310,7 +310,8 @@ class _Reader:
         if isinstance(left, Total) or isinstance(right, Total):
             return self.totals(name, left, right, where)
         if isinstance(right, Count) or (isinstance(left, Literal) and isinstance(right, FieldOf)):
-            left, right, name = right, left, MIRRORED[name]
+            left, right = right, left
+            name = MIRRORED[name]
         if isinstance(left, Count) and not (
             isinstance(right, Literal) and type(right.value) is int
         ):
@@ -329,7 +330,8 @@ class _Reader:
     def totals(self, name: str, left: Operand, right: Operand, where: ast.expr) -> Comparison:
         """Builds a comparison with all terms on the left and a number on the right."""
         if isinstance(left, Literal):
-            left, right, name = right, left, MIRRORED[name]
+            left, right = right, left
+            name = MIRRORED[name]
         assert not isinstance(left, Literal), "one of the two is a total"
         if isinstance(right, Literal) and type(right.value) is not int:
             self.refuse(where, "a total can only be compared with an integer", "in_flight() <= 10")

@@ -113,9 +113,8 @@ class Messages:
         """The rows of sends without a receive. They were lost, or still in flight at the end."""
         # The last one takes the -1 of unmatched events.
         received = np.zeros(len(self.trace) + 1, np.bool_)
-        received[
-            self.send_of[self.receives] if self.origin is Origin.DECLARED else self.send_of
-        ] = True
+        is_declared = self.origin is Origin.DECLARED
+        received[self.send_of[self.receives] if is_declared else self.send_of] = True
         if len(self.ambiguous):
             maybe = isin(self.identity[self.sends], self.identity[self.ambiguous])
             received[self.sends[maybe]] = True

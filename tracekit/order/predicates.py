@@ -232,7 +232,10 @@ def extremes(
     levels, reason = Binder(order, total).total(tree)
     clocks = None if skew_ns is None else synchronise(order, skew_ns)
     scope = Scope.of(order, within, LIMIT, budget_s, None if isinstance(clocks, str) else clocks)
-    reason = reason or (clocks if isinstance(clocks, str) else EMPTY if scope.empty else "")
+    if not reason and isinstance(clocks, str):
+        reason = clocks
+    elif not reason:
+        reason = EMPTY if scope.empty else ""
     bounds = [
         Extreme(None, None, reason) if reason else extreme(scope, levels, largest)
         for largest in (False, True)

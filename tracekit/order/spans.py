@@ -137,7 +137,8 @@ def roots(parent: Int64) -> tuple[Int64, Int64]:
                 if not (parent[up] >= 0).any():
                     return up, depth
                 break
-            up, depth = above, depth + depth[up]
+            depth = depth + depth[up]
+            up = above
         parent = np.where(parent[up] >= 0, -1, parent)
     raise AssertionError("without cycles every node has a root")
 

@@ -158,9 +158,10 @@ class Network:
         if not any(self._delays_ns.values()):
             return
         source = await self._identify(connection)
-        while (
-            due := sent + self._delay_between(source, connection.link.target)
-        ) > self._proxy.now():
+        while True:
+            due = sent + self._delay_between(source, connection.link.target)
+            if due <= self._proxy.now():
+                return
             self.delayed_chunks += 1
             released = asyncio.Event()
             self._proxy.hold(due, released.set)

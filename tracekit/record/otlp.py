@@ -56,14 +56,9 @@ INVALID = (
     json_format.Error,
 )
 """What decoding a damaged request may raise."""
-LOSS_MARK = json_format.ParseDict(
-    {
-        "resourceSpans": [
-            {"resource": {"attributes": [{"key": LOSS, "value": {"boolValue": True}}]}}
-        ]
-    },
-    TracesData(),
-).SerializeToString()
+_LOSS_RESOURCE = {"attributes": [{"key": LOSS, "value": {"boolValue": True}}]}
+_LOSS_DATA = json_format.ParseDict({"resourceSpans": [{"resource": _LOSS_RESOURCE}]}, TracesData())
+LOSS_MARK = _LOSS_DATA.SerializeToString()
 
 
 class Receiver(ThreadingHTTPServer):

@@ -69,35 +69,28 @@ def lanes(
     names = _shorten_names([clean(trace.processes[code]) for code in used[:MAX_LANES]])
     if len(used) > MAX_LANES:
         names[-1] = "others"
-    ends = {
-        k: max(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k)
-        for k in lane.values()
-    }
-    begins = {
-        k: min(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k)
-        for k in lane.values()
-    }
-    lane_width = max(len(name) for name in names) + 2
+    lane_of_line = [lane[int(trace.process[row])] for row in rows]
     events = [clean(trace.event(row)) for row in rows]
-    label = max(len(name) for name in events) + 2
-    out = [" " * (label + 2) + "".join(f"{name:<{lane_width}}" for name in names).rstrip()]
-    room = max(width - label - 2 - lane_width * len(names), MIN_TEXT_WIDTH)
-    for i, row in enumerate(rows):
-        own_lane = lane[int(trace.process[row])]
-        cells = [
-            _mark(execution, row, centre)
-            if k == own_lane
-            else "│"
-            if begins[k] <= i <= ends[k]
-            else " "
-            for k in range(len(names))
-        ]
-        drawn = "".join(f"{cell:<{lane_width}}" for cell in cells)
-        name = style(events[i], "name") if row == centre else events[i]
-        out.append(
-            f"  {name}{' ' * (label - len(events[i]))}{drawn}{_describe(execution, row, rows, room)}".rstrip()
-        )
-    return "\n".join(out)
+
+    lane_width = max(map(len, names)) + 2
+    label_width = max(map(len, events)) + 2
+    text_width = max(width - label_width - 2 - lane_width * len(names), MIN_TEXT_WIDTH)
+
+    def side_by_side(cells: list[str]) -> str:
+        return "".join(cell.ljust(lane_width) for cell in cells)
+
+    lines = [" " * (label_width + 2) + side_by_side(names).rstrip()]
+    for line, (row, event) in enumerate(zip(rows, events, strict=True)):
+        # A lane is drawn between its first and its last event.
+        passing = set(lane_of_line[:line]) & set(lane_of_line[line + 1 :])
+        cells = ["│" if other in passing else " " for other in range(len(names))]
+        cells[lane_of_line[line]] = _mark(execution, row, centre)
+
+        label = style(event, "name") if row == centre else event
+        padding = " " * (label_width - len(event))
+        text = _describe(execution, row, rows, text_width)
+        lines.append(f"  {label}{padding}{side_by_side(cells)}{text}".rstrip())
+    return "\n".join(lines)
 
 
 def _shorten_names(names: Sequence[str]) -> list[str]:

@@ -8,6 +8,7 @@ from tracekit.base.arrays import Rows, order_by
 from tracekit.base.words import clean, count
 from tracekit.execution import Execution
 from tracekit.order.selection import seconds
+from tracekit.trace.columns import Column
 
 SHOWN = 200
 """Maximum number of lines."""
@@ -16,42 +17,46 @@ SHOWN = 200
 def listing(execution: Execution, rows: Rows) -> str:
     """Lists events with their time in seconds since the run began.
 
-    Without times, they are in causal order.
-
-    If there are more than `SHOWN` events, consecutive events of a process share a line.
+    Without times, they are in causal order. If there are more than `SHOWN` events, consecutive
+    events of a process share a line.
     """
     trace = execution.trace
-    times = seconds(execution.trace)
-    first, last = (rows, rows) if len(rows) <= SHOWN else _consecutive_groups(execution, rows)
-    order = (
-        execution.happens_before.linearized(first)
-        if times is None
-        else first[order_by(times.values[first])]
-    )
-    ends = dict(zip(first.tolist(), last.tolist(), strict=True))
-    width = max((len(clean(trace.event(row))) for row in order[:SHOWN].tolist()), default=0) + 2
+    times = seconds(trace)
+    first = last = rows
+    if len(rows) > SHOWN:
+        first, last = _consecutive_groups(execution, rows)
+    last_of = dict(zip(first.tolist(), last.tolist(), strict=True))
+
+    if times is None:
+        order = execution.happens_before.linearized(first)
+    else:
+        order = first[order_by(times.values[first])]
+    shown = order[:SHOWN].tolist()
+    width = max((len(clean(trace.event(row))) for row in shown), default=0) + 2
+
     lines = []
-    for row in order[:SHOWN].tolist():
-        if times is None:
-            time = ""
-        elif times.present[row]:
-            time = f"{times.values[row]:>10,.3f} s  "
-        else:
-            time = " " * 14
-        text = execution.text(row)
-        end = ends[row]
-        if end != row:
-            more = int(execution.program_order.index[end] - execution.program_order.index[row])
-            text += f", and {count(more, 'more event')} up to {trace.event(end)}"
-        source = trace.source(row)
-        lines.append(
-            clean(
-                f"  {trace.event(row):<{width}}{time}{text}" + (f"   ({source})" if source else "")
-            )
-        )
+    for row in shown:
+        text = _describe_group(execution, row, last_of[row])
+        lines.append(clean(f"  {trace.event(row):<{width}}{_format_time(times, row)}{text}"))
     if len(order) > SHOWN:
         lines.append(f"  and {len(order) - SHOWN:,} more")
     return "\n".join(lines)
+
+
+def _format_time(times: Column | None, row: int) -> str:
+    if times is None:
+        return ""
+    return f"{times.values[row]:>10,.3f} s  " if times.present[row] else " " * 14
+
+
+def _describe_group(execution: Execution, first: int, last: int) -> str:
+    text = execution.text(first)
+    if last != first:
+        index = execution.program_order.index
+        more = count(int(index[last] - index[first]), "more event")
+        text += f", and {more} up to {execution.trace.event(last)}"
+    source = execution.trace.source(first)
+    return f"{text}   ({source})" if source else text
 
 
 def _consecutive_groups(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:

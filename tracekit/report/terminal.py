@@ -120,56 +120,65 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
 
 
 def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
-    required = result.required
-    violated = causes_first(c for c in required if c.verdict is Verdict.VIOLATED)
-    unknown = [c for c in required if c.verdict is Verdict.UNKNOWN]
-    holds = [c for c in required if c.verdict is Verdict.HOLDS]
-    blocks = [_head(result, width)]
-    if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
-        blocks.append(
-            _verdict_block(result.verdict, verdict_line(result, with_sizes=True), style, width)
-        )
-    blocks += _violated_blocks(violated, style, width, verbose, brief)
-    blocks += [
-        _unknown_block(checks[0], style, width)
-        if len(checks) == 1
-        else _unknown_family_block(family, checks, style, width)
-        for family, checks in _by_family(unknown)
-    ]
-    if verbose:
-        blocks += [
-            "\n".join(_line(c, style, width) for c in result.checks),
-            *waterfalls(result, width, style),
-        ]
-        blocks += [_measurements_block(result, width), _assumptions_block(result, verbose, width)]
-        return "\n\n".join(filter(None, blocks))
+    blocks = [_head(result, width), *_finding_blocks(result, style, width, verbose, brief)]
     requests = waterfalls(result, width, style)
-    closing = [
-        "" if brief else _undecided_line(result, width),
-        _assumptions_block(result, verbose, width),
-    ]
+    assumptions = _assumptions_block(result, verbose, width)
+
+    if verbose:
+        every_check = "\n".join(_line(check, style, width) for check in result.checks)
+        blocks += [every_check, *requests, _measurements_block(result, width), assumptions]
+        return "\n\n".join(filter(None, blocks))
+
+    closing = ["" if brief else _undecided_line(result, width), assumptions]
     if result.verdict is Verdict.HOLDS and not requests:
-        full = _healthy(result, blocks, closing, width)
-        if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
-            return full
-        # What became of the operations says more than the sizes do.
-        without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
-        short = _healthy(result, [blocks[0], without_sizes], closing, width)
-        return short if len(short.splitlines()) <= HEALTHY_LINES else full
-    also = (
-        _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
-        if holds and not result
-        else ""
-    )
-    if brief:
-        room = 2
-    elif result.verdict is Verdict.VIOLATED:
-        room = NOTABLE_LINES
-    else:
-        room = 3 * NOTABLE_LINES
-    blocks += requests
-    blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
+        return _shortest_healthy(result, blocks, closing, style, width)
+
+    passed = ""
+    if not result and any(check.verdict is Verdict.HOLDS for check in result.required):
+        passed = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
+    notable = _notable_block(result, width, _count_notable_lines(result, brief))
+    blocks += [*requests, "\n".join(filter(None, [passed, notable, *closing]))]
     return "\n\n".join(filter(None, blocks))
+
+
+def _finding_blocks(
+    result: RunResult, style: Style, width: int, verbose: bool, brief: bool
+) -> list[str]:
+    """The verdict, and then the required checks that are violated or undecided."""
+    required = result.required
+    violated = causes_first(check for check in required if check.verdict is Verdict.VIOLATED)
+    unknown = [check for check in required if check.verdict is Verdict.UNKNOWN]
+
+    blocks = []
+    if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
+        line = verdict_line(result, with_sizes=True)
+        blocks.append(_verdict_block(result.verdict, line, style, width))
+    blocks += _violated_blocks(violated, style, width, verbose, brief)
+    for family, checks in _by_family(unknown):
+        if len(checks) == 1:
+            blocks.append(_unknown_block(checks[0], style, width))
+        else:
+            blocks.append(_unknown_family_block(family, checks, style, width))
+    return blocks
+
+
+def _shortest_healthy(
+    result: RunResult, blocks: list[str], closing: list[str], style: Style, width: int
+) -> str:
+    """The text of a run that holds. The sizes are left out if that makes it short enough."""
+    full = _healthy(result, blocks, closing, width)
+    if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
+        return full
+    # What became of the operations says more than the sizes do.
+    without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
+    short = _healthy(result, [blocks[0], without_sizes], closing, width)
+    return short if len(short.splitlines()) <= HEALTHY_LINES else full
+
+
+def _count_notable_lines(result: RunResult, brief: bool) -> int:
+    if brief:
+        return 2
+    return NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
 
 
 def _healthy(result: RunResult, opening: Sequence[str], closing: Sequence[str], width: int) -> str:

@@ -105,9 +105,8 @@ def _failures(error: BaseException) -> Iterator[CheckFailed]:
 def _folder(config: pytest.Config) -> Path:
     """The folder for reports: that of the JUnit file, which CI keeps, or else pytest's cache."""
     if junit := config.getoption("xmlpath", None):
-        folder = (
-            config.invocation_params.dir / Path(os.path.expandvars(junit)).expanduser()
-        ).parent
+        junit_file = config.invocation_params.dir / Path(os.path.expandvars(junit)).expanduser()
+        folder = junit_file.parent
         folder.mkdir(parents=True, exist_ok=True)
         return folder
     return (

@@ -124,10 +124,13 @@ class Journal:
         After an exception it may have taken effect, unless `Rejected`.
         """
         failed = failed or isinstance(error, Rejected)
-        entry: dict[str, Any] = {
-            "op": op,
-            "outcome": "fail" if failed else "ok" if error is None else "info",
-        }
+        if failed:
+            outcome = "fail"
+        elif error is None:
+            outcome = "ok"
+        else:
+            outcome = "info"
+        entry: dict[str, Any] = {"op": op, "outcome": outcome}
         if error is not None:
             entry |= {
                 "error": plain(describe_error(error)),
@@ -201,9 +204,8 @@ class Journal:
         if not task and thread is threading.main_thread():
             name = "main" if os.getpid() == self.pid else "process"
         identity = _CALLERS.setdefault(task or thread, os.urandom(8).hex())
-        return f"{os.getpid()} {identity}", kind if UNNAMED.match(
-            name
-        ) or name == "nemesis" else name
+        is_unusable = UNNAMED.match(name) or name == "nemesis"
+        return f"{os.getpid()} {identity}", kind if is_unusable else name
 
 
 def place_of(site: FrameType) -> Place:

@@ -237,11 +237,10 @@ def _arguments(
         names[place] if place < len(names) else str(place): value
         for place, value in enumerate(args)
     }
-    given |= {
-        parameter.name: kwargs[parameter.name]
-        for parameter in parameters
-        if parameter.name in kwargs
-    } | kwargs
+    # Declared parameters come first, in their own order.
+    declared = [parameter.name for parameter in parameters if parameter.name in kwargs]
+    given |= {name: kwargs[name] for name in declared}
+    given |= kwargs
     return {name: _lifetime(name, value) for name, value in given.items() if name not in WAITING}
 
 

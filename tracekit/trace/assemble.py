@@ -362,9 +362,8 @@ def _drop_invalid_clocks(
     lamport = columns.get("lamport")
     if isinstance(lamport, Column) and _is_int(lamport) and lamport.values.min(initial=0) < 0:
         bad = lamport.present & (lamport.values < 0)
-        if log.fields(
-            bad, "a Lamport timestamp is negative or at least 2^63", lamport, "lamport"
-        ).any():
+        why = "a Lamport timestamp is negative or at least 2^63"
+        if log.fields(bad, why, lamport, "lamport").any():
             changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
     for name in VECTORS:
         vectors = columns.get(name)

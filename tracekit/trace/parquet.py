@@ -130,9 +130,8 @@ def _limit_strings(file: SharedFile, place: str) -> None:
             for column in (
                 column for column in batch.columns if pa.types.is_dictionary(column.type)
             ):
-                size += pc.sum(
-                    pc.binary_length(column.dictionary).take(column.indices), min_count=0
-                ).as_py()
+                lengths = pc.binary_length(column.dictionary).take(column.indices)
+                size += pc.sum(lengths, min_count=0).as_py()
             if size > room:
                 raise too_large(place, f"more than {room / 1e6:,.0f} MB of strings")
     except (pa.ArrowException, OSError) as error:

@@ -163,11 +163,8 @@ class _Object:
     def read_at(self, size: int, position: int) -> bytes:
         wanted = f"bytes={position}-{position + size - 1}"
         with _raising_os_errors():
-            return bytes(
-                self.client.get_object(Bucket=self.bucket, Key=self.key, Range=wanted)[
-                    "Body"
-                ].read()
-            )
+            response = self.client.get_object(Bucket=self.bucket, Key=self.key, Range=wanted)
+            return bytes(response["Body"].read())
 
     def close(self) -> None:
         """Does nothing, since no connection belongs to one object."""

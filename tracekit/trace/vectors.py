@@ -129,9 +129,8 @@ class NamedClocks:
             names = [field.name for field in batch.type]
             lengths = np.where(present, len(names), 0)
             component = np.tile(self._codes_of(names), np.count_nonzero(present))
-            value = np.stack([_numbers(member) for member in batch.flatten()], axis=1)[
-                present
-            ].reshape(-1)
+            by_member = [_numbers(member) for member in batch.flatten()]
+            value = np.stack(by_member, axis=1)[present].reshape(-1)
         else:
             offsets = numbers_of(batch.offsets)
             lengths = np.diff(offsets)

@@ -121,7 +121,9 @@ def _transaction(steps: list[dict[str, Any]], kind: str) -> str:
     descriptions = [
         describe_step(f, key, value, answered=kind == "ok") for f, key, value in texts[:8]
     ]
-    return f"{kind} txn: {', '.join(descriptions)}{', …' * (len(steps) > 8)}"
+    if len(steps) > 8:
+        descriptions.append("…")
+    return f"{kind} txn: {', '.join(descriptions)}"
 
 
 def _operation(fields: Mapping[str, Any], kind: str) -> str:

@@ -97,11 +97,12 @@ def _shorten(text: str, beside: Sequence[str] = ()) -> str:
     if len(text) > MAX_LENGTH and text.startswith("[") and max(map(len, members)) <= MAX_LENGTH:
         matter = [place for place, member in enumerate(members) if member in beside][:2]
         for others in (other[1:-1].split(",") for other in beside if other.startswith("[")):
-            matter += [
+            differing = [
                 place
                 for place, member in enumerate(members[: len(others)])
                 if member != others[place]
-            ][:1]
+            ]
+            matter += differing[:1]
         kept = {place + near for place in (0, *matter, len(members) - 2) for near in (-1, 0, 1)}
         shown = [
             member if place in kept else "…"

@@ -247,9 +247,11 @@ def _state(fields: Mapping[str, Any]) -> str:
     role, term, vote = (fields.get(f"raft.{name}") for name in ("role", "term", "vote"))
     if term is None:
         return f"is {role}" if role else "records its state"
-    return (
-        f"is {role}" if role else f"has voted for {vote}" if vote else "is"
-    ) + f" in term {term}"
+    if role:
+        return f"is {role} in term {term}"
+    if vote:
+        return f"has voted for {vote} in term {term}"
+    return f"is in term {term}"
 
 
 def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:

@@ -74,9 +74,8 @@ class General:
 
     def on_message(self, now_ns: int, sender: str, message: Order) -> Sequence[Effect]:
         """Stores an order that arrives in time. Its sender is authenticated (A2)."""
-        if (message.battle, len(message.path)) == (self.battle, self.round + 1) and message.path[
-            -1
-        ] == sender:
+        is_of_this_round = message.battle == self.battle and len(message.path) == self.round + 1
+        if is_of_this_round and message.path[-1] == sender:
             self.received[message.path] = message.order
         return []
 

@@ -139,9 +139,9 @@ class MultiPaxosNode:
         n = len(self.members)
         self.role = PREPARING
         self.pending = {}
-        self.ballot = self.promised = (
-            max(self.promised, self.highest_seen) // n + 1
-        ) * n + self.rank
+        next_round = max(self.promised, self.highest_seen) // n + 1
+        self.ballot = next_round * n + self.rank
+        self.promised = self.ballot
         self.promises = {self.name: tuple(self.accepted.values())}
         self._effects.append(Persist({"promised": self.promised}))
         self._effects.append(

@@ -170,9 +170,10 @@ class Ordering(Checkpoints):
         """Requests are executed in the order of their sequence numbers, once they are committed
         (4.2).
         """
-        while (
-            following := self.accepted.get(self.executed + 1)
-        ) is not None and self._is_committed(following):
+        while True:
+            following = self.accepted.get(self.executed + 1)
+            if following is None or not self._is_committed(following):
+                break
             self.executed += 1
             request = self.requests.get(following.digest)
             self._apply(following, request.command if request else None)

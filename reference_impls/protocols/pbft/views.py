@@ -37,17 +37,15 @@ class Views(Ordering):
         """Whether the checkpoint and everything in P are proven (4.4)."""
         last = message.stable.sequence
         quorum = self._quorum()
-        return (
-            last == 0 or len(self._distinct(message.stable.signers)) >= self._proof_needed()
-        ) and all(
-            proposal.view < message.view
-            and last < proposal.sequence <= last + WINDOW
-            and len(
-                self._distinct(name for name in backups if name != self._primary(proposal.view))
-            )
-            >= quorum - 1
-            for proposal, backups in message.prepared
-        )
+        if last != 0 and len(self._distinct(message.stable.signers)) < self._proof_needed():
+            return False
+        for proposal, backups in message.prepared:
+            if proposal.view >= message.view or not last < proposal.sequence <= last + WINDOW:
+                return False
+            primary = self._primary(proposal.view)
+            if len(self._distinct(name for name in backups if name != primary)) < quorum - 1:
+                return False
+        return True
 
     def _join(self) -> None:
         """Joins a view change that f + 1 replicas want, because at least one of them is correct

@@ -178,14 +178,8 @@ class _History:
         is_unique = is_alone = False
         if self.is_write[number]:
             rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
-            is_alone = (
-                int(
-                    (
-                        rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])
-                    ).sum()
-                )
-                == 1
-            )
+            overlaps = (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])
+            is_alone = int((rivals & overlaps).sum()) == 1
             value = (
                 value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
             )

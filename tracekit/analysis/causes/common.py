@@ -86,40 +86,49 @@ def _served_by(servers: Counter[str], noun: str) -> str:
     if len(ranked) == 1:
         return f"{'Both' if total == 2 else f'All {total:,}'} {noun} were served by {ranked[0][0]}"
     shares = [f"{name} ({number:,})" for name, number in ranked[:MAX_NAMED]]
-    return (
-        f"The {total:,} {noun} were served by "
-        f"{listed(shares + ['others'] * (len(ranked) > MAX_NAMED))}"
-    )
+    if len(ranked) > MAX_NAMED:
+        shares.append("others")
+    return f"The {total:,} {noun} were served by {listed(shares)}"
 
 
 def _during(
     execution: Execution, invokes: Int64, completions: Int64, names: list[str], codes: Int64
 ) -> str:
-    """``, 29 of them during the partition at 4.2 s``, if at least half of the reads were served
-    during faults.
+    """Returns ``, 29 of them during the partition at 4.2 s`` if most reads fell within faults.
+
+    codes: the server of each read, as an index into `names`.
     """
+    total = len(codes)
     run = execution.derive(Disturbances)
-    lasting = [one for one in run.episodes if one.end != one.start][: MAX_COMPARED // len(codes)]
+    lasting = [episode for episode in run.episodes if episode.end != episode.start]
+    lasting = lasting[: MAX_COMPARED // total]
     if run.clock is None or not lasting or not run.clock.has(np.append(invokes, completions)).all():
         return ""
+
     since = run.clock.values[invokes]
     until = run.clock.values[completions]
-    best = lasting[0]
+    worst = lasting[0]
     most = 0
-    partitioned = np.zeros(len(codes), np.bool_)
+    in_partition = np.zeros(total, np.bool_)
     for episode in lasting:
-        hit = (
-            run.overlaps(episode, since, until)
-            & np.array([affects(episode, [name]) for name in names])[codes]
-        )
-        best, most = (episode, int(hit.sum())) if hit.sum() > most else (best, most)
-        partitioned |= hit & ("partition" in episode.state)
-    number, when = (
-        (most, run.name(best)) if 2 * most > len(codes) else (int(partitioned.sum()), "partitions")
-    )
-    if 2 * number <= len(codes):
-        return ""
-    return (
-        f", {f'{number:,} of them' if number < len(codes) else 'both' if number == 2 else 'all'} "
-        f"during {when}"
-    )
+        is_server_affected = np.array([affects(episode, [name]) for name in names])
+        is_hit = run.overlaps(episode, since, until) & is_server_affected[codes]
+        hits = int(is_hit.sum())
+        if hits > most:
+            worst = episode
+            most = hits
+        if "partition" in episode.state:
+            in_partition |= is_hit
+
+    if 2 * most > total:
+        return f", {_share_in_words(most, total)} during {run.name(worst)}"
+    partitioned = int(in_partition.sum())
+    if 2 * partitioned > total:
+        return f", {_share_in_words(partitioned, total)} during partitions"
+    return ""
+
+
+def _share_in_words(number: int, total: int) -> str:
+    if number < total:
+        return f"{number:,} of them"
+    return "both" if number == 2 else "all"

@@ -81,9 +81,8 @@ class Events:
             return 0
         both = np.unique([self.trace.process_code(server), self.trace.process[call.completion]])
         execution = self.execution
-        return compare_clocks(
-            self.trace, both, execution.options.skew_ns, lambda: execution.happens_before
-        ).bound_ns
+        skew = execution.options.skew_ns
+        return compare_clocks(self.trace, both, skew, lambda: execution.happens_before).bound_ns
 
     def carrier(self, arrival: Sighting) -> Sighting | None:
         """The send of the message that a server had just received when a write arrived there."""

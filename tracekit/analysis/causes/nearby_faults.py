@@ -104,12 +104,9 @@ def _share_clock(execution: Execution, rows: list[int]) -> bool:
     if "true_time_ns" in trace:
         return True
     processes = unique(trace.process[rows])
-    return (
-        compare_clocks(
-            trace, processes, execution.options.skew_ns, lambda: execution.happens_before
-        ).bound_ns
-        == 0
-    )
+    skew = execution.options.skew_ns
+    comparison = compare_clocks(trace, processes, skew, lambda: execution.happens_before)
+    return comparison.bound_ns == 0
 
 
 def _describe_state(episode: Episode, process: str) -> str:

@@ -127,9 +127,8 @@ class _Story:
             election, sentence = deposed
             sentences.append(sentence)
             self._add_row(election)
-        for when, some in disturbances.by_phase(
-            write, self.miss.read, {self.server, *self.involved}
-        ).items():
+        phases = disturbances.by_phase(write, self.miss.read, {self.server, *self.involved})
+        for when, some in phases.items():
             news = [one for one in some if one.row != election]
             if has_restarted:  # The summary already implies that the server was down.
                 news = [one for one in news if one.down != self.server]
@@ -237,10 +236,8 @@ class _Story:
         self._add(min(holders, key=lambda one: (one.stage is not Stage.APPLIED, one.time or 0)))
         names = sorted({one.server for one in holders})
         self.involved.update(names)
-        return (
-            "missing-write",
-            f"{summary} It reached {listed(names[:4] + ['others'] * (len(names) > 4))}.",
-        )
+        reached = [*names[:4], "others"] if len(names) > 4 else names
+        return "missing-write", f"{summary} It reached {listed(reached)}."
 
     def _by_participants(self, write: Call) -> tuple[str, str] | None:
         """No event names the write, but messages show that the two calls had no server in
@@ -359,12 +356,8 @@ class _Story:
 
         Returns a sentence about how long it took, or nothing.
         """
-        sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
-        sends = [
-            one
-            for one in sends
-            if one.message == arrival.message or None in (one.message, arrival.message)
-        ]
+        sends = [sighting for sighting in everywhere if self._may_have_sent(sighting, arrival)]
+        send: Sighting | None
         if len(sends) == 1:
             send = sends[0]
         elif isinstance(source, Events):
@@ -373,41 +366,37 @@ class _Story:
             send = None
         if send is None or send.server == self.server:
             return ""
+
         is_after_read = self._is_sent_after_read(send)
         text = f"sends {self.write} to {self.server}" if send in sends else send.event.text
         self._add_step(send, text, is_late=is_after_read)
         if send.row is not None and arrival.row is not None:
             self.edges.append(self.execution.edge(send.row, arrival.row))
         else:
-            reason = Statement(
-                Link.MESSAGE, f"message {send.message}" if send.message else "a message"
-            )
-            self.edges.append(
-                Edge(
-                    send.event.event,
-                    arrival.event.event,
-                    reason,
-                    (send.event.event, arrival.event.event),
-                )
-            )
-            for one, kind, peer in ((send, "send", arrival), (arrival, "receive", send)):
-                name = one.event.event
-                ends = {
-                    "kind": kind,
-                    "message": send.event.event,
-                    "peer": peer.event.event.rpartition(":")[0],
-                }
-                self.unmapped[name] = {**self.unmapped.get(name, {}), **ends}
+            self._link_unmapped(send, arrival)
+
         if is_after_read:
             return f" {send.server} did not send it until after the read."
-        took = (
-            None
-            if self.skew_ns is None or send.time is None or arrival.time is None
-            else arrival.time - send.time
-        )
-        return (
-            f" The message from {send.server} took {duration(took)}." if took and took > 0 else ""
-        )
+        if self.skew_ns is None or send.time is None or arrival.time is None:
+            return ""
+        took = arrival.time - send.time
+        return f" The message from {send.server} took {duration(took)}." if took > 0 else ""
+
+    def _may_have_sent(self, sighting: Sighting, arrival: Sighting) -> bool:
+        if sighting.stage is not Stage.SENT or sighting.peer != self.server:
+            return False
+        return sighting.message == arrival.message or None in (sighting.message, arrival.message)
+
+    def _link_unmapped(self, send: Sighting, arrival: Sighting) -> None:
+        """Adds a message between two lines, of which at least one is not an event of the run."""
+        sent = send.event.event
+        received = arrival.event.event
+        reason = Statement(Link.MESSAGE, f"message {send.message}" if send.message else "a message")
+        self.edges.append(Edge(sent, received, reason, (sent, received)))
+        for name, kind, other_end in ((sent, "send", received), (received, "receive", sent)):
+            peer, _, _ = other_end.rpartition(":")
+            details = {"kind": kind, "message": sent, "peer": peer}
+            self.unmapped[name] = {**self.unmapped.get(name, {}), **details}
 
     def _is_sent_after_read(self, send: Sighting) -> bool:
         end = self.miss.read.end

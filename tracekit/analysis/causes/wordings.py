@@ -16,7 +16,10 @@ from tracekit.inputs.server_line import SPEAKER, Stage, stage_of
 # only once.
 KEY = "\x01"
 VALUE = "\x02"
-LEADERSHIP, NETWORK, OUTAGE = TOPICS = ("leadership", "network", "crash, pause or restart")
+LEADERSHIP = "leadership"
+NETWORK = "network"
+OUTAGE = "crash, pause or restart"
+TOPICS = (LEADERSHIP, NETWORK, OUTAGE)
 """What a line may be about. Words alone do not prove what happened, so the line itself is always
 shown too."""
 _JSON_LABEL = re.compile(r'"[^"]*"\s*:')

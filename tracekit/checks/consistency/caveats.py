@@ -73,9 +73,8 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
         return f"another update of {where}, if it is consistent with the other responses"
     if expected == ABSENT:
         return f"a delete of {where}"
-    again = (
-        (a.effect == expected) & (history.keys[0][a.operation] == history.keys[0][culprit])
-    ).any()
+    key_of, _ = history.keys
+    again = ((a.effect == expected) & (key_of[a.operation] == key_of[culprit])).any()
     return f"{'another' if again else 'a'} write of {a.values.text(expected)} to {where}"
 
 

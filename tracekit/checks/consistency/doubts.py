@@ -264,9 +264,8 @@ def _unclosed_log(execution: Execution) -> Statement | None:
     """
     trace = execution.trace
     gaps = execution.derive(Gaps)
-    unclosed = {
-        trace.processes[code] for code in unique(execution.operations.process)
-    } - trace.closed
+    clients = {trace.processes[code] for code in unique(execution.operations.process)}
+    unclosed = clients - trace.closed
     if gaps.marked_complete or not unclosed:
         return None
     if len(trace.accounts) > 1:

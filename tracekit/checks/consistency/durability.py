@@ -323,9 +323,8 @@ class _Set:
         calls = self.subhistories.calls
         readers = defaultdict[str, list[int]](list)
         absent = set[str]().union(*map(self.absent_from, self.reads.tolist()))
-        for read in np.flatnonzero(
-            _are(self.subhistories, "read") & (calls.answered != UNANSWERED)
-        ).tolist():
+        is_answered_read = _are(self.subhistories, "read") & (calls.answered != UNANSWERED)
+        for read in np.flatnonzero(is_answered_read).tolist():
             for element in absent.intersection(calls.values.members(int(calls.answered[read]))):
                 readers[element].append(read)
         return {element: np.array(reads) for element, reads in readers.items()}

@@ -302,9 +302,8 @@ class _Response:
         ):
             return _Evidence()
         excess = self._result - int(self._amounts[self.finished_before].sum())
-        fitting = self._in_order(
-            self.failed & self.begun & (self._amounts == excess) & (excess != 0)
-        )[-1:].tolist()
+        explains_excess = (self._amounts == excess) & (excess != 0)
+        fitting = self._in_order(self.failed & self.begun & explains_excess)[-1:].tolist()
         if not fitting:
             return _Evidence()
         attempt = f"{self.history.who(fitting[0])}'s {self.history.spelled(fitting[0])}"

@@ -388,9 +388,9 @@ class History:
             for c in (self.operations.outcome, self.operations.start, self.operations.end)
         )
         if outcome == Outcome.OK:
-            return self.does(operation) + (
-                "" if end <= time else " (still pending)" if start <= time else " (later)"
-            )
+            if end <= time:
+                return self.does(operation)
+            return self.does(operation) + (" (still pending)" if start <= time else " (later)")
         return f"{self.does(operation)} ({'failed' if outcome == Outcome.FAIL else 'no response'})"
 
 

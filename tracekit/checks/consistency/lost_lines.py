@@ -46,9 +46,8 @@ def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
         return None
 
     # If each event is logged as it happens, the lost ones follow all that were logged before them.
-    has_line_per_event = (np.diff(line.values[rows]) > 0).all() and (
-        trace.kind[rows] == Kind.INVOKE
-    ).any()
+    are_lines_distinct = (np.diff(line.values[rows]) > 0).all()
+    has_line_per_event = are_lines_distinct and (trace.kind[rows] == Kind.INVOKE).any()
     if has_line_per_event and (np.diff(time[rows]) >= 0).all() and loss.reason != DROPPED_EARLIER:
         return int(time[earlier[-1]])
 

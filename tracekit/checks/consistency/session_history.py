@@ -254,9 +254,9 @@ def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
     source = sessions.source
     operations = subhistories.history.operations
     write = np.maximum(source, 0)
-    later = (operations.start[of[write]] > operations.end[of]) | (
-        sessions.session[write] == sessions.session
-    ) & (write > np.arange(len(of)))
+    later_in_time = operations.start[of[write]] > operations.end[of]
+    later_in_session = (sessions.session[write] == sessions.session) & (write > np.arange(len(of)))
+    later = later_in_time | later_in_session
     early = operations.start[of] <= first_update_times(subhistories)[sessions.key]
     return bool(
         ((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any()
@@ -436,9 +436,8 @@ def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
     them.
     """
     history = session_history(execution, unread)
-    return execution.assuming(
-        session_history, lambda copy: replace(history, execution=copy)
-    ).derive(session_history)
+    assumed = execution.assuming(session_history, lambda copy: replace(history, execution=copy))
+    return assumed.derive(session_history)
 
 
 def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:

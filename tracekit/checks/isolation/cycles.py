@@ -145,12 +145,9 @@ def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
     """Yields short cycles with more and more kinds of edges, through the edges that point furthest
     back in time.
     """
-    searches = [
-        (Kind.WW, False),
-        (Kind.WR, False),
-        (Kind.RW, True),
-        *[(Kind.RW, False)] * (not graph.nodes.split),
-    ]
+    searches = [(Kind.WW, False), (Kind.WR, False), (Kind.RW, True)]
+    if not graph.nodes.split:
+        searches.append((Kind.RW, False))
     for most, split in searches:
         number = np.flatnonzero(
             allowed & ((graph.edges.kind <= most) | (graph.edges.kind > Kind.RW))
@@ -266,6 +263,6 @@ def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
     if len(direct):
         return direct[[np.argmin(all_edges.to[direct])]]
     among = np.append(np.flatnonzero(usable), np.arange(len(all_edges), len(graph.tail)))
-    return graph.paths(
-        np.stack(graph.nodes.ends(opposite)[::-1], axis=1), _length_mask(graph), len(among), among
-    )[0]
+    tail, head = graph.nodes.ends(opposite)
+    paths = graph.paths(np.stack([head, tail], axis=1), _length_mask(graph), len(among), among)
+    return paths[0]

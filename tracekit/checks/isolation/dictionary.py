@@ -151,9 +151,10 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
         own = numbers_of(encoded.indices.fill_null(-1))
         own_codes.append(np.where(own < 0, 0, own + sum(map(len, texts))))
         texts.append(encoded.dictionary.cast(pa.string()))
-    merged = (
-        _quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)
-    ).dictionary_encode()
+    all_texts = pa.concat_arrays(texts)
+    if json:
+        all_texts = _quote(all_texts)
+    merged = all_texts.dictionary_encode()
     return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(
         merged.dictionary[1:]
     )

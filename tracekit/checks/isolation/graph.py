@@ -47,31 +47,24 @@ class Nodes:
 
     def commit(self, txn: Int64) -> Int64:
         """The node at which each transaction writes. It reads at the node with its own number."""
-        return (
-            np.where(txn < self.txns, txn + (self.txns + self.time_nodes), txn)
-            if self.split
-            else txn
-        )
+        if not self.split:
+            return txn
+        first_commit = self.txns + self.time_nodes
+        return np.where(txn < self.txns, txn + first_commit, txn)
 
     def ends(self, dependencies: Edges) -> tuple[Int64, Int64]:
         """The nodes that edges leave and enter."""
         if not self.split:
             return dependencies.tail, dependencies.head
-        anti = dependencies.kind == Kind.RW
-        return np.where(anti, dependencies.tail, self.commit(dependencies.tail)), np.where(
-            anti, self.commit(dependencies.head), dependencies.head
-        )
+        is_anti = dependencies.kind == Kind.RW
+        tail = np.where(is_anti, dependencies.tail, self.commit(dependencies.tail))
+        head = np.where(is_anti, self.commit(dependencies.head), dependencies.head)
+        return tail, head
 
     def with_inner_edges(self, *dependencies: Edges) -> Ends:
-        """The ends of some edges, followed by those of the edges from snapshots to their
-        commits.
-        """
-        inner: Any = np.arange(self.txns if self.split else 0, dtype=np.int32)
-        tail, head = map(
-            np.concatenate,
-            zip(*map(self.ends, dependencies), (inner, self.commit(inner)), strict=True),
-        )
-        return tail, head
+        """The ends of some edges, followed by those of the edges from snapshots to commits."""
+        snapshots: Any = np.arange(self.txns if self.split else 0, dtype=np.int32)
+        return _join_ends(*map(self.ends, dependencies), (snapshots, self.commit(snapshots)))
 
     def in_order(self, txns: Int64) -> Int64:
         """Extends an order of transactions to all nodes: each snapshot right before its commit, and
@@ -129,15 +122,14 @@ class Graph:
         return self._ends[1]
 
     def extended(self, more: Edges, in_front: bool = False) -> Graph:
-        """The graph with more edges, which are numbered after the others unless they go
-        `in_front`.
-        """
-        parts, turn = ([more, *self._parts], -1) if in_front else ([*self._parts, more], 1)
-        tail, head = (
-            np.concatenate(pair[::turn])
-            for pair in zip(self._skeleton, self.nodes.ends(more), strict=True)
-        )
-        return Graph(self.nodes, parts, self.budget, (tail, head))
+        """The graph with more edges. They are numbered last, unless they go `in_front`."""
+        if in_front:
+            parts = [more, *self._parts]
+            skeleton = _join_ends(self.nodes.ends(more), self._skeleton)
+        else:
+            parts = [*self._parts, more]
+            skeleton = _join_ends(self._skeleton, self.nodes.ends(more))
+        return Graph(self.nodes, parts, self.budget, skeleton)
 
     @cached_property
     def forward(self) -> tuple[Int32, Int32]:
@@ -155,18 +147,21 @@ class Graph:
 
         order: a result of `sorted`.
         """
-        place = inverse_permutation(order)
-        target, source = (place[end] for end in self.nodes.ends(others))
-        asked = np.flatnonzero(source < target)
-        asked = asked[order_by(source[asked])]
-        closes_cycle = np.zeros(len(others), np.bool_)
-        reached = np.zeros(len(asked), np.bool_)
+        position = inverse_permutation(order)
+        tail, head = (position[end] for end in self.nodes.ends(others))
+
+        # An edge closes a cycle if its head reaches its tail, so it must point backward.
+        backward = np.flatnonzero(head < tail)
+        backward = backward[order_by(head[backward])]
+        reaches_tail = np.zeros(len(backward), np.bool_)
         limit = int(min(max(self.budget.left, 1) * STEPS_PER_SECOND * EDGES_PER_STEP, 2**62))
         steps = self._run.reachability(
-            *self.forward, order, source[asked], target[asked], limit, reached
+            *self.forward, order, head[backward], tail[backward], limit, reaches_tail
         )
         self.budget.take(int(steps) // EDGES_PER_STEP + 2 * len(others))
-        closes_cycle[asked] = reached
+
+        closes_cycle = np.zeros(len(others), np.bool_)
+        closes_cycle[backward] = reaches_tail
         return closes_cycle
 
     @cached_property
@@ -195,22 +190,34 @@ class Graph:
     ) -> list[Int64]:
         """The shortest path between each pair of nodes, as edge numbers; empty if there is none.
 
-        See `cycles`.
+        counts, effort: see `cycles`.
+        among: the edges that paths may use, if not all.
         """
-        among = np.arange(len(self.tail)) if among is None else among
-        first, number = adjacency(len(self.nodes), self.tail[among], among, self._work)
-        head = narrow(self.head[number])
+        if among is None:
+            among = np.arange(len(self.tail))
+        first, edge_number = adjacency(len(self.nodes), self.tail[among], among, self._work)
+        head = narrow(self.head[edge_number])
+        # The edges from snapshots to their commits neither count nor appear in a path.
         counts = np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
-        pairs = pairs.astype(np.int64)
+
         buffer = np.empty(len(self.nodes) + 64 * len(pairs), np.int64)
         ends = np.empty(len(pairs), np.int64)
         run = kernels("graphs", work=min(effort, len(pairs) * len(among)) + self.budget.steps // 4)
-        done, steps = run.shortest_paths(first, head, counts[number], pairs, effort, buffer, ends)
+        done, steps = run.shortest_paths(
+            first, head, counts[edge_number], pairs.astype(np.int64), effort, buffer, ends
+        )
         self.budget.take(int(steps) // EDGES_PER_STEP + 100 * done)
-        paths = [
-            number[path[::-1]].astype(np.int64) for path in np.split(buffer, ends[:done])[:done]
-        ]
-        return [path[path < len(self.edges)] for path in paths]
+
+        paths = []
+        for backward in np.split(buffer, ends[:done])[:done]:
+            path = edge_number[backward[::-1]].astype(np.int64)
+            paths.append(path[path < len(self.edges)])
+        return paths
+
+
+def _join_ends(*parts: Ends) -> Ends:
+    tails, heads = zip(*parts, strict=True)
+    return np.concatenate(tails), np.concatenate(heads)
 
 
 def likely_order(txns: Transactions) -> Int64:
@@ -219,16 +226,16 @@ def likely_order(txns: Transactions) -> Int64:
     Without times, sessions are interleaved evenly.
     """
     operations = txns.execution.operations
-    if operations.real_time.column is None and (txns.start == BEGINNING).all():
-        sizes = np.bincount(operations.process)
-        order = txns.by_session
-        turn = np.arange(len(order)) - (np.cumsum(sizes) - sizes).repeat(sizes)
-        time: NDArray[Any] = np.empty(len(order))
-        time[order] = turn / sizes.repeat(sizes)
-        time[~txns.ok] = 1
-    else:
-        time = txns.end
-    return np.append(txns.initial, order_by(time))
+    if operations.real_time.column is not None or (txns.start != BEGINNING).any():
+        return np.append(txns.initial, order_by(txns.end))
+
+    session_sizes = np.bincount(operations.process)
+    session_starts = np.cumsum(session_sizes) - session_sizes
+    turn = np.arange(len(txns.by_session)) - session_starts.repeat(session_sizes)
+    progress: NDArray[Any] = np.empty(len(turn))
+    progress[txns.by_session] = turn / session_sizes.repeat(session_sizes)
+    progress[~txns.ok] = 1
+    return np.append(txns.initial, order_by(progress))
 
 
 def reads_from(txns: Transactions, reads: Reads) -> Edges:
@@ -241,36 +248,31 @@ def sessions(txns: Transactions) -> Edges:
     """An edge to each transaction from the last one that its client committed before it."""
     order = txns.by_session[txns.in_session[txns.by_session]]
     client = txns.execution.operations.process[order]
-    last = (
-        np.maximum.accumulate(np.arange(1, len(order) + 1, dtype=np.int32) * txns.ok[order])[:-1]
-        - 1
-    )
-    follows = (last != NONE) & (client[last] == client[1:])
-    return edges(Kind.SESSION, order[last[follows]], order[1:][follows])
+    index_if_committed = np.where(txns.ok[order], np.arange(len(order), dtype=np.int32), NONE)
+    previous = np.maximum.accumulate(index_if_committed)[:-1]
+    has_previous = (previous != NONE) & (client[previous] == client[1:])
+    return edges(Kind.SESSION, order[previous[has_previous]], order[1:][has_previous])
 
 
 def without_implied(txns: Transactions, nodes: Nodes, dependencies: Edges) -> Ends:
-    """The ends of some edges, which include `sessions`, without those that others imply through
-    session order. O(e).
+    """The ends of some edges, without those that others imply through session order. O(e).
+
+    dependencies: they must include `sessions`.
     """
-    in_chain = txns.by_session[(txns.in_session & txns.ok)[txns.by_session]]
-    members = (
-        np.stack([in_chain, nodes.commit(in_chain)], axis=1).ravel() if nodes.split else in_chain
-    )
-    chain = txns.execution.operations.process[in_chain].repeat(1 + nodes.split)
+    # Each client's committed transactions form a chain of nodes.
+    committed = txns.by_session[(txns.in_session & txns.ok)[txns.by_session]]
+    members = committed
+    chain = txns.execution.operations.process[committed]
+    if nodes.split:
+        members = np.stack([committed, nodes.commit(committed)], axis=1).ravel()
+        chain = chain.repeat(2)
+    chains = int(chain.max(initial=0)) + 1
+
     tail, head = nodes.with_inner_edges(dependencies)
     first, incoming = adjacency(len(nodes), head, np.arange(len(head), dtype=np.int32))
     needed = np.ones(len(tail), np.bool_)
     run = kernels("graphs", work=4 * len(tail))
-    run.mark_implied(
-        first,
-        incoming,
-        narrow(tail),
-        narrow(members),
-        narrow(chain),
-        int(chain.max(initial=0)) + 1,
-        needed,
-    )
+    run.mark_implied(first, incoming, narrow(tail), narrow(members), narrow(chain), chains, needed)
     return tail[needed], head[needed]
 
 

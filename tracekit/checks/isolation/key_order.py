@@ -40,36 +40,52 @@ def key_order(
     by_client: a transaction precedes the later ones of its client, and not all that begin after it
         has committed.
     """
+    earlier, later = _pair_sightings(txns, writes, reads, by_client)
+    is_informative = (earlier.writer != later.writer) & (earlier.writer != txns.initial)
+    earlier = earlier[is_informative]
+    later = later[is_informative]
+    pairs = _Successions(later.at, earlier.at, later.key, earlier.writer, later.writer)
+
+    earlier_is_read = earlier.at != earlier.source
+    later_is_read = later.at != later.source
+    goes_back = later_is_read & ((pairs.head == txns.initial) | _reverses_earlier(pairs))
+
+    shown_by = np.select([later_is_read, earlier_is_read], [later.at, earlier.at], NONE)
+    order = edges(Kind.WW, pairs.tail, pairs.head, earlier.source, later.source, shown_by)
+    return order[~goes_back].first("at", "to"), Anomalies(pairs.at, pairs.before)[goes_back]
+
+
+def _pair_sightings(
+    txns: Transactions, writes: MicroOps, reads: Reads, by_client: bool
+) -> tuple[Reads, Reads]:
+    """Pairs the version that a transaction left behind with the one that its successor found.
+
+    A write counts as a read of its own version.
+    """
     written = Reads.of(writes, writes.txn, writes.at)
-    shown = (reads[reads.writer != NONE].by("at").first("key", "txn") + written).by("key", "txn")
+    first_reads = reads[reads.writer != NONE].by("at").first("key", "txn")
+    sightings = (first_reads + written).by("key", "txn")
     if by_client:
         written = written[txns.in_session[written.txn]]
-        shown = shown[txns.in_session[shown.txn]]
-    firsts = shown.first("key", "txn")
-    lasts = shown[final(shown)]
-    # The writes are also ordered directly, because a transaction's read and write of a key are not
-    # linked here.
-    w, later_w = _precedence(txns, written, by_client)
-    a, b = _precedence(txns, firsts, by_client)
-    earlier = written[w] + lasts[a]
-    later = written[later_w] + firsts[b]
-    informative = (earlier.writer != later.writer) & (earlier.writer != txns.initial)
-    earlier = earlier[informative]
-    later = later[informative]
-    pairs = _Successions(later.at, earlier.at, later.key, earlier.writer, later.writer)
-    is_read = later.at != later.source
-    goes_back = is_read & ((pairs.head == txns.initial) | _reverses_earlier(pairs))
-    via = np.where(is_read, later.at, np.where(earlier.at != earlier.source, earlier.at, NONE))
-    order = edges(Kind.WW, pairs.tail, pairs.head, earlier.source, later.source, via)[~goes_back]
-    return order.first("at", "to"), Anomalies(pairs.at, pairs.before)[goes_back]
+        sightings = sightings[txns.in_session[sightings.txn]]
+    found = sightings.first("key", "txn")
+    left_behind = sightings[final(sightings)]
+    predecessor, successor = _precedence(txns, found, by_client)
+
+    # The writes are also ordered directly, because nothing above links a transaction's read of a
+    # key to its write.
+    earlier_write, later_write = _precedence(txns, written, by_client)
+    earlier = written[earlier_write] + left_behind[predecessor]
+    later = written[later_write] + found[successor]
+    return earlier, later
 
 
 def _reverses_earlier(pairs: _Successions) -> Bool:
     """Which pairs of versions an earlier step has shown in the opposite order."""
     distinct = pairs.by("at").first("key", "tail", "head")
     reverses = np.zeros(len(pairs), np.bool_)
-    mine, opposite = pairs.join(distinct, "key", tail="head", head="tail")
-    reverses[mine] = distinct.at[opposite] < pairs.at[mine]
+    pair, opposite = pairs.join(distinct, "key", tail="head", head="tail")
+    reverses[pair] = distinct.at[opposite] < pairs.at[pair]
     return reverses
 
 
@@ -84,15 +100,21 @@ def _precedence(txns: Transactions, steps: Reads, by_client: bool) -> tuple[Int6
 
 
 def directly_before(group: Int64, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The pairs of intervals in one group where the first ends before the second begins, with none
-    in between.
+    """The pairs of intervals in one group where the first ends before the second begins.
+
+    Pairs with a third interval in between are left out.
     """
+    # Give each group its own range of times, so that one search serves all groups.
     times = unique(np.append(start, end))
-    base = np.searchsorted(unique(group), group) * len(times)
-    start = base + np.searchsorted(times, start)
-    end = base + np.searchsorted(times, end)
+    group_start = np.searchsorted(unique(group), group) * len(times)
+    start = group_start + np.searchsorted(times, start)
+    end = group_start + np.searchsorted(times, end)
+
     by_end = order_by(end)
-    high = np.searchsorted(end[by_end], start)
-    latest = np.append(0, np.maximum.accumulate(start[by_end]))[high]
-    later, earlier = expand_ranges(np.searchsorted(end[by_end], np.maximum(latest, base)), high)
+    ended_before = np.searchsorted(end[by_end], start)
+
+    # Of those, one that ended before another one began is not a direct predecessor.
+    latest_start = np.append(0, np.maximum.accumulate(start[by_end]))[ended_before]
+    first_direct = np.searchsorted(end[by_end], np.maximum(latest_start, group_start))
+    later, earlier = expand_ranges(first_direct, ended_before)
     return by_end[earlier], later

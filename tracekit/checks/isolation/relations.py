@@ -144,7 +144,7 @@ def lookup(table: Ints, wanted: Ints) -> tuple[Ints, Ints]:
     if not len(table) or not len(wanted):
         return np.full(len(wanted), NONE, np.int32), np.zeros(len(wanted), np.int32)
     distinct, codes = factorize(np.append(table, wanted))
-    table, wanted = codes[: len(table)], codes[len(table) :]
+    table, wanted = np.split(codes, [len(table)])
     first = np.full(len(distinct), NONE, np.int32)
     first[table[::-1]] = np.arange(len(table), dtype=np.int32)[::-1]
     return first[wanted], np.bincount(table, minlength=len(distinct))[wanted]

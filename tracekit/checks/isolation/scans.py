@@ -75,7 +75,8 @@ class Scans:
             return
         self._work_left = most_reads(txns)
         self._preloaded: list[int] = []
-        self._parsed, self._split = cache(txns.values.parsed), cache(self._split_values)
+        self._parsed = cache(txns.values.parsed)
+        self._split = cache(self._split_values)
         self._since = cache(self._values_since)
         self._key_text = cache(txns.keys.text)
         self._parsed_key = cache(txns.keys.parsed)

@@ -83,7 +83,8 @@ class Solver:
         """Returns the literal of each edge. Opposite edges share a variable."""
         pairs = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head)
         variables = np.array([self._variables.id(pair) for pair in pairs.tolist()], np.int64)
-        return variables * np.sign(head - tail)
+        literals: Int64 = variables * np.sign(head - tail)
+        return literals
 
     def _encode_options(self, choices: Choices, of_edge: Int64) -> Int64:
         """Returns the literal of each option: that of its edge, or one that implies both edges."""

@@ -52,12 +52,8 @@ class _Commentary:
 def showing_violations(history: History, run: Run, say: Callable[[str], None]) -> Iterator[None]:
     """Prints the violations in a history while the block records it."""
     feed = Feed()
-    feed.write(
-        json.dumps(
-            {"tracekit.version": VERSION, "tracekit.run": json.loads(run.to_json())}
-        ).encode()
-        + b"\n"
-    )
+    header = {"tracekit.version": VERSION, "tracekit.run": json.loads(run.to_json())}
+    feed.write(json.dumps(header).encode() + b"\n")
     history.listener = lambda event, number: feed.write(_line(event, number))
     room = (Resources().memory - BASE) // 2  # The history and the servers need memory too.
     checker = Checker(Progress([Log(NAME)]), find_config(), room, HORIZON)

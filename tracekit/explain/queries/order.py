@@ -89,9 +89,8 @@ class Order:
         names = self._names(argument.combine_chunks()).dictionary_encode()
         processes, places, codes, rows = self._index
         parts = pc.extract_regex(names.dictionary, NAME)
-        process = numbers_of(
-            pc.index_in(pc.struct_field(parts, "process"), processes).fill_null(-1)
-        ).astype(np.int64)
+        process_codes = pc.index_in(pc.struct_field(parts, "process"), processes)
+        process = numbers_of(process_codes.fill_null(-1)).astype(np.int64)
         seq = numbers_of(pc.struct_field(parts, "seq").cast(pa.int64()).fill_null(-1))
         # For a seq that does not occur, both ends are the same.
         low, high = (

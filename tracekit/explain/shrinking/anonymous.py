@@ -90,9 +90,8 @@ def _ways(trace: Trace) -> tuple[Strings, ...]:
     """What the replacements must preserve, so that the violation does not merely reappear for
     another reason.
     """
-    appends = "append" in _strings(trace.get("f")) and (trace.run.model or "kv").partition(":")[
-        0
-    ] in ("kv", "redis")
+    model_name, _, _ = (trace.run.model or "kv").partition(":")
+    appends = model_name in ("kv", "redis") and "append" in _strings(trace.get("f"))
     if appends or "watch.prefix" in trace:
         return (Strings.PREFIXES,)
     return (Strings.ORDER,) if "scan" in _steps(trace) else (Strings.ORDER_BY_SORT, Strings.ORDER)
@@ -158,9 +157,8 @@ class _Rewriter:
         processes = {name: f"p{number:0{width}}" for number, name in enumerate(sorted(names), 1)}
         self.aliases = Aliases({**processes, NEMESIS: NEMESIS}, strings)
         expressions = (*target.mark.never, *target.mark.inevitable)
-        self.compared = {
-            name for text in expressions for name in fields_of(parse(text))
-        } & trace.columns.keys()
+        mentioned = {name for text in expressions for name in fields_of(parse(text))}
+        self.compared = mentioned & trace.columns.keys()
         model = (trace.run.model or "").partition(":")[0]
         self.sums = model in ("counter", "bank", "redis") or "increment" in _steps(trace)
         # An increment without an argument adds 1, and Redis's calls return counts, so neither can
@@ -260,9 +258,8 @@ class _Rewriter:
     def _cells(self, name: str, column: Column) -> Column:
         present = column.present
         if column.texts is not None:
-            new = pa.array(
-                [self._string(name, text) for text in _strings(column)], pa.string()
-            ).dictionary_encode()
+            pseudonyms = [self._string(name, text) for text in _strings(column)]
+            new = pa.array(pseudonyms, pa.string()).dictionary_encode()
             codes = np.append(new.indices.to_numpy(), -1).astype(np.int32)[
                 np.where(present, column.values, -1)
             ]

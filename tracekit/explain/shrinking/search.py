@@ -146,9 +146,8 @@ class Search:
             codes = codes_of(self.trace)
             left = np.ones(len(self.trace), np.bool_)
             distinct, group = factorize(codes)
-            for code in order_by(-np.bincount(group, minlength=len(distinct)))[
-                :MAX_GROUPS
-            ].tolist():
+            largest_first = order_by(-np.bincount(group, minlength=len(distinct)))
+            for code in largest_first[:MAX_GROUPS].tolist():
                 kept = ~isin(self.unit, self.unit[group[left] == code]) | self._whole_units(
                     self.pinned
                 )

@@ -218,34 +218,35 @@ class _Explainer:
     def _by_linearization(self, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
         subhistories = self.execution.derive(timed_subhistories)
         check = self.checks[ladder.LINEARIZABLE]
-        if subhistories is None or (
-            not check and subhistories.history.execution is not self.execution
-        ):
+        if subhistories is None:
             return
-        key_of = subhistories.history.keys[0]
-        end = subhistories.history.operations.end
+        history = subhistories.history
+        if not check and history.execution is not self.execution:
+            return
+
+        # Each key is linearized as far as the last of its operations that need explaining.
+        key_of, _ = history.keys
         until: dict[int, int] = {}
         for operation in operations:
             key = int(key_of[operation])
-            until[key] = max(until.get(key, -NEVER), int(end[operation]))
+            until[key] = max(until.get(key, -NEVER), int(history.operations.end[operation]))
         linearizations = linearize(subhistories, until, self.budget)
+
         for operation in operations:
             linearization = linearizations.get(int(key_of[operation]))
             if linearization is None:
                 continue
             position = linearization.position(operation)
-            name = self.phrases.history.object_name(operation)
-            if linearization.is_prefix and (
-                position is None or linearization.part.actions.end[position] == NEVER
-            ):
+            is_open = position is None or linearization.part.actions.end[position] == NEVER
+            if linearization.is_prefix and is_open:
                 continue
+
             sentences, order = explain_position(self.phrases, linearization, operation)
             if not check:
+                name = self.phrases.history.object_name(operation)
                 scope = " up to this response" if linearization.is_prefix else ""
-                sentences = (
-                    f"As recorded, the operations on {name} are linearizable{scope}.",
-                    *sentences,
-                )
+                opening = f"As recorded, the operations on {name} are linearizable{scope}."
+                sentences = (opening, *sentences)
             yield operation, Explanation(self._subject(operation), check.check, sentences, order)
 
     def _by_certificate(

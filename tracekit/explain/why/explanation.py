@@ -94,13 +94,10 @@ class Phrases:
             and not history.choice_or_default.fail_asserts
         ):
             text = f"calls cas {history.given(operation)} on {history.object_name(operation)}"
-        text += (
-            ""
-            if outcome == Outcome.OK
-            else " (failed)"
-            if outcome == Outcome.FAIL
-            else " (outcome unknown)"
-        )
+        if outcome == Outcome.FAIL:
+            text += " (failed)"
+        elif outcome != Outcome.OK:
+            text += " (outcome unknown)"
         text += f"; {remark}" if remark and not self.transactions else ""
         trace = history.execution.trace
         return WitnessEvent(trace.event(row), text, trace.source(row))

@@ -65,6 +65,7 @@ class _Story:
 
     def __post_init__(self) -> None:
         self.actions = self.linearization.part.actions
+        self.is_register = self.actions.calls is None
         self.history = self.phrases.history
         self.operation = self._operation(self.position)
         self.this = f"the {self.phrases.noun(self.operation)}"
@@ -73,33 +74,36 @@ class _Story:
     def sentences(self) -> Iterator[str]:
         before, after = self._updates_around(self.position)
         source = self._source(before)
+        sees_last_update = source is not None and self.is_register
         if self.phrases.is_open(self.operation):
-            unanswered = self.phrases.unanswered(self.operation)
-            yield f"{self.this.capitalize()} {unanswered}, so it may take effect at any time after it started."
-        yield self._where(before, after, sees=source is not None and self.actions.calls is None)
+            yield self._say_open(self.operation, self.this)
+        yield self._say_where(before, after, sees_last_update)
         if source is not None:
             yield from self._about_source(source)
+
         # A register forgets what came before its last update.
-        if source is None or self.actions.calls is not None:
-            yield from self._reordered(
-                [at for at in before if at != source], self.operation, self.this, "before"
-            )
+        if not sees_last_update:
+            others = [position for position in before if position != source]
+            yield from self._reordered(others, self.operation, self.this, "before")
         yield from self._reordered(after, self.operation, self.this, "after")
         yield from self._readers(after)
+
+    def _say_open(self, operation: int, name: str) -> str:
+        unanswered = self.phrases.unanswered(operation)
+        consequence = "so it may take effect at any time after it started"
+        return f"{name.capitalize()} {unanswered}, {consequence}."
 
     def steps(self) -> tuple[WitnessEvent, ...]:
         return tuple(map(self._step, sorted({*self.mentioned, self.position})))
 
     def _step(self, position: int) -> WitnessEvent:
-        changes = (
-            self.actions.effect[position] != ANY
-            and self.history.call(self._operation(position)) != "drain"
-        )
-        is_evident = self.actions.calls is None and self.actions.effect[position] != COMPUTED
-        state = self._state(position + 1) if changes and not is_evident else ""
-        return self.phrases.step(
-            self._operation(position), state and f"{self.object} is then {state}"
-        )
+        """Describes an operation, and the state after it unless that is evident."""
+        operation = self._operation(position)
+        effect = self.actions.effect[position]
+        changes_state = effect != ANY and self.history.call(operation) != "drain"
+        is_evident = self.is_register and effect != COMPUTED
+        state = self._state(position + 1) if changes_state and not is_evident else ""
+        return self.phrases.step(operation, f"{self.object} is then {state}" if state else "")
 
     def _operation(self, position: int) -> int:
         return int(self.actions.operation[position])
@@ -128,112 +132,113 @@ class _Story:
     def _updates_around(self, position: int) -> tuple[list[int], list[int]]:
         """The nearest updates of other operations before and after a position, nearest first."""
         updates = self.linearization.updates
-        own = self._operation(position)
-        at = int(np.searchsorted(updates, position))
-        sides = updates[max(at - NEARBY, 0) : at][::-1], updates[at : at + NEARBY + 1]
-        before, after = (side[self.actions.operation[side] != own].tolist() for side in sides)
-        return before, after
+        index = int(np.searchsorted(updates, position))
+        before = updates[max(index - NEARBY, 0) : index][::-1]
+        after = updates[index : index + NEARBY + 1]
 
-    def _where(self, before: list[int], after: list[int], sees: bool) -> str:
-        responses = (
-            "every response until then" if self.linearization.is_prefix else "every response"
-        )
+        own = self._operation(position)
+        operation = self.actions.operation
+        return before[operation[before] != own].tolist(), after[operation[after] != own].tolist()
+
+    def _say_where(self, before: list[int], after: list[int], sees_last_update: bool) -> str:
         if not before:
-            place = f"takes effect before any update of {self.object}"
-        elif sees:
-            place = f"sees {self._name(before[0])}"
+            clause = f"takes effect before any update of {self.object}"
+        elif sees_last_update:
+            clause = f"sees {self._name(before[0])}"
         elif after:
-            place = f"takes effect between {self._name(before[0])} and {self._name(after[0])}"
+            clause = f"takes effect between {self._name(before[0])} and {self._name(after[0])}"
         else:
-            place = f"takes effect after {self._name(before[0])}"
+            clause = f"takes effect after {self._name(before[0])}"
+
         state = self._state(self.position)
         if state:
-            when = f", {'so' if sees else 'when'} {self.object} is {state}"
-        else:
-            when = ""
-        expected = self.actions.differs[self.position]
-        if state and expected != ANY and self.actions.effect[self.position] == ANY:
-            when += f" and not {self.actions.values.text(int(expected))}"
-        return f"In one order that explains {responses}, {self.this} {place}{when}."
+            clause += f", {'so' if sees_last_update else 'when'} {self.object} is {state}"
+            refused = self.actions.differs[self.position]
+            if refused != ANY and self.actions.effect[self.position] == ANY:
+                clause += f" and not {self.actions.values.text(int(refused))}"
+
+        scope = " until then" if self.linearization.is_prefix else ""
+        return f"In one order that explains every response{scope}, {self.this} {clause}."
 
     def _source(self, before: list[int]) -> int | None:
-        """The update that the response reflects: a register's last one, or the only insertion of an
-        element.
+        """The update that the response reflects.
+
+        That is a register's last update, or the only insertion of an element.
         """
-        a = self.actions
+        actions = self.actions
+        calls = actions.calls
         position = self.position
-        if a.calls is None:
-            looks = a.equals[position] != ANY or a.differs[position] != ANY
-            return before[0] if before and looks else None
-        element = a.calls.answered[position]
-        if self.history.call(self.operation) not in DESCRIBED_BY_RESULT or element in (
-            ABSENT,
-            UNANSWERED,
-        ):
+        if calls is None:
+            has_guard = actions.equals[position] != ANY or actions.differs[position] != ANY
+            return before[0] if before and has_guard else None
+
+        element = calls.answered[position]
+        returns_element = self.history.call(self.operation) in DESCRIBED_BY_RESULT
+        if not returns_element or element in (ABSENT, UNANSWERED):
             return None
         if self.linearization.part.history.choice_or_default.filled:
             return None
-        same = np.flatnonzero(a.calls.given[:position] == element).tolist()
-        insertions = [at for at in same if a.calls.functions[a.calls.function[at]] in INSERTIONS]
+        insertions: list[int] = [
+            earlier
+            for earlier in np.flatnonzero(calls.given[:position] == element).tolist()
+            if calls.functions[calls.function[earlier]] in INSERTIONS
+        ]
         return insertions[0] if len(insertions) == 1 else None
 
     def _about_source(self, source: int) -> Iterator[str]:
         operation = self._operation(source)
         that = f"that {self.phrases.noun(operation)}"
-        if self.actions.calls is not None:
+        if not self.is_register:
             yield f"The element comes from {self._name(source)}."
+
         if self.phrases.is_open(operation):
-            yield (
-                f"{that.capitalize()} {self.phrases.unanswered(operation)}, "
-                "so it may take effect at any time after it started. "
-                f"Here it does so before {self.this}."
-            )
+            yield f"{self._say_open(operation, that)} Here it does so before {self.this}."
         elif comparison := self.phrases.compare(operation, self.operation, self.this):
-            overlaps = self.phrases.timing(operation, self.operation) is Timing.OVERLAPS
-            yield f"{that.capitalize()} {comparison}{', so either may take effect first' if overlaps else ''}."
+            if self.phrases.timing(operation, self.operation) is Timing.OVERLAPS:
+                comparison += ", so either may take effect first"
+            yield f"{that.capitalize()} {comparison}."
+
+        # Mention the updates whose times suggest that they lie on the other side of the source.
+        start = self.actions.start
+        end = self.actions.end
         before, after = self._updates_around(source)
         between = [at for at in after if at < self.position]
-        a = self.actions
-        seem_later = [
-            at for at in before if a.start[at] > a.start[source] or a.end[at] > a.end[source]
-        ]
-        seem_earlier = [
-            at for at in between if a.start[at] < a.start[source] or a.end[at] < a.end[source]
-        ]
-        for side, positions in (("before", seem_later), ("after", seem_earlier)):
-            yield from self._reordered(positions, operation, that, side)
+        seem_later = [at for at in before if start[at] > start[source] or end[at] > end[source]]
+        seem_earlier = [at for at in between if start[at] < start[source] or end[at] < end[source]]
+        yield from self._reordered(seem_later, operation, that, "before")
+        yield from self._reordered(seem_earlier, operation, that, "after")
 
     def _reordered(
         self, positions: list[int], anchor: int, anchor_name: str, side: str
     ) -> Iterator[str]:
-        """Says why some updates may lie on one side of an operation, unless real time forces them
-        to.
-        """
+        """Says why updates may lie on one side of an operation, unless real time puts them there."""
         forced = Timing.BEFORE if side == "before" else Timing.AFTER
-        told = 0
+        explained = 0
         for position in positions:
             operation = self._operation(position)
-            if told == MAX_MENTIONED or self.phrases.timing(operation, anchor) is forced:
+            if explained == MAX_MENTIONED or self.phrases.timing(operation, anchor) is forced:
                 continue
             if self.phrases.is_open(operation):
                 why = self.phrases.unanswered(operation)
-            elif not (why := self.phrases.compare(operation, anchor, anchor_name)):
-                continue
-            told += 1
-            yield sentence(
-                f"{self._name(position)} {why}, and takes effect {side} {anchor_name} in this order"
-            )
+            else:
+                why = self.phrases.compare(operation, anchor, anchor_name)
+                if not why:
+                    continue
+            explained += 1
+            name = self._name(position)
+            yield sentence(f"{name} {why}, and takes effect {side} {anchor_name} in this order")
 
     def _readers(self, after: list[int]) -> Iterator[str]:
         """For an update of a register, the operations that see its value before the next update."""
-        a = self.actions
-        if a.calls is not None or a.effect[self.position] == ANY:
+        actions = self.actions
+        if not self.is_register or actions.effect[self.position] == ANY:
             return
         first = self.position + 1
-        last = after[0] + 1 if after else len(a.equals)
-        readers = first + np.flatnonzero(a.equals[first:last] != ANY)
-        if len(readers):
-            more = (
-                f" and by {count(len(readers) - 1, 'other operation')}" if len(readers) > 1 else ""
-            )
-            yield f"Its value is then seen by {self._name(int(readers[0]))}{more}."
+        last = after[0] + 1 if after else len(actions.equals)
+        readers = first + np.flatnonzero(actions.equals[first:last] != ANY)
+        if not len(readers):
+            return
+        names = self._name(int(readers[0]))
+        if len(readers) > 1:
+            names += f" and by {count(len(readers) - 1, 'other operation')}"
+        yield f"Its value is then seen by {names}."

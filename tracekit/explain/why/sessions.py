@@ -167,9 +167,8 @@ class SessionCertificate:
         """
         start = self.history.operations.start
         end = self.history.operations.end
-        done = writes[: np.searchsorted(end[writes], start[operation])][::-1][
-            : MAX_MENTIONED + 1
-        ].tolist()
+        completed_writes = writes[: np.searchsorted(end[writes], start[operation])]
+        done = completed_writes[::-1][: MAX_MENTIONED + 1].tolist()
         newer = [
             write
             for write in done

@@ -64,9 +64,8 @@ class CommitOrder:
             ), ()
         mentioned: dict[int, dict[int, None]] = {txn: {}}
         sentences = [*self._where(txn)]
-        low, high = np.searchsorted(
-            self.reads.txn, np.array([txn, txn + 1], self.reads.txn.dtype)
-        ).tolist()
+        bounds = np.array([txn, txn + 1], self.reads.txn.dtype)
+        low, high = np.searchsorted(self.reads.txn, bounds).tolist()
         for row in range(low, min(high, low + MAX_READS)):
             sentences += self._about_read(txn, row, mentioned)
         if high - low > MAX_READS:

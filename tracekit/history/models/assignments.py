@@ -18,7 +18,7 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
-from tracekit.history.models.responses import ACKNOWLEDGEMENTS, contradicting, yes_and_no
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS, find_contradictions, yes_and_no
 from tracekit.history.models.values import ABSENT, Values, coded, frozen
 from tracekit.history.operations import Operations, Outcome
 
@@ -95,98 +95,97 @@ def assignments_of(
     asserts that the value was not the expected one. Under ``fail=asserts``, so does one that
     failed.
     """
+    size = len(operations)
     function = functions_of(operations, model)
-    n = len(operations)
     ok = operations.outcome == Outcome.OK
     failed = operations.outcome == Outcome.FAIL
     invoked, returned, values = coded(operations)
-    equals, differs, effect, argument = (np.full(n, ANY, np.int64) for _ in range(4))
-    # Most recorders repeat the written value in the completion. Use that if the invocation is
-    # missing.
-    given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
+    # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
+    lacks_invocation = operations.invoke < 0
+    given = np.where(lacks_invocation & (invoked == ABSENT), returned, invoked)
+
     read = (function == READ) & ok
+    write = (function == WRITE) & ~failed
+    append = (function == APPEND) & ~failed
+    delete = (function == DELETE) & ~failed
+    conditional = (function == CAS) | (function == SETNX)
+
+    # These operations cannot be judged.
+    malformed = (function < 0) & ~failed
+    needs_argument = write | append | (conditional & ~failed)
+    lost = needs_argument & lacks_invocation & (given == ABSENT)
+    contradictory, unread = find_contradictions(
+        {"write": write & ok, "append": append & ok}, given, returned, values
+    )
+
+    # The guard is `equals` or `differs`, and the assignment is `effect`.
+    equals, differs, effect, argument = (np.full(size, ANY, np.int64) for _ in range(4))
     np.copyto(equals, returned, where=read)
-    write, append, delete = ((function == one) & ~failed for one in (WRITE, APPEND, DELETE))
     np.copyto(effect, given, where=write)
     effect[append] = COMPUTED
     argument[append] = given[append]
-    wrong = (function < 0) & ~failed
-    contradictory = np.zeros(n, np.bool_)
-    unread = []
-    for name, calls in (("write", write), ("append", append)):
-        unfit, ignored = contradicting(calls & ok, given, returned, values)
-        contradictory |= unfit
-        unread += [name] if ignored else []
+
     if delete.any():
-        existed, absent = yes_and_no(delete & ok, given, returned, values)
-        effect[delete & ~absent] = ABSENT
-        equals[absent] = ABSENT
-        # Else true may only acknowledge.
-        if absent.any() or not isin(returned[existed], values.find("true")).any():
+        existed, was_absent = yes_and_no(delete & ok, given, returned, values)
+        effect[delete & ~was_absent] = ABSENT
+        equals[was_absent] = ABSENT
+        # If no delete ever says no, true may be a mere acknowledgment.
+        if was_absent.any() or not isin(returned[existed], values.find("true")).any():
             differs[existed] = ABSENT
-    lost = (
-        (operations.invoke < 0)
-        & (given == ABSENT)
-        & (function >= 0)
-        & (function != READ)
-        & ~delete
-        & ~failed
-    )
-    conditional = (function == CAS) | (function == SETNX)
+
     stored = given
     if conditional.any():
-        old, new = _expected_and_new(values, function, given)
-        refused, unfit = _responses(function, ok, given, returned, values)
-        # Without its invocation, a setnx that says yes or no does not show its value.
-        lost |= (
-            (operations.invoke < 0)
-            & (function == SETNX)
-            & ok
-            & isin(returned, values.find("true", "1"))
-        )
-        refused |= conditional & failed & fail_asserts
-        took = conditional & ~failed & ~refused
+        expected, new = _expected_and_new(values, function, given)
         stored = np.where(conditional, new, given)
+        refused, has_odd_response = _responses(function, ok, given, returned, values)
+        refused |= conditional & failed & fail_asserts
+        succeeded = conditional & ~failed & ~refused
+        equals[succeeded] = expected[succeeded]
+        effect[succeeded] = new[succeeded]
         # A refused cas whose argument is not a pair constrains nothing, because -1 is ANY.
-        equals[took] = old[took]
-        effect[took] = new[took]
-        differs[refused] = old[refused]
-        wrong |= took & (old < 0)
-        contradictory |= unfit
-        conditional = took | refused
-    values, began = values.with_text("null" if initial in (None, "any") else initial)
+        differs[refused] = expected[refused]
+
+        # Without its invocation, a setnx that says yes does not show its value.
+        says_yes = ok & isin(returned, values.find("true", "1"))
+        lost |= (function == SETNX) & lacks_invocation & says_yes
+        malformed |= succeeded & (expected < 0)
+        contradictory |= has_odd_response
+        conditional = succeeded | refused
+
+    values, initial_code = values.with_text("null" if initial in (None, "any") else initial)
     if append.any():
-        values = replace(
-            values, demanded=np.concatenate([equals[equals > ABSENT], differs[differs > ABSENT]])
-        )
-        wrong[append] = ~values.are_strings(given[append])
-    wrong = (wrong | contradictory) & ~lost
-    kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | delete | conditional
-    kept &= ~wrong & ~lost
-    where = np.flatnonzero(kept)
-    checked = np.flatnonzero(kept & ((equals != ANY) | (differs != ANY)) & (ok | failed))
-    or_equals = np.full(n, ANY, np.int64)
+        demanded = np.concatenate([equals[equals > ABSENT], differs[differs > ABSENT]])
+        values = replace(values, demanded=demanded)
+        malformed[append] = ~values.are_strings(given[append])
+    malformed = (malformed | contradictory) & ~lost
+
+    or_equals = np.full(size, ANY, np.int64)
     if model.empty_is_absent:
         or_equals[isin(equals, values.find('""'))] = ABSENT
+
+    informative_read = read & ~(nil_any & (returned == ABSENT))
+    is_kept = (informative_read | write | append | delete | conditional) & ~malformed & ~lost
+    has_guard = (equals != ANY) | (differs != ANY)
+    kept = np.flatnonzero(is_kept)
     # Most histories keep every operation, and need no copies.
-    chosen = where if len(where) < n else slice(None)
+    chosen = kept if len(kept) < size else slice(None)
     return Actions(
-        where,
-        equals[chosen],
-        or_equals[chosen],
-        differs[chosen],
-        effect[chosen],
-        argument[chosen],
-        operations.start[chosen],
-        operations.end[chosen],
-        np.flatnonzero(wrong),
-        np.flatnonzero(lost),
-        values,
-        initial=began,
+        operation=kept,
+        equals=equals[chosen],
+        or_equals=or_equals[chosen],
+        differs=differs[chosen],
+        effect=effect[chosen],
+        argument=argument[chosen],
+        start=operations.start[chosen],
+        end=operations.end[chosen],
+        malformed=np.flatnonzero(malformed),
+        lost=np.flatnonzero(lost),
+        values=values,
+        initial=initial_code,
         given=np.where(function == READ, ANY, stored),
         contradictory=np.flatnonzero(contradictory & ~lost),
-        checked=checked,
-        unread=tuple(unread),
+        checked=np.flatnonzero(is_kept & has_guard & (ok | failed)),
+        unread=unread,
     )
 
 

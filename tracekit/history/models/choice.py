@@ -355,9 +355,8 @@ def _answers(operations: Operations, model: Model) -> bool:
     assert f is not None and f.texts is not None, "calls were recorded"
     answers: Mapping[str, Fits] = {}
     if model.make is not None:
-        answers = model.make(
-            {option: allowed[0] for option, allowed in model.options.items()}
-        ).answers
+        defaults = {option: allowed[0] for option, allowed in model.options.items()}
+        answers = model.make(defaults).answers
     elif "append" in f.texts.to_pylist():
         answers = {"read": lambda value: value is None or isinstance(value, str)}
     if not answers:

@@ -313,28 +313,28 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
 
 
 def _semaphore(options: Mapping[str, str]) -> Specification:
+    """The state is the number of permits that are taken."""
     permits = int(options.get("permits", "1"))
 
-    def step(taken: int, f: str, argument: Any, answer: Any) -> Any:
-        """The state is the number of permits taken. A result of false means that none was free."""
-        if f == "acquire":
-            if answer is False:
-                return (
-                    taken
-                    if taken == permits
-                    else Refused(f"{permits - taken} of {permits} permits were free")
-                )
-            free = taken < permits
-            if free:
-                return taken + 1
-            if answer is UNKNOWN:
+    def acquire(taken: int, response: Any) -> int | Refused:
+        is_free = taken < permits
+        if response is False:  # The caller was told that no permit was free.
+            if taken == permits:
                 return taken
-            return Refused(_held(permits))
-        if answer is False:  # The caller did not hold it, which says nothing about the others.
+            return Refused(f"{permits - taken} of {permits} permits were free")
+        if is_free:
+            return taken + 1
+        return taken if response is UNKNOWN else Refused(_held(permits))
+
+    def release(taken: int, response: Any) -> int | Refused:
+        if response is False:  # The caller did not hold it, which says nothing about the others.
             return taken
         if taken:
             return taken - 1
-        return taken if answer is UNKNOWN else Refused("nobody held it")
+        return taken if response is UNKNOWN else Refused("nobody held it")
+
+    def step(taken: int, f: str, argument: Any, response: Any) -> int | Refused:
+        return acquire(taken, response) if f == "acquire" else release(taken, response)
 
     def describe(taken: int) -> str:
         if permits == 1:

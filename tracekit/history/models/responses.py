@@ -9,6 +9,8 @@ calls of one function.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
@@ -39,6 +41,23 @@ def contradicting(calls: Bool, given: Int64, returned: Int64, values: Values) ->
     if are_exceptions(other & ~refused, calls & (returned == given) & (returned != ABSENT)):
         return other, False
     return refused, True
+
+
+def find_contradictions(
+    updates: Mapping[str, Bool], given: Int64, returned: Int64, values: Values
+) -> tuple[Bool, tuple[str, ...]]:
+    """Applies `contradicting` to the successful calls of each kind of update.
+
+    Returns the calls that are contradictory, and the updates whose responses are not checked.
+    """
+    contradictory = np.zeros(len(given), np.bool_)
+    unchecked = []
+    for name, calls in updates.items():
+        is_contradictory, are_ignored = contradicting(calls, given, returned, values)
+        contradictory |= is_contradictory
+        if are_ignored:
+            unchecked.append(name)
+    return contradictory, tuple(unchecked)
 
 
 def are_exceptions(other: Bool, repeating: Bool) -> bool:

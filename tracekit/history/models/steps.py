@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -22,7 +23,7 @@ from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specifi
 from tracekit.history.models.responses import (
     ACKNOWLEDGEMENTS,
     all_repeat,
-    contradicting,
+    find_contradictions,
     yes_and_no,
 )
 from tracekit.history.models.values import (
@@ -125,9 +126,8 @@ class States:
             self._code(s, state, argument)
             for s in (result if isinstance(result, list) else [result])
         )
-        if self._functions[argument // self._radix**2] in self.specification.observers and set(
-            codes
-        ) - {state}:
+        is_observer = self._functions[argument // self._radix**2] in self.specification.observers
+        if is_observer and set(codes) - {state}:
             raise self._model_error(
                 "a call that is declared an observer changed the state",
                 state,
@@ -208,102 +208,104 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     Failed operations and observers without a response are dropped, because they neither change nor
     constrain the state.
     """
-    column = operations.f
-    outcome = operations.outcome
-    n = len(operations)
-    texts = [] if column is None or column.texts is None else column.texts.to_pylist()
-    names = [model.canonical(text) for text in texts]
-    for name, others in specification.aliases_if_present.items():
-        names = [others.get(str(n), n) for n in names] if name in names else names
-    functions = tuple(
-        sorted({name for name in names if name is not None} | set(specification.drains.values()))
-    )
-    table = np.array(
-        [*(-1 if name is None else functions.index(name) for name in names), -1], np.int64
-    )
-    function = (
-        np.full(n, -1, np.int64)
-        if column is None
-        else table[np.where(column.present, column.values, -1)]
-    )
+    functions, function = _number_functions(operations, model, specification)
+    calls_to = partial(_among, function, functions)
     invoked, returned, values = coded(operations)
     # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
-    given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
-    empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.fails_if_empty)
-    if empty.any():
-        outcome = np.where(empty, Outcome.OK, outcome)
-        returned = np.where(empty, ABSENT, returned)
+    lacks_invocation = operations.invoke < 0
+    given = np.where(lacks_invocation & (invoked == ABSENT), returned, invoked)
+
+    outcome = operations.outcome
+    found_empty = (outcome == Outcome.FAIL) & calls_to(specification.fails_if_empty)
+    if found_empty.any():
+        outcome = np.where(found_empty, Outcome.OK, outcome)
+        returned = np.where(found_empty, ABSENT, returned)
     ok = outcome == Outcome.OK
-    masks = {name: function == place for place, name in enumerate(functions)}
+    may_have_happened = outcome != Outcome.FAIL
+
+    masks = {name: function == code for code, name in enumerate(functions)}
     returned, values = _plain_results(specification, masks, ok, given, returned, values)
     answered = np.where(ok, returned, UNANSWERED)
-    happened = outcome != Outcome.FAIL
-    observer, argued = (
-        _among(function, functions, some)
-        for some in (specification.observers, specification.needs_argument)
+
+    # Find the operations that cannot be judged.
+    acknowledged = sorted(specification.acknowledged & masks.keys())
+    contradictory, unread = find_contradictions(
+        {name: masks[name] & ok for name in acknowledged}, given, returned, values
     )
-    wrong = happened & (function < 0)
-    contradictory = np.zeros(n, np.bool_)
-    unread = []
-    for name in sorted(specification.acknowledged & masks.keys()):
-        unfit, ignored = contradicting(masks[name] & ok, given, returned, values)
-        contradictory |= unfit
-        unread += [name] if ignored else []
-    wrong |= contradictory
+    lacks_argument = lacks_invocation & (given == ABSENT)
+    malformed = (may_have_happened & (function < 0)) | contradictory
     for name, fits in specification.arguments.items():
-        asked = (
-            happened
-            & ((given != ABSENT) | (operations.invoke >= 0))
-            & (function == _place(functions, name))
-        )
-        wrong |= _has_wrong_type(given, asked, fits, values)
+        if name in masks:
+            has_argument = masks[name] & may_have_happened & ~lacks_argument
+            malformed |= _has_wrong_type(given, has_argument, fits, values)
     for name, fits in specification.answers.items():
-        returned_by = (outcome == Outcome.OK) & (function == _place(functions, name))
-        wrong |= _has_wrong_type(returned, returned_by, fits, values)
-    lost = (
-        happened
-        & (operations.invoke < 0)
-        & (given == ABSENT)
-        & ~wrong
-        & (argued | (model.functions is None))
-    )
-    kept = np.flatnonzero(happened & ~wrong & ~lost & ~(observer & (outcome == Outcome.INFO)))
+        if name in masks:
+            malformed |= _has_wrong_type(returned, masks[name] & ok, fits, values)
+    needs_argument = calls_to(specification.needs_argument) | (model.functions is None)
+    lost = may_have_happened & lacks_argument & needs_argument & ~malformed
+
+    is_observer = calls_to(specification.observers)
+    is_open_observer = is_observer & (outcome == Outcome.INFO)
+    kept = np.flatnonzero(may_have_happened & ~malformed & ~lost & ~is_open_observer)
     # Most histories keep every operation, and need no copies.
-    chosen = kept if len(kept) < n else slice(None)
+    chosen = kept if len(kept) < len(operations) else slice(None)
     calls = Calls(function[chosen], given[chosen], answered[chosen], functions, values)
-    for whole, one in specification.drains.items():
-        kept, calls = _expand_drains(kept, calls, _place(functions, whole), _place(functions, one))
+    for drain, single in specification.drains.items():
+        kept, calls = _expand_drains(kept, calls, _code(functions, drain), _code(functions, single))
         chosen = kept
+
     # If it is odd, all digits affect the low bits, which the search hashes.
     radix = (len(values) + 1) | 1
     if specification.narrow is not None:
-        returned_by = unique(answered[kept][observer[kept]])
+        observed = unique(answered[kept][is_observer[kept]]).tolist()
         specification = specification.narrow(
-            values.value(code) for code in returned_by.tolist() if code != UNANSWERED
+            values.value(code) for code in observed if code != UNANSWERED
         )
-    checked = ok & ~wrong & ~lost & ~_among(function, functions, specification.acknowledged)
-    silent = isin(
-        returned, [ABSENT, *(() if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS))]
-    )
-    checked &= ~(silent & _among(function, functions, specification.optional_results))
-    anything = np.broadcast_to(np.int64(ANY), len(kept))
+
+    # An operation is checked if its response could have been refused.
+    acknowledgments = () if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS)
+    says_nothing = isin(returned, [ABSENT, *acknowledgments])
+    checked = ok & ~malformed & ~lost & ~calls_to(specification.acknowledged)
+    checked &= ~(says_nothing & calls_to(specification.optional_results))
+
+    unconstrained = np.broadcast_to(np.int64(ANY), len(kept))
     return Actions(
         operation=kept,
-        equals=anything,
-        or_equals=anything,
-        differs=anything,
-        effect=np.where(observer[chosen], ANY, COMPUTED),
+        equals=unconstrained,
+        or_equals=unconstrained,
+        differs=unconstrained,
+        effect=np.where(is_observer[chosen], ANY, COMPUTED),
         argument=(calls.function * radix + calls.given) * radix + calls.answered + 1,
         start=operations.start[chosen],
         end=operations.end[chosen],
-        malformed=np.flatnonzero(wrong),
+        malformed=np.flatnonzero(malformed),
         lost=np.flatnonzero(lost),
         values=States(model.name, specification, functions, values, radix),
         calls=calls,
         contradictory=np.flatnonzero(contradictory),
         checked=np.flatnonzero(checked)[int(specification.needs_two) :],
-        unread=tuple(unread),
+        unread=unread,
     )
+
+
+def _number_functions(
+    operations: Operations, model: Model, specification: Specification
+) -> tuple[tuple[str, ...], Int64]:
+    """Returns the model's names for the recorded calls, and each operation's index there, or -1."""
+    column = operations.f
+    recorded = [] if column is None or column.texts is None else column.texts.to_pylist()
+    names = [model.canonical(text) for text in recorded]
+    for trigger, aliases in specification.aliases_if_present.items():
+        if trigger in names:
+            names = [aliases.get(str(name), name) for name in names]
+
+    known = {name for name in names if name is not None}
+    functions = tuple(sorted(known | set(specification.drains.values())))
+    if column is None:
+        return functions, np.full(len(operations), -1, np.int64)
+    codes = [-1 if name is None else functions.index(name) for name in names]
+    code_of_text = np.array([*codes, -1], np.int64)
+    return functions, code_of_text[np.where(column.present, column.values, -1)]
 
 
 def _plain_results(
@@ -333,8 +335,8 @@ def _plain_results(
     return returned, values
 
 
-def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> NDArray[np.bool_]:
-    return isin(function, [_place(functions, name) for name in some])
+def _among(function: Int64, functions: Sequence[str], names: Iterable[str]) -> NDArray[np.bool_]:
+    return isin(function, [_code(functions, name) for name in names])
 
 
 def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[Int64, Calls]:
@@ -354,7 +356,8 @@ def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[
     return kept, replace(calls, function=function, given=given, answered=answered)
 
 
-def _place(functions: Sequence[str], name: str) -> int:
+def _code(functions: Sequence[str], name: str) -> int:
+    """The index of a name, or a code that no operation has."""
     return functions.index(name) if name in functions else -2
 
 

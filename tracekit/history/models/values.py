@@ -263,9 +263,8 @@ class Values:
         quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (
             data[offsets[1:] - 1] == ord('"')
         )
-        for code in np.flatnonzero(
-            quoted & (np.diff(np.searchsorted(special, offsets)) != 2)
-        ).tolist():
+        special_count = np.diff(np.searchsorted(special, offsets))
+        for code in np.flatnonzero(quoted & (special_count != 2)).tolist():
             quoted[code] = self.is_text(code)
         return quoted
 

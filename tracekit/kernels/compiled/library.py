@@ -71,12 +71,10 @@ def _zeros(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
 
 
 def _full(code: Assembly, shape: Value, number: Value, dtype: np.dtype[Any] | None = None) -> Value:
-    result = as_array(
-        _zeros(
-            code, shape, dtype or np.dtype(float if as_number(number).type == FLOAT else np.int64)
-        )
-    )
-    arrays.fill(code, result, as_number(number))
+    filler = as_number(number)
+    natural_dtype = np.dtype(float if filler.type == FLOAT else np.int64)
+    result = as_array(_zeros(code, shape, dtype or natural_dtype))
+    arrays.fill(code, result, filler)
     return result
 
 

@@ -218,9 +218,8 @@ class SqlClient:
 
     def _upsert(self, key: str, first: int, changed: Any) -> None:
         """If two transactions insert the same key, the primary key aborts one."""
-        if not self._connection.execute(
-            self._table.update().where(self._table.c.k == key).values(v=changed)
-        ).rowcount:
+        update = self._table.update().where(self._table.c.k == key).values(v=changed)
+        if not self._connection.execute(update).rowcount:
             self._connection.execute(self._table.insert().values(k=key, v=str(first)))
 
     def close(self) -> None:

@@ -53,7 +53,8 @@ class Node:
         )
         self._raft = SyncObj(addresses[name], set(addresses.values()) - {addresses[name]}, settings)
         transport = self._private("transport")
-        self._transmit, transport.send = transport.send, self._send
+        self._transmit = transport.send
+        transport.send = self._send
         transport.setOnMessageReceivedCallback(self._receive)
         self._record_change()
 

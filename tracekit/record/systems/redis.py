@@ -57,9 +57,8 @@ class Connection:
 
         url = endpoint if "://" in endpoint else f"redis://{endpoint}"
         timeouts = {"socket_timeout": timeout, "socket_connect_timeout": timeout}
-        self._connection = ConnectionPool.from_url(
-            url, decode_responses=True, protocol=2, **timeouts
-        ).make_connection()
+        pool = ConnectionPool.from_url(url, decode_responses=True, protocol=2, **timeouts)
+        self._connection = pool.make_connection()
         if address:
             self._connection.host = address[0] or self._connection.host
             self._connection.port = address[1]

@@ -48,7 +48,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     blocks += (
         ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
     )
-    return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
+    ending = "\n" if among > FEW_RUNS else ""
+    return "\n\n".join(blocks) + ending
 
 
 def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:

@@ -98,9 +98,8 @@ class Case:
         """Stays the same when the run is recorded again, so that a host does not take an old alert
         for a new one.
         """
-        return hashlib.sha256(
-            f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}".encode()
-        ).hexdigest()
+        identity = f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}"
+        return hashlib.sha256(identity.encode()).hexdigest()
 
 
 @immutable_value

@@ -143,9 +143,8 @@ def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
     response.
     """
     is_request = timeline.named(APPEND, "raft.install_snapshot") & timeline.kind(Kind.RECEIVE)
-    is_response = timeline.named(
-        f"{APPEND}_response", "raft.install_snapshot_response"
-    ) & timeline.kind(Kind.SEND)
+    response_names = (f"{APPEND}_response", "raft.install_snapshot_response")
+    is_response = timeline.named(*response_names) & timeline.kind(Kind.SEND)
     at = np.flatnonzero((is_request | is_response) & (timeline.peer >= 0))
     channel = timeline.process[at].astype(np.int64) * len(timeline.names) + timeline.peer[at]
     order = order_by(channel, at)

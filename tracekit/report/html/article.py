@@ -50,9 +50,9 @@ class Article:
     @property
     def sentences(self) -> tuple[str, str]:
         """The sentence that says what happened, and the rest, which is usually the rule."""
-        return sentences(
-            self.story.summary if self.story else self.about.summary if self.about else ""
-        )
+        if self.story:
+            return sentences(self.story.summary)
+        return sentences(self.about.summary if self.about else "")
 
     @property
     def steps(self) -> list[tuple[Step, str]]:
@@ -61,9 +61,12 @@ class Article:
             return []
         steps = self.story.story
         witness = {event.event for event in self.story.events}
-        roles = [
-            "rival" if step.rival else "" if step.event in witness else "cause" for step in steps
-        ]
+        roles = []
+        for step in steps:
+            if step.rival:
+                roles.append("rival")
+            else:
+                roles.append("" if step.event in witness else "cause")
         named = [k for k, step in enumerate(steps) if step.event == self.story.culprit]
         # Other pictures blame nothing.
         if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):

@@ -65,9 +65,8 @@ def in_order(execution: Execution, times: Times) -> Rows:
     if (rank[edges.sources] < rank[edges.targets]).all():
         return rows
     clock = order.lamport(program.rows)
-    clock[(clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)] = np.iinfo(
-        np.int64
-    ).max
+    is_unstamped = (clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)
+    clock[is_unstamped] = np.iinfo(np.int64).max
     return program.rows[order_by(time, clock, np.arange(len(clock)))]
 
 

@@ -57,9 +57,8 @@ def phase_changes(execution: Execution) -> Changes | None:
     number = np.where(at >= 0, column.values[at], -1)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
-        role_row = last_recorded(
-            execution, roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART)
-        )[rows]
+        sets_role = roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART)
+        role_row = last_recorded(execution, sets_role)[rows]
         code = roles.code(phase.leader)
         leads = (
             (role_row >= 0)

@@ -312,9 +312,8 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
     seconds = (times.values[rows] - times.origin) / 1e9
     chosen = order_by(seconds)
     if len(chosen) > MAX_POINTS:
-        interval = np.minimum(
-            MAX_POINTS * (seconds - seconds.min()) / (np.ptp(seconds) or 1), MAX_POINTS - 1
-        ).astype(np.int64)
+        scaled = MAX_POINTS * (seconds - seconds.min()) / (np.ptp(seconds) or 1)
+        interval = np.minimum(scaled, MAX_POINTS - 1).astype(np.int64)
         chosen = order_by(interval, height)
         chosen = chosen[np.flatnonzero(np.diff(interval[chosen], append=MAX_POINTS))]
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]

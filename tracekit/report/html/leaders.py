@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tracekit.execution import Execution
@@ -18,66 +18,73 @@ LISTS = {"leaders": "leaders", "without leader": "gaps", "failed elections": "el
 
 
 def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str, Any]:
-    """Gives every period a ``start`` and an ``end``: times since the first event, or else positions
-    in causal order.
-    """
-    times = execution.derive(Times)
-    numbering = execution.derive(Numbering)
-    periods = [period for name in LISTS for period in facts[name]]
-    timed = facts["clock"] == times.name and all(
-        None not in (p["from, ns"], p["to, ns"]) for p in periods
-    )
-    last = times.end - times.origin if timed else len(execution.trace) - 1
+    """Gives every period a ``start`` and an ``end`` on one axis."""
+    axis = _Axis(facts, execution)
+    lists = {key: [axis.locate(period) for period in facts[name]] for name, key in LISTS.items()}
 
-    def place_of_row(row: int | None) -> int | None:
-        if row is None:
-            return last
-        if timed:
-            return times.at(row)
-        return int(numbering.position[row])
-
-    def place(period: Mapping[str, Any], end: str) -> int:
-        return int(
-            period[f"{end}, ns"] - times.origin
-            if timed
-            else place_of_row(numbering.row_of(period[end])) or 0
-        )
-
-    lists: dict[str, list[dict[str, Any]]] = {
-        key: [
-            {**period, "start": place(period, "from"), "end": place(period, "to")}
-            for period in facts[name]
-        ]
-        for name, key in LISTS.items()
-    }
-    faults = [
-        {
-            "state": e.state,
-            "process": e.process,
-            "groups": e.groups,
-            "start": place_of_row(e.start),
-            "end": place_of_row(e.end),
-            "from": execution.trace.event(e.start),
-        }
-        for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
-        if e.start != e.end
-    ]
     # The facts list only the first periods of a long run. Beyond them, an empty row would be a
     # false statement.
-    until = min(
-        (
-            max(period["start"] for period in lists[key])
-            for name, key in LISTS.items()
-            if facts["totals"][name] > len(lists[key]) > 0
-        ),
-        default=last,
-    )
-    lists["faults"] = [fault for fault in faults if None not in (fault["start"], fault["end"])]
-    return {
+    truncated = [
+        lists[key] for name, key in LISTS.items() if 0 < len(lists[key]) < facts["totals"][name]
+    ]
+    last_starts = [max(period["start"] for period in periods) for periods in truncated]
+    until = min(last_starts, default=axis.last)
+
+    lists["faults"] = list(_locate_faults(execution, axis))
+    picture = {
         "picture": "leaders",
         "word": facts["term is called"],
-        "unit": "ns" if timed else "",
-        "last": last,
+        "unit": "ns" if axis.is_timed else "",
+        "last": axis.last,
         "until": until,
-        **{key: [one for one in some if one["start"] <= until] for key, some in lists.items()},
     }
+    for key, periods in lists.items():
+        picture[key] = [period for period in periods if period["start"] <= until]
+    return picture
+
+
+class _Axis:
+    """Times since the first event if every period has them, or else positions in causal order."""
+
+    def __init__(self, facts: Mapping[str, Any], execution: Execution) -> None:
+        self._times = execution.derive(Times)
+        self._numbering = execution.derive(Numbering)
+        periods = [period for name in LISTS for period in facts[name]]
+        have_times = all(None not in (period["from, ns"], period["to, ns"]) for period in periods)
+        self.is_timed = have_times and facts["clock"] == self._times.name
+        if self.is_timed:
+            self.last = self._times.end - self._times.origin
+        else:
+            self.last = len(execution.trace) - 1
+
+    def at_row(self, row: int | None) -> int | None:
+        """The coordinate of an event, if it has one. No event stands for the end of the run."""
+        if row is None:
+            return self.last
+        if self.is_timed:
+            return self._times.at(row)
+        return int(self._numbering.position[row])
+
+    def locate(self, period: Mapping[str, Any]) -> dict[str, Any]:
+        return {**period, "start": self._at(period, "from"), "end": self._at(period, "to")}
+
+    def _at(self, period: Mapping[str, Any], side: str) -> int:
+        if self.is_timed:
+            return int(period[f"{side}, ns"] - self._times.origin)
+        return self.at_row(self._numbering.row_of(period[side])) or 0
+
+
+def _locate_faults(execution: Execution, axis: _Axis) -> Iterator[dict[str, Any]]:
+    """Yields the faults that lasted, if both of their ends are on the axis."""
+    for episode in episodes(execution.trace, execution.derive(fault_rows).tolist()):
+        start = axis.at_row(episode.start)
+        end = axis.at_row(episode.end)
+        if episode.start != episode.end and start is not None and end is not None:
+            yield {
+                "state": episode.state,
+                "process": episode.process,
+                "groups": episode.groups,
+                "start": start,
+                "end": end,
+                "from": execution.trace.event(episode.start),
+            }

@@ -199,7 +199,8 @@ def _format_fact(value: Any, name: str = "") -> str:
     if isinstance(value, bool) or value is None:
         return "–" if value is None else str(value).lower()
     if isinstance(value, int | float) and NANOSECONDS.search(name) and math.isfinite(value):
-        return "-" * (value < 0) + duration(round(abs(value)))
+        sign = "-" if value < 0 else ""
+        return sign + duration(round(abs(value)))
     if isinstance(value, int | float):
         return f"{value:,}" if isinstance(value, int) else f"{value:.7g}"
     if isinstance(value, list | tuple):

@@ -84,9 +84,8 @@ def explains(sessions: Sessions, order: Int64) -> bool:
     entry = np.arange(len(sessions))
     place = inverse_permutation(order)
     completed = np.maximum.accumulate(np.where(sessions.open, -1, entry))[:-1]
-    if (
-        (completed >= sessions.starts[sessions.session[1:]]) & (place[completed] > place[1:])
-    ).any():
+    is_in_same_session = completed >= sessions.starts[sessions.session[1:]]
+    if (is_in_same_session & (place[completed] > place[1:])).any():
         return False
     by_key = order_by(sessions.key, place)
     key = sessions.key[by_key]

@@ -125,11 +125,9 @@ class CausalPast:
 
         O((n + e) k) for k chains of earlier nodes.
         """
-        earlier, later, precedes = (
-            self.place[earlier],
-            self.place[later],
-            np.zeros(len(earlier), np.bool_),
-        )
+        earlier = self.place[earlier]
+        later = self.place[later]
+        precedes = np.zeros(len(earlier), np.bool_)
         asked = np.flatnonzero(earlier < later)
         asked = asked[order_by(later[asked])]
         for covered, _, sweep in self._sweeps(earlier[asked]):

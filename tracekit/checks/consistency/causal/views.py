@@ -73,12 +73,8 @@ class Views:
         def has_cycle(size: int) -> bool:
             start = np.append(given.start, conflicts[:size, 0])
             end = np.append(given.end, conflicts[:size, 1])
-            return (
-                topological_order(
-                    *chains.with_chain_edges(start, end), np.arange(len(chains.nodes))
-                )
-                is None
-            )
+            tails, heads = chains.with_chain_edges(start, end)
+            return topological_order(tails, heads, np.arange(len(chains.nodes))) is None
 
         # Conflicts after the first cycle prove nothing. It is usually closed by one of the last, so
         # start there.

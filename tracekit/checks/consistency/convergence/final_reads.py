@@ -75,9 +75,8 @@ class FinalReads:
         lost, unwritten = np.zeros((2, len(self.judged)), np.bool_)
         lost[self.key[self.value == 0]] = True
         unwritten[self.key[self.unwritten]] = True
-        keys: list[int] = np.flatnonzero(
-            (high >= 0) & ((low != high) | (lost & self.certain) | unwritten)
-        ).tolist()
+        is_wrong = (low != high) | (lost & self.certain) | unwritten
+        keys: list[int] = np.flatnonzero((high >= 0) & is_wrong).tolist()
         return keys
 
 

@@ -55,12 +55,9 @@ def decide(subhistories: Subhistories) -> Findings:
         else:
             orders[key] = subhistories.actions.operation[outcome]
     if history.choice is None or not history.choice.revision_asserts:
-        against = (
-            {"against_revisions": [subhistories.names[key] for key in list(broken)[:100]]}
-            if broken
-            else {}
-        )
-        return Findings(orders=orders, declined=frozenset(declined | broken.keys()), facts=against)
+        names = [subhistories.names[key] for key in list(broken)[:100]]
+        facts = {"against_revisions": names} if names else {}
+        return Findings(orders=orders, declined=frozenset(declined | broken.keys()), facts=facts)
     return Findings(broken, orders=orders, declined=frozenset(declined))
 
 

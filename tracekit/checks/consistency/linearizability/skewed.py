@@ -166,9 +166,8 @@ def _proven_by_messages(
     completion = operations.completion[a.operation]
     shown = isin(invoke, rows) | isin(completion, rows)
     earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
-    if not execution.happens_before.precedes(
-        completion[shown][earlier], invoke[shown][later]
-    ).all():
+    is_causal = execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later])
+    if not is_causal.all():
         return False
     # A witness may leave out operations that it relies on, so check that its own order suffices.
     return bool(exhaustive.decide(without_unobserved(relax(part, ~shown)), budget).broken)

@@ -209,7 +209,9 @@ def _find_anomalies(
     of = elements.seen[heads]
     early = heads[line.end[heads] < line.start[elements.insert[of]]]
     remove = elements.remove[of]
-    heads, remove = heads[remove != heads], remove[remove != heads]
+    is_other = remove != heads
+    heads = heads[is_other]
+    remove = remove[is_other]
     again = heads[removing[heads]]
     late = heads[~removing[heads] & (remove >= 0) & (line.start[heads] > line.end[remove])]
     groups = zip(ANOMALIES, (never_inserted, early, again, late), strict=True)
@@ -369,9 +371,9 @@ def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int3
                 f"{what} {many} had been inserted and never "
                 f"removed{'' if len(names) == 1 else f': {which}'}."
             )
-            core = {
-                e for v in lost[:3] for e in (int(elements.insert[v]), elements.entered_by(v))
-            } | {entry}
+            core = {entry}
+            for element in lost[:3]:
+                core |= {int(elements.insert[element]), elements.entered_by(element)}
             facts = {"elements": names[:100]}
             broken[key] = broken_by(
                 subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts

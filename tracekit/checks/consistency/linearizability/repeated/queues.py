@@ -153,13 +153,11 @@ class Queue(Sweep):
                 if taker in done or self.function[taker] != "dequeue":
                     continue
                 answer = self.answer[taker]
-                for member in (
-                    first.values()
-                    if answer == UNANSWERED
-                    else [first[answer]]
-                    if answer in first
-                    else []
-                ):
+                if answer == UNANSWERED:
+                    removable = list(first.values())
+                else:
+                    removable = [first[answer]] if answer in first else []
+                for member in removable:
                     after = self._remove(ready, member, taker)
                     if after not in visited:
                         visited.add(after)

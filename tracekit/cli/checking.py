@@ -1,0 +1,164 @@
+"""What `tracekit analyze` does once its options are valid: it reads, checks and reports."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from tracekit.analysis.analyst import Analyst, Resources
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.whole import NOT_CHECKED
+from tracekit.base import shell
+from tracekit.base.words import clean, count
+from tracekit.cli.delivery import Delivery, Report, collect_error, warn
+from tracekit.cli.text import check_progress, interruptible, read_with_progress, stages, status
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.runs import Inputs, unjoined_logs
+from tracekit.report.ci.outcome import CheckedRun, Outcome
+from tracekit.results import Verdict
+from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.memory import limited_to
+
+if TYPE_CHECKING:
+    from tracekit.execution import Execution
+    from tracekit.inputs.config import Config
+    from tracekit.inputs.paths import Files
+
+
+def check_files(
+    arguments: Sequence[str],
+    sources: Files,
+    config: Config,
+    resources: Resources,
+    delivery: Delivery,
+    report: Report | None,
+) -> int:
+    """Checks every run in the files that the arguments name, and returns the exit code."""
+    enter = click.get_current_context().with_resource
+    is_stopped = enter(interruptible())
+    advance = enter(stages())
+    analyst = enter(Analyst(resources, advance, for_report=report is not None))
+    enter(limited_to(resources.memory))
+
+    inputs = analyst.read(sources, config, read_with_progress)
+    advance("", 0, 0)
+    unused_settings = config.unused(list(sources.paths))
+    _warn_about_inputs(inputs, config, unused_settings)
+
+    checked: list[CheckedRun] = []
+    pages: list[tuple[RunResult, Execution]] = []
+    page_arguments = []
+    among = len(inputs.runs) + len(inputs.errors)
+    start_check = enter(check_progress(advance, named=len(inputs.runs) == 1))
+    command = shell.command(*sys.argv[1:])
+    for paths, result in analyst.check_all(inputs.runs, config, command, start_check, is_stopped):
+        advance("", 0, 0)
+        if isinstance(result, TracekitError):  # The other runs still get their verdicts.
+            inputs.errors[paths[0]] = result
+            warn(str(result))
+            continue
+
+        # An execution is large, so it is kept only for a report.
+        execution = result.execution
+        result = replace(result, notes=(*result.notes, *unused_settings), execution=None)
+        if report and execution:
+            pages.append((result, execution))
+            named = arguments if among == 1 else paths
+            page_arguments.append(shell.inputs(named, config.settings(*paths).from_))
+
+        run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
+        checked.append(run)
+        if NOT_CHECKED not in result:
+            delivery.show_run(run, among)
+
+    _suggest_lines(checked, sources.paths)
+    if left_out := sum(NOT_CHECKED in run.result for run in checked):
+        warn(f"interrupted: {count(left_out, 'run')} not checked")
+    outcome = delivery.write(Outcome(checked, inputs.errors, len(inputs.skipped)))
+
+    written_report = None
+    unwritten = list(outcome.unwritten)
+    if report and pages:
+        with collect_error(unwritten), status("writing the report"):
+            from tracekit.report.html import write_report
+
+            write_report(
+                pages,
+                report.path,
+                size=report.size,
+                assets=report.assets,
+                arguments=page_arguments,
+                lines=report.lines,
+            )
+            written_report = report.path
+    outcome = replace(outcome, unwritten=unwritten)
+
+    if checked:
+        delivery.show_summary(outcome, written_report)
+    return outcome.exit_code
+
+
+def check_followed(
+    logs: Sequence[str], config: Config, resources: Resources, state: str | None, delivery: Delivery
+) -> int:
+    """Follows logs until they end or a signal arrives, and returns the exit code."""
+    from tracekit.cli.follow import followed, without_stories
+
+    with (
+        limited_to(resources.memory),
+        followed(logs, config, resources, state, delivery.shown, delivery.baseline) as result,
+    ):
+        command = shell.command(*sys.argv[1:])
+        rests_on = (*result.rests_on, *config.describe(*logs))
+        run = CheckedRun(replace(result, command=command, rests_on=rests_on), tuple(logs))
+        run = delivery.apply_baseline(run)
+
+        delivery.show_run(run if delivery.verbose else without_stories(run), among=1)
+        outcome = delivery.write(Outcome([run], {}))
+        delivery.show_summary(outcome, "--report, without --follow")
+    return outcome.exit_code
+
+
+def _warn_about_inputs(inputs: Inputs, config: Config, unused_settings: Sequence[str]) -> None:
+    for note in inputs.notes:
+        warn(clean(note))
+    for note in unused_settings:
+        warn(clean(f"note: {note}"))
+    if alone := unjoined_logs(inputs.runs, config):
+        warn(
+            f"note: {len(alone)} single-process logs are checked separately. "
+            "If they are one run, add --join"
+        )
+    for error in inputs.errors.values():
+        # Of the files in unknown formats, the one whose error has a hint speaks for all.
+        if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:
+            warn(str(error))
+
+
+def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
+    """Shows the shapes of the logs whose drafts decide nothing.
+
+    That is not needed where READ has already shown lines to start from.
+    """
+    logs = []
+    for run in runs:
+        drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
+        if run.result.verdict is not Verdict.UNKNOWN or not drafts:
+            continue
+        from tracekit.inputs.unknown_logs import Survey
+
+        own = [files[path] for path in run.files if path in files]
+        checked_nothing = all(
+            check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required
+        )
+        has_shown_lines = any(account.templates for account in drafts)
+        if checked_nothing or (not has_shown_lines and Survey(own[:1]).is_prose):
+            logs += own
+
+    if logs and (survey := Survey(logs)).shapes:
+        warn(f"\nThe draft gives no verdict. Instead, {survey.as_options()}")
