@@ -13,9 +13,7 @@ class Lease:
         if f == "take":  # takes the client's name, and returns the holder's
             after = argument if state is None else state
             possible = {after, argument}  # the old lease may just have expired
-            return [holder for holder in possible if holder == answer] or Refused(
-                f"{state} held it"
-            )
+            return [holder for holder in possible if holder == answer] or Refused(f"{state} held it")
         if f == "give":
             return None if state == argument else Refused(f"{state} held it, not {argument}")
         return state if answer == state else Refused(f"the holder was {state}")

@@ -25,9 +25,7 @@ def call(recorder: Recorder, url: str, to: str, name: str) -> tuple[int, Any]:
     """An HTTP request, recorded: the send before it leaves, the receive when its answer is here."""
     headers = recorder.inject({}, name, to=to)
     try:
-        with urllib.request.urlopen(
-            urllib.request.Request(url, method="POST", headers=headers), timeout=5
-        ) as answer:
+        with urllib.request.urlopen(urllib.request.Request(url, method="POST", headers=headers), timeout=5) as answer:
             recorder.extract(answer.headers, f"{name}.answer")
             return answer.status, json.load(answer)
     except urllib.error.HTTPError as error:  # an answer as well
@@ -73,16 +71,12 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("name", choices=["orders", "stock"])
     parser.add_argument("port", type=int)
     parser.add_argument("--stock", metavar="URL", help="where `orders` finds the other")
     options = parser.parse_args()
-    with Recorder(
-        f"{options.name}.jsonl", options.name, Run(system="orders and stock")
-    ) as recorder:
+    with Recorder(f"{options.name}.jsonl", options.name, Run(system="orders and stock")) as recorder:
         service = Service(options.port, recorder, options.stock)
         # shutdown() waits for the loop that this handler interrupts: another thread has to call it.
         signal.signal(signal.SIGTERM, lambda *_: Thread(target=service.shutdown).start())

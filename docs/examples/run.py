@@ -45,9 +45,7 @@ def main() -> None:
 
             def order(count: int) -> list[Future[tuple[int, Any]]]:
                 url = f"http://127.0.0.1:{front}/order"
-                return [
-                    threads.submit(call, customer, url, "orders", "order") for _ in range(count)
-                ]
+                return [threads.submit(call, customer, url, "orders", "order") for _ in range(count)]
 
             answers = order(40)
             while not answers[20].done():
@@ -56,9 +54,7 @@ def main() -> None:
             stock.wait()
             stock = start("stock", str(back))
             statuses = [answer.result()[0] for answer in answers + order(20)]
-        sys.stdout.write(
-            f"{statuses.count(200)} orders taken, {statuses.count(503)} not, for stock was down\n"
-        )
+        sys.stdout.write(f"{statuses.count(200)} orders taken, {statuses.count(503)} not, for stock was down\n")
     finally:
         for process in (orders, stock):
             process.terminate()

@@ -22,12 +22,7 @@ stored, cached = {}, {}
 
 
 def instrument(service):
-    logging.basicConfig(
-        filename=f"{service}.log",
-        filemode="w",
-        format="%(asctime)s %(message)s",
-        level=logging.INFO,
-    )
+    logging.basicConfig(filename=f"{service}.log", filemode="w", format="%(asctime)s %(message)s", level=logging.INFO)
     provider = TracerProvider(resource=Resource.create({"service.name": service}))
     provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
     trace.set_tracer_provider(provider)
@@ -46,9 +41,7 @@ class Stock(BaseHTTPRequestHandler):
             elif item not in stored:
                 current.set_status(StatusCode.ERROR, "no such item")
             else:
-                amount = (
-                    cached.setdefault(item, stored[item]) if "--cache" in sys.argv else stored[item]
-                )
+                amount = cached.setdefault(item, stored[item]) if "--cache" in sys.argv else stored[item]
         self.send_response_only(200 if item in stored else 500)
         self.end_headers()
         self.wfile.write(amount.encode())
@@ -66,11 +59,7 @@ def serve(pipe):
 
 def call(port, operation, item, amount=""):
     """The amount in stock; None if two attempts have failed."""
-    named = {
-        "db.operation.name": operation,
-        "db.query.text": f"{operation} {item} {amount}".strip(),
-        "db.key": item,
-    }
+    named = {"db.operation.name": operation, "db.query.text": f"{operation} {item} {amount}".strip(), "db.key": item}
     for _ in range(2):
         with span(operation, kind=SpanKind.CLIENT, attributes=named) as current:
             if operation == "SET":

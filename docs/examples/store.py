@@ -61,9 +61,7 @@ class Primary:
         with self.lock:
             for replica in self.replicas:
                 message = next(self.messages)
-                self.log.info(
-                    "replicate key=%s value=%s to=%s msg=%s", key, value, replica.name, message
-                )
+                self.log.info("replicate key=%s value=%s to=%s msg=%s", key, value, replica.name, message)
                 replica.inbox.put((time.monotonic() + DELAY_S[replica.name], message, key, value))
 
 
@@ -75,16 +73,12 @@ def work(number: int, log: logging.Logger, primary: Primary) -> None:
         value, replica = 100 * number + turn, primary.replicas[turn // 8]
         started = time.time()
         primary.put(key, value)
-        log.info(
-            "PUT key=%s value=%s status=200 took=%.1fms", key, value, 1000 * (time.time() - started)
-        )
+        log.info("PUT key=%s value=%s status=200 took=%.1fms", key, value, 1000 * (time.time() - started))
         time.sleep(0.02)
         started = time.time()
         found = replica.get(key)
         took = 1000 * (time.time() - started)
-        log.info(
-            "GET key=%s value=%s node=%s status=200 took=%.1fms", key, found, replica.name, took
-        )
+        log.info("GET key=%s value=%s node=%s status=200 took=%.1fms", key, found, replica.name, took)
         time.sleep(0.05)
 
 

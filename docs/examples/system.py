@@ -7,15 +7,7 @@ from tracekit.record.cluster import Cluster
 
 class Servers(Cluster):
     def command(self, node):
-        command = [
-            "redis-server",
-            "--bind",
-            "127.0.0.1",
-            "--port",
-            self.port(node),
-            "--repl-diskless-sync",
-            "no",
-        ]
+        command = ["redis-server", "--bind", "127.0.0.1", "--port", self.port(node), "--repl-diskless-sync", "no"]
         if node != "n1":
             command += ["--replicaof", *self.proxy("n1", "client").split(":")]
         return command

@@ -23,11 +23,7 @@ class Nodes(Cluster):
         return {"name": node, "port": self.port(node), "members": members}
 
     def command(self, node: str) -> list[object]:
-        return [
-            sys.executable,
-            Path(__file__).with_name(self.program),
-            json.dumps(self.settings(node)),
-        ]
+        return [sys.executable, Path(__file__).with_name(self.program), json.dumps(self.settings(node))]
 
     def is_leader(self, node: str) -> bool:
         return bool(ServerProxy(f"http://{self.address(node)}").is_leader())

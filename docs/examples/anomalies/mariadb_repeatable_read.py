@@ -29,24 +29,11 @@ class Server(Cluster):
             schema = self.folder / node / "schema.sql"
             schema.write_text(SCHEMA)
             schema.chmod(0o644)  # Only the server's user can enter the folder.
-            self.run(
-                node,
-                [
-                    "mariadb-install-db",
-                    *self.options(node),
-                    "--skip-test-db",
-                    f"--extra-file={schema}",
-                ],
-            )
+            self.run(node, ["mariadb-install-db", *self.options(node), "--skip-test-db", f"--extra-file={schema}"])
 
     def options(self, node: str) -> list[str]:
         folder = self.folder / node
-        return [
-            "--no-defaults",
-            f"--datadir={folder}/data",
-            f"--tmpdir={folder}",
-            "--skip-name-resolve",
-        ]
+        return ["--no-defaults", f"--datadir={folder}/data", f"--tmpdir={folder}", "--skip-name-resolve"]
 
     def command(self, node: str) -> list[str]:
         return [
@@ -68,12 +55,7 @@ class RepeatableRead:
     def __init__(self, endpoint: str) -> None:
         host, port = endpoint.split(":")
         self.connection = pymysql.connect(
-            host=host,
-            port=int(port),
-            user="tracekit",
-            password=PASSWORD,
-            database="tracekit",
-            read_timeout=2,
+            host=host, port=int(port), user="tracekit", password=PASSWORD, database="tracekit", read_timeout=2
         )
         self.cursor = self.connection.cursor()
         self.cursor.execute(f"SET SESSION {self.settings}")

@@ -10,11 +10,7 @@ from pymongo.read_concern import ReadConcern
 from tracekit.record.cluster import Cluster
 
 # With the default timeouts, a failover would need a longer partition.
-TIMEOUTS = {
-    "electionTimeoutMillis": 2000,
-    "heartbeatIntervalMillis": 500,
-    "heartbeatTimeoutSecs": 1,
-}
+TIMEOUTS = {"electionTimeoutMillis": 2000, "heartbeatIntervalMillis": 500, "heartbeatTimeoutSecs": 1}
 
 
 def connect(address: str, timeout_ms: int = 1000) -> MongoClient:
@@ -43,18 +39,11 @@ class ReplicaSet(Cluster):
         return hello(self.address(node))["isWritablePrimary"]
 
     def set_up(self) -> None:
-        members = [
-            {"_id": number, "host": self.proxy(node, "client")}
-            for number, node in enumerate(self.nodes)
-        ]
+        members = [{"_id": number, "host": self.proxy(node, "client")} for number, node in enumerate(self.nodes)]
         with connect(self.address("n1"), timeout_ms=60_000) as client:
-            client.admin.command(
-                "replSetInitiate", {"_id": "tracekit", "members": members, "settings": TIMEOUTS}
-            )
+            client.admin.command("replSetInitiate", {"_id": "tracekit", "members": members, "settings": TIMEOUTS})
         with connect(self.address(self.leader()), timeout_ms=60_000) as client:
-            client.tracekit.create_collection(
-                "lists", write_concern=WriteConcern(w=len(self.nodes))
-            )
+            client.tracekit.create_collection("lists", write_concern=WriteConcern(w=len(self.nodes)))
 
     def endpoint(self, node: str) -> str:
         return " ".join(self.address(member) for member in [node, *self.others(node)])

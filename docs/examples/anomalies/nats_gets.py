@@ -50,11 +50,7 @@ class Servers(Cluster):
     def create_bucket(self) -> bool:
         # This fails until the leader has heard from enough servers.
         with closing(Connection(self.address("n1"))) as client:
-            client.run(
-                client.jetstream.create_key_value(
-                    bucket=BUCKET, replicas=self.replicas, direct=self.direct
-                )
-            )
+            client.run(client.jetstream.create_key_value(bucket=BUCKET, replicas=self.replicas, direct=self.direct))
         return True
 
 
@@ -68,11 +64,7 @@ class Connection:
         self.run = self.runner.run
         self.connection = self.run(
             nats.connect(
-                endpoint,
-                allow_reconnect=False,
-                max_reconnect_attempts=1,
-                reconnect_time_wait=0,
-                connect_timeout=1,
+                endpoint, allow_reconnect=False, max_reconnect_attempts=1, reconnect_time_wait=0, connect_timeout=1
             )
         )
         self.jetstream = self.connection.jetstream(timeout=1)
@@ -91,9 +83,7 @@ class DirectGets(Connection):
     def read(self, key: str) -> int | None:
         # This is the request that KeyValue.get sends.
         try:
-            message = self.run(
-                self.jetstream.get_last_msg(STREAM, f"$KV.{BUCKET}.{key}", direct=self.direct)
-            )
+            message = self.run(self.jetstream.get_last_msg(STREAM, f"$KV.{BUCKET}.{key}", direct=self.direct))
         except NotFoundError as error:
             if error.err_code == STREAM_NOT_FOUND:
                 raise

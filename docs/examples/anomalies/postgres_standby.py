@@ -9,13 +9,9 @@ import psycopg
 from tracekit.record.cluster import Cluster
 
 # Debian does not put the server on the PATH.
-SERVER = shutil.which("postgres") or max(
-    Path("/usr/lib/postgresql").glob("*/bin/postgres"), default="postgres"
-)
+SERVER = shutil.which("postgres") or max(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default="postgres")
 INITDB = Path(SERVER).with_name("initdb")
-PASSWORD = secrets.token_hex(
-    16
-)  # A superuser can run programs, and every local user can reach the ports.
+PASSWORD = secrets.token_hex(16)  # A superuser can run programs, and every local user can reach the ports.
 
 
 def url(address: str) -> str:
@@ -31,15 +27,7 @@ class Servers(Cluster):
         password.write_text(PASSWORD)
         password.chmod(0o644)  # Only the server's user can enter the folder.
         self.run(
-            "n1",
-            [
-                INITDB,
-                "--username=tracekit",
-                "--pwfile=password",
-                "--auth=scram-sha-256",
-                "--no-sync",
-                "data",
-            ],
+            "n1", [INITDB, "--username=tracekit", "--pwfile=password", "--auth=scram-sha-256", "--no-sync", "data"]
         )
         for standby in self.others("n1"):
             self.run(standby, ["cp", "-Rp", "../n1/data", "data"])
@@ -62,9 +50,7 @@ class Servers(Cluster):
 
     def is_ready(self, node: str) -> bool:
         with psycopg.connect(url(self.address(node))) as connection:
-            return node == "n1" or bool(
-                connection.execute("SELECT pid FROM pg_stat_wal_receiver").fetchone()
-            )
+            return node == "n1" or bool(connection.execute("SELECT pid FROM pg_stat_wal_receiver").fetchone())
 
     def is_leader(self, node: str) -> bool:
         return node == "n1"
@@ -90,8 +76,7 @@ class Asynchronous:
     def write(self, key: str, value: int) -> None:
         self.served_by = "n1"
         self.primary.execute(
-            "INSERT INTO registers VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = excluded.value",
-            (key, value),
+            "INSERT INTO registers VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET value = excluded.value", (key, value)
         )
 
     def read(self, key: str) -> int | None:

@@ -28,9 +28,7 @@ class Node(SyncObj):
 
 
 def main(port: int, bind: str, address: str, peers: list[str], max_removals: int) -> None:
-    node = Node(
-        address, peers, SyncObjConf(autoTick=False, bindAddress=bind, dynamicMembershipChange=True)
-    )
+    node = Node(address, peers, SyncObjConf(autoTick=False, bindAddress=bind, dynamicMembershipChange=True))
     serve(node, port)
     connected: set[Any] = set()
     removals = 0

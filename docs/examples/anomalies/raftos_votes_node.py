@@ -43,9 +43,7 @@ class Node(raftos.server.Node):
     async def send(self, data: dict[str, Any], destination: Any) -> None:
         self.record()
         if data["type"] == VOTE:
-            data = data | {
-                "context": self.recorder.send(f"raft.{VOTE}", fields=describe_vote(data))
-            }
+            data = data | {"context": self.recorder.send(f"raft.{VOTE}", fields=describe_vote(data))}
         await super().send(data, destination)
 
     def request_handler(self, data: dict[str, Any]) -> None:
@@ -53,9 +51,7 @@ class Node(raftos.server.Node):
         if data["type"] == VOTE:
             self.recorder.receive(data["context"], f"raft.{VOTE}", fields=describe_vote(data))
         if data.get("vote_granted"):
-            logging.warning(
-                "in term %d, received a vote of term %d", self.state.storage.term, data["term"]
-            )
+            logging.warning("in term %d, received a vote of term %d", self.state.storage.term, data["term"])
         try:
             super().request_handler(data)
         finally:
@@ -79,10 +75,7 @@ class Node(raftos.server.Node):
 
 
 def describe_vote(response: dict[str, Any]) -> dict[str, Any]:
-    return {
-        "raft.message_term": response["term"],
-        "raft.message_reject": not response.get("vote_granted"),
-    }
+    return {"raft.message_term": response["term"], "raft.message_reject": not response.get("vote_granted")}
 
 
 def split_address(address: str) -> tuple[str, int]:
@@ -95,13 +88,7 @@ async def main(name: str, port: int, members: dict[str, str]) -> None:
     asyncio.futures.InvalidStateError = asyncio.InvalidStateError
     asyncio.Queue = lambda loop: asyncio.queues.Queue()
 
-    raftos.configure(
-        {
-            "log_path": ".",
-            "serializer": raftos.serializers.JSONSerializer,
-            "heartbeat_interval": 0.1,
-        }
-    )
+    raftos.configure({"log_path": ".", "serializer": raftos.serializers.JSONSerializer, "heartbeat_interval": 0.1})
     node = Node(name, members)
     await node.start()
     node.record()

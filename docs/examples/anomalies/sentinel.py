@@ -53,9 +53,7 @@ class Servers(Cluster):
         with connect(self.address(node)) as server:
             if node in self.nodes:
                 return server.info("replication").get("master_link_status") != "down"
-            knows_the_others = (
-                server.sentinel_master("main")["num-other-sentinels"] == len(self.nodes) - 1
-            )
+            knows_the_others = server.sentinel_master("main")["num-other-sentinels"] == len(self.nodes) - 1
         primaries = [self.address(one) for one in self.nodes if self.is_leader(one)]
         return knows_the_others and primaries == [find_primary(self.address(node))]
 

@@ -7,9 +7,7 @@ import tarantool
 
 from tracekit.record.cluster import Cluster
 
-PASSWORD = secrets.token_hex(
-    16
-)  # The user admin can run programs, and every local user can reach the ports.
+PASSWORD = secrets.token_hex(16)  # The user admin can run programs, and every local user can reach the ports.
 PRIMARY = """
 box.cfg{{listen = '{address}', replication_synchro_quorum = {quorum}, replication_synchro_timeout = 0.5}}
 box.once('schema', function()
@@ -17,9 +15,7 @@ box.once('schema', function()
     box.schema.user.passwd('admin', '{password}')
 end)
 """
-REPLICA = (
-    "box.cfg{{listen = '{address}', replication = 'admin:{password}@{primary}', read_only = true}}"
-)
+REPLICA = "box.cfg{{listen = '{address}', replication = 'admin:{password}@{primary}', read_only = true}}"
 
 
 class Servers(Cluster):
@@ -29,9 +25,7 @@ class Servers(Cluster):
         (self.folder / "n1/init.lua").write_text(script)
         for replica in self.others("n1"):
             primary = self.proxy("n1", "client", source=replica)
-            script = REPLICA.format(
-                address=self.address(replica), password=PASSWORD, primary=primary
-            )
+            script = REPLICA.format(address=self.address(replica), password=PASSWORD, primary=primary)
             (self.folder / replica / "init.lua").write_text(script)
 
     def command(self, node: str) -> list[str]:
@@ -54,12 +48,7 @@ class Select:
     def __init__(self, endpoint: str) -> None:
         host, port = endpoint.split(":")
         self.connection = tarantool.Connection(
-            host,
-            int(port),
-            user="admin",
-            password=PASSWORD,
-            socket_timeout=2,
-            reconnect_max_attempts=0,
+            host, int(port), user="admin", password=PASSWORD, socket_timeout=2, reconnect_max_attempts=0
         )
 
     def write(self, key: str, value: int) -> None:

@@ -65,8 +65,6 @@ def all_arrived(barriers: Barriers) -> Finding:
         departures,
         quorum(arrived, len(barriers.names)),
         describe,
-        Statement(
-            Why.EVENTS_MISSING, "an arrival, or the messages that announce it, may not be recorded"
-        ),
+        Statement(Why.EVENTS_MISSING, "an arrival, or the messages that announce it, may not be recorded"),
         doubt=no_round[0] if no_round else None,
     )

@@ -17,9 +17,6 @@ VOCABULARY = Vocabulary(
     domain="barrier",
     summary="Barriers: points that a process passes only after all processes have reached them",
     fields=(Field("barrier.round", Type.INT, "Which barrier, counted from 1."),),
-    events={
-        "barrier.arrive": "A process reaches a barrier.",
-        "barrier.leave": "A process passes a barrier.",
-    },
+    events={"barrier.arrive": "A process reaches a barrier.", "barrier.leave": "A process passes a barrier."},
     describe=describe,
 )

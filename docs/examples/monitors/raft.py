@@ -30,9 +30,7 @@ class Raft(Specification):
     @action("raft.init")
     def start(self, event):
         server = event.process
-        return self.but(
-            size=len(event.voters), term=self.term | {server: 0}, log=self.log | {server: ()}
-        )
+        return self.but(size=len(event.voters), term=self.term | {server: 0}, log=self.log | {server: ()})
 
     @action("raft.restart")
     def restart(self, event):
@@ -58,26 +56,17 @@ class Raft(Specification):
     def vote(self, event):
         voter, candidate, term = event.process, event.peer, event.message_term
         require(self.term[voter] == term, f"{voter} voted outside its term")
-        require(
-            (term, candidate) in self.asked, f"{voter} voted for {candidate}, which had not asked"
-        )
+        require((term, candidate) in self.asked, f"{voter} voted for {candidate}, which had not asked")
         earlier = self.votes.get((term, voter), candidate)
-        require(
-            earlier == candidate, f"{voter} voted for {earlier} and for {candidate} in term {term}"
-        )
-        require(
-            self.asked[term, candidate] >= last(self.log[voter]),
-            f"{voter} voted for an older log than its own",
-        )
+        require(earlier == candidate, f"{voter} voted for {earlier} and for {candidate} in term {term}")
+        require(self.asked[term, candidate] >= last(self.log[voter]), f"{voter} voted for an older log than its own")
         return self.but(votes=self.votes | {(term, voter): candidate})
 
     @action("raft.become_leader")
     def lead(self, event):
         server, term = event.process, self.term[event.process]
         votes = sum(self.votes.get((term, voter)) == server for voter in self.term)
-        require(
-            2 * votes > self.size, f"{server} led term {term} with {votes} of {self.size} votes"
-        )
+        require(2 * votes > self.size, f"{server} led term {term} with {votes} of {self.size} votes")
         return self.but(leader=self.leader | {term: server}).append(event)  # a no-op (8)
 
     @action("raft.client_request", last_index=...)
@@ -92,24 +81,16 @@ class Raft(Specification):
         server, term = event.process, event.message_term
         require(self.term[server] == term, f"{server} took entries from the leader of another term")
         old, new = self.log[server], self.sent.get(term, ())[: event.last_index]
-        require(
-            new == old or new != old[: len(new)], f"{server} removed entries without a conflict"
-        )
+        require(new == old or new != old[: len(new)], f"{server} removed entries without a conflict")
         return self.store(server, new)
 
     @action("raft.commit")
     def commit(self, event):
         server, term, index = event.process, self.term[event.process], event.commit
         require(self.leader.get(term) == server, f"{server} counted copies, but does not lead")
-        require(
-            self.log[server][index - 1 : index] == (term,),
-            f"{server} committed entry {index} of an older term",
-        )
+        require(self.log[server][index - 1 : index] == (term,), f"{server} committed entry {index} of an older term")
         copies = sum(self.stored.get((term, other), 0) >= index for other in self.term)
-        require(
-            2 * copies > self.size,
-            f"{server} committed entry {index} with {copies} of {self.size} copies",
-        )
+        require(2 * copies > self.size, f"{server} committed entry {index} with {copies} of {self.size} copies")
         return self
 
     @action("raft.change_configuration", "raft.install_snapshot")
@@ -117,7 +98,4 @@ class Raft(Specification):
         require(False, f"{event.name} is not part of this small Raft")
 
     def store(self, server, log):
-        return self.but(
-            log=self.log | {server: log},
-            stored=self.stored | {(self.term[server], server): len(log)},
-        )
+        return self.but(log=self.log | {server: log}, stored=self.stored | {(self.term[server], server): len(log)})

@@ -37,23 +37,16 @@ class TwoPhaseCommit(Specification, per="txn"):
         if site == self.coordinator:
             require(self.heard == self.sites, f"{site} committed without a yes from every site")
         else:
-            require(
-                "commit" in self.decided.values(), f"{site} committed, but the coordinator had not"
-            )
+            require("commit" in self.decided.values(), f"{site} committed, but the coordinator had not")
         return self.decide(site, "commit")
 
     @action("commit.*", decision="abort", vote=None)
     def abort(self, event):
         site = event.process
         if site != self.coordinator and self.votes.get(site) == "yes":
-            require(
-                "abort" in self.decided.values(), f"{site} voted yes and then aborted on its own"
-            )
+            require("abort" in self.decided.values(), f"{site} voted yes and then aborted on its own")
         return self.decide(site, "abort")
 
     def decide(self, site, decision):
-        require(
-            self.decided.get(site, decision) == decision,
-            f"{site} changed its decision to {decision}",
-        )
+        require(self.decided.get(site, decision) == decision, f"{site} changed its decision to {decision}")
         return self.but(decided=self.decided | {site: decision})

@@ -17,12 +17,7 @@ def unique(tickets):
     """No ticket is handed out twice."""
     first, *others = tickets
     for other in others:
-        yield Broken(
-            f"{first.process} and {other.process} both got ticket {first.answer}",
-            first,
-            other,
-            certain=True,
-        )
+        yield Broken(f"{first.process} and {other.process} both got ticket {first.answer}", first, other, certain=True)
 
 
 class Dispenser:
@@ -38,12 +33,7 @@ LINE = re.compile(r"(\w+) (?:asks for a ticket|gets ticket (\d+))")
 
 
 def operation(client, ticket=None):
-    return {
-        "process": client,
-        "kind": "invoke" if ticket is None else "ok",
-        "f": "ticket",
-        "value": ticket,
-    }
+    return {"process": client, "kind": "invoke" if ticket is None else "ok", "f": "ticket", "value": ticket}
 
 
 def read(path):
@@ -53,9 +43,7 @@ def read(path):
             place = {"index": number, "source": path.name, "line": number}
             builder.add(operation(found[1], found[2] and int(found[2])) | place)
         else:
-            unusable.append(
-                SetAside(f"{path.name}:{number}", "not a line of a ticket log", line[:80])
-            )
+            unusable.append(SetAside(f"{path.name}:{number}", "not a line of a ticket log", line[:80]))
     return [builder.build(path=str(path), set_aside=SetAsides.of(unusable))]
 
 
@@ -70,9 +58,7 @@ TICKET_LOG = Format(
 
 def simulate(simulation, progress):
     """Clients take turns at random. Each reads the counter, and later tries to replace it by the next number."""
-    builder = TraceBuilder(
-        run=Run(protocol="ticket-office", seed=simulation.seed, model="dispenser")
-    )
+    builder = TraceBuilder(run=Run(protocol="ticket-office", seed=simulation.seed, model="dispenser"))
     random, counter, seen, done = Random(simulation.seed), 0, {}, 0
     while done < simulation.operations:
         client = f"c{random.randint(1, simulation.clients)}"
@@ -92,11 +78,7 @@ TICKET_OFFICE = Protocol(
     summary="Tickets from a shared counter, by compare-and-set",
     reference="Herlihy 1991",
     claims=("tickets.unique", "consistency.linearizable"),
-    mutants=(
-        Mutant(
-            "blind-write", "the counter is written only if it has not changed", "tickets.unique"
-        ),
-    ),
+    mutants=(Mutant("blind-write", "the counter is written only if it has not changed", "tickets.unique"),),
     faults={},
     simulate=simulate,
     default_nodes=1,
