@@ -29,7 +29,9 @@ EXIT_USAGE = 2
 EXIT_INTERNAL = 101
 EXIT_BROKEN_PIPE = 141
 HELPERS = {
+    "checking",
     "completion",
+    "delivery",
     "encoding",
     "follow",
     "grouped",

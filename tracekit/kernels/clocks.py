@@ -343,8 +343,6 @@ def separate(parent: Int64, role_out: Int8) -> int:
         # from.
         if depth % 2 == 1:
             role = CONSEQUENCE if role == ROOT else ROOT
-        else:
-            role = role
         at = i
         while depth > 0:
             role_out[at] = role

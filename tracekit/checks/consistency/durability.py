@@ -109,59 +109,68 @@ def _why_vacuous(subhistories: Subhistories) -> Statement | None:
 def _final_reads(
     subhistories: Subhistories, final: Column | None, budget: Budget
 ) -> tuple[list[Broken], CheckResult]:
+    """Judges the final reads of sets or counters. Returns the violations apart from the result."""
     history = subhistories.history
     broken: list[Broken] = []
     compared = 0
-    left = 0
-    unproven = False
-    for _, part in each_key(subhistories):
-        reads = np.flatnonzero(_are(part, "read") & (part.calls.answered != UNANSWERED))
-        if final is None:
-            reads = reads[order_by(part.actions.start[reads])][-1:]
-        else:
-            reads = reads[
-                final.present[history.operations.completion[part.actions.operation[reads]]]
-            ]
+    skipped = 0
+    depends_on_clocks = False
+    for _, subhistory in each_key(subhistories):
+        reads = _select_final_reads(subhistory, final)
         if not len(reads):
             continue
-        judge = (
-            _Counter(part, budget) if history.model.name == "counter" else _Set(part, reads, budget)
-        )
+        judge: _Counter | _Set
+        if history.model.name == "counter":
+            judge = _Counter(subhistory, budget)
+        else:
+            judge = _Set(subhistory, reads, budget)
+
         for read in reads.tolist():
             if budget.left < 0:
-                left += 1
+                skipped += 1
                 continue
-            budget.take(STEPS_PER_READ + len(part.key))
+            budget.take(STEPS_PER_READ + len(subhistory.key))
             compared += 1
-            violation = judge.violation(_allow_for_skew(part, read), read)
+            violation = judge.violation(_allow_for_skew(subhistory, read), read)
             if violation is not None:
                 broken.append(violation)
-            elif history.skew is None:
-                unproven = unproven or judge.violation(part, read) is not None
-    which = "the read that started last" if final is None else "those that are marked final"
+            elif history.skew is None and not depends_on_clocks:
+                depends_on_clocks = judge.violation(subhistory, read) is not None
+
     reasons = []
     tried = []
-    if left:
-        reasons.append(
-            budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}")
-        )
+    if skipped:
+        why = f"{count(skipped, 'final read')} not checked: {budget.spent}"
+        reasons.append(budget.spent.reworded(why))
         tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
     elif not compared:
         why = "no final read succeeded; read once more after all updates have propagated"
         reasons.append(Statement(Why.NOT_SETTLED, why))
-    if unproven:
+    if depends_on_clocks:
         why = (
             "a final read may have started before the update that it misses "
             f"({history.operations.real_time.text})"
         )
         reasons.append(Statement(Why.CLOCKS_DIFFER, why))
         tried.append(GIVE_SKEW)
+
+    which = "the read that started last" if final is None else "those that are marked final"
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
         tried=tuple(tried),
         rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}"),),
     )
+
+
+def _select_final_reads(subhistory: Subhistories, final: Column | None) -> Int64:
+    """Returns the reads that are marked final or, without marks, the one that started last."""
+    actions = subhistory.actions
+    reads = np.flatnonzero(_are(subhistory, "read") & (subhistory.calls.answered != UNANSWERED))
+    if final is None:
+        return reads[order_by(actions.start[reads])][-1:]
+    completions = subhistory.history.operations.completion[actions.operation[reads]]
+    return reads[final.present[completions]]
 
 
 def _are(subhistories: Subhistories, name: str) -> Bool:
@@ -415,47 +424,40 @@ class _Counter:
         return sums
 
     def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
-        """The violation if no subset of the pending updates explains the number that a read
-        returned.
+        """The violation if no subset of the pending updates explains what a read returned.
 
         subhistories: the counter's operations, with the times to go by.
         """
-        a = subhistories.actions
+        actions = subhistories.actions
         calls = subhistories.calls
-        by = self.by
-        answer: Any = calls.values.value(int(calls.answered[read]))
-        done = a.end < a.start[read]
-        open_ = (a.end >= a.start[read]) & (a.start <= a.end[read])
-        total = int(by[done].sum()) + self.initial
-        updates = np.flatnonzero(done & ~_are(subhistories, "read"))
-        if answer is None:  # The counter may not exist before its first update.
+        response: Any = calls.values.value(int(calls.answered[read]))
+        is_done = actions.end < actions.start[read]
+        is_pending = ~is_done & (actions.start <= actions.end[read])
+        total = int(self.by[is_done].sum()) + self.initial
+
+        if response is None:
+            updates = np.flatnonzero(is_done & ~_are(subhistories, "read"))
             if not len(updates) and not self.initial:
-                return None
-            text = (
-                f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add "
-                f"up to {total}."
-            )
-            return broken_by(
-                subhistories, "lost-updates", text, [*updates[-3:].tolist(), read], breaks=read
-            )
-        sums = self.subset_sums(by[open_])
-        if sums is None:
-            low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))
-            if low <= answer <= high:
-                return None
-            may = f"{low} to {high}"
-        elif answer - total in sums:
-            return None
+                return None  # The counter may not exist before its first update.
+            expected = str(total)
         else:
-            may = either([str(total + one) for one in sums.tolist()])
-        text = (
-            f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up "
-            f"to {may}."
-        )
-        return broken_by(
-            subhistories,
-            "lost-updates",
-            text,
-            [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read],
-            breaks=read,
-        )
+            updates = np.flatnonzero(is_done & (self.by != 0))
+            expected = self._describe_other_totals(response, total, self.by[is_pending])
+            if not expected:
+                return None
+
+        did = subhistories.history.did(actions.operation[read])
+        text = f"{did}, but the acknowledged updates add up to {expected}."
+        shown = [*updates[-3:].tolist(), read]
+        return broken_by(subhistories, "lost-updates", text, shown, breaks=read)
+
+    def _describe_other_totals(self, response: Any, total: int, pending: Int64) -> str:
+        """Lists the totals that the pending updates allow. It is empty if the response is one."""
+        sums = self.subset_sums(pending)
+        if sums is None:  # There are too many, so only their range is checked.
+            low = total + int(np.minimum(pending, 0).sum())
+            high = total + int(np.maximum(pending, 0).sum())
+            return "" if low <= response <= high else f"{low} to {high}"
+        if response - total in sums:
+            return ""
+        return either([str(total + extra) for extra in sums.tolist()])

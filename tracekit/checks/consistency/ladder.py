@@ -222,41 +222,46 @@ def any_violated(results: Iterable[CheckResult]) -> bool:
 
 
 def summary(results: Iterable[CheckResult]) -> str:
-    """One line, such as ``sequential holds, but linearizable does not (1 violation)``; empty if
-    none was decided.
+    """Returns a line such as ``sequential holds, but linearizable does not (1 violation)``.
+
+    It is empty if no model was decided.
     """
     results = list(results)
     strongest, weakest = position(results)
-    if not strongest and not weakest:
-        return ""
-    by_name = {r.check: r for r in results}
+    holding = ""
     if strongest:
-        parts = [f"{_names(strongest)} {'hold' if len(strongest) > 1 else 'holds'}"]
-    else:
-        parts = []
-    if weakest:
-        total = sum(by_name[name].violations_total for name in weakest)
-        anomalies = {
-            v.anomaly
-            for name in weakest
-            if name.startswith("isolation.")
-            for v in by_name[name].violations
-        }
-        detail = ", ".join(sorted(anomalies)) or count(total, "violation")
-        fails = (
-            f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} "
-            f"not{'' if strongest else ' hold'}"
+        holding = f"{_names(strongest)} {'hold' if len(strongest) > 1 else 'holds'}"
+    if not weakest:
+        return holding
+
+    by_name = {result.check: result for result in results}
+    failing = f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} not"
+    detail = _describe_violations([by_name[name] for name in weakest])
+    line = f"{holding}, but {failing} ({detail})" if strongest else f"{failing} hold ({detail})"
+
+    without_sessions = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)
+    with_sessions = implied("isolation.causal") | {"isolation.causal"}
+    if without_sessions and with_sessions.intersection(weakest):
+        return (
+            f"{line}; unlike {_names(without_sessions)}, it requires each client's transactions to "
+            "take effect in order"
         )
-        parts.append(f"{fails} ({detail})")
-    stale = by_name.get("consistency.bounded-staleness")
-    behind = f"; {stale.remark}" if weakest and stale is not None and stale.remark else ""
-    plain = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)
-    if plain and (implied("isolation.causal") | {"isolation.causal"}).intersection(weakest):
-        behind = (
-            f"; unlike {_names(plain)}, it requires each client's transactions to take effect in "
-            "order"
-        )
-    return ", but ".join(parts) + behind
+    staleness = by_name.get("consistency.bounded-staleness")
+    if staleness is not None and staleness.remark:
+        return f"{line}; {staleness.remark}"
+    return line
+
+
+def _describe_violations(results: list[CheckResult]) -> str:
+    """Names the anomalies of isolation levels, or else counts the violations."""
+    anomalies = {
+        violation.anomaly
+        for result in results
+        if result.check.startswith("isolation.")
+        for violation in result.violations
+    }
+    total = sum(result.violations_total for result in results)
+    return ", ".join(sorted(anomalies)) or count(total, "violation")
 
 
 def _names(names: Iterable[str]) -> str:

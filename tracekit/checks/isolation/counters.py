@@ -35,39 +35,42 @@ class Counters:
     """
 
     def __init__(self, txns: Transactions, steps: MicroOps) -> None:
+        # Replace the codes of the values by the numbers that they stand for.
         initial = NIL if txns.declared_initial is None else txns.declared_initial
-        codes, of = factorize(np.append(steps.value, initial))
-        numbers = np.array([_amount(txns, code) for code in codes.tolist()])[of]
-        self.initial = int(numbers[-1])
-        numbers = numbers[:-1]
-        numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
-        wrong = (numbers == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
-        txns.skip(steps.txn[wrong], "with a counter value that is not an integer below 2^40")
-        steps = replace(steps, value=numbers)[
-            ~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]
-        ]
-        read = steps.f == F.READ
-        written = own_last(steps, steps.f == F.WRITE)
-        own = sums(np.where(read, 0, steps.value), np.maximum(written, run_starts(steps)))
-        changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[
-            ~read
-        ]
+        codes, code_index = factorize(np.append(steps.value, initial))
+        amounts = np.array([_amount(txns, code) for code in codes.tolist()])[code_index]
+        self.initial = int(amounts[-1])
+        amounts = amounts[:-1]
+        amounts[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
+
+        is_unreadable = (amounts == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
+        why = "with a counter value that is not an integer below 2^40"
+        txns.skip(steps.txn[is_unreadable], why)
+        is_usable = ~isin(steps.key, steps.key[is_unreadable]) & ~txns.failed[steps.txn]
+        steps = replace(steps, value=amounts)[is_usable]
+
+        # A transaction's changes of a key add up to one increment, or to one write if it has any.
+        is_read = steps.f == F.READ
+        own_write = own_last(steps, steps.f == F.WRITE)
+        has_written = own_write != NONE
+        own_sum = sums(np.where(is_read, 0, steps.value), np.maximum(own_write, run_starts(steps)))
+        effects = replace(steps, value=own_sum, f=np.where(has_written, F.WRITE, F.INCREMENT))
+        changes = effects[~is_read]
         self.changes = changes[final(changes)]
-        read &= txns.ok[steps.txn]
-        self.reads = replace(steps, value=steps.value - own)[read & (written == NONE)]
-        forgets = read & (written != NONE) & (steps.value != own)
-        self.anomalies = {"internal": Anomalies(steps.at, steps.at[written])[forgets]}
+
+        # A read shows what others did, unless the reader has overwritten that.
+        is_committed_read = is_read & txns.ok[steps.txn]
+        self.reads = replace(steps, value=steps.value - own_sum)[is_committed_read & ~has_written]
+        misses_own = is_committed_read & has_written & (steps.value != own_sum)
+        self.anomalies = {"internal": Anomalies(steps.at, steps.at[own_write])[misses_own]}
+
         if txns.declared_initial is None and len(self.reads):
             preloaded = self._preloaded(txns)
             why = (
                 "with a read of a counter that may not have started at 0; "
-                "record its first value as a write, or use"
+                "record its first value as a write, or use --model rw-register:initial=NUMBER"
             )
-            txns.skip(
-                self.reads.txn[preloaded],
-                f"{why} --model rw-register:initial=NUMBER",
-                Why.UNDECLARED,
-            )
+            txns.skip(self.reads.txn[preloaded], why, Why.UNDECLARED)
             self.reads = self.reads[~preloaded]
 
     def _preloaded(self, txns: Transactions) -> Bool:

@@ -124,40 +124,52 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
 
     json: whether to canonicalize the strings as JSON.
     """
-    taken = [
+    sizes = [len(rows) for _, rows in parts]
+    columns = [
         column.take(rows) if column is not None and len(rows) else None for column, rows in parts
     ]
-    given = [column for column in taken if column is not None]
-    if (
-        json
-        and given
-        and all(column.texts is None and column.values.dtype == np.int64 for column in given)
-    ):
-        numbers, codes = factorize(np.concatenate([_present_values(column) for column in given]))
-        present = [
-            np.zeros(len(rows), np.bool_) if c is None else c.present
-            for c, (_, rows) in zip(taken, parts, strict=True)
-        ]
-        all_codes = np.full(sum(map(len, present)), NIL, np.int32)
-        all_codes[np.concatenate(present)] = codes
-        return all_codes, Dictionary(pa.array(numbers))
-    own_codes = []
+    given = [column for column in columns if column is not None]
+    are_integers = all(column.texts is None and column.values.dtype == np.int64 for column in given)
+    if json and given and are_integers:
+        return _encode_integers(columns, sizes)
+    return _encode_strings(columns, sizes, json)
+
+
+def _encode_integers(columns: list[Column | None], sizes: list[int]) -> tuple[Ints, Dictionary]:
+    values = [_present_values(column) for column in columns if column is not None]
+    numbers, present_codes = factorize(np.concatenate(values))
+    del values
+    present = [
+        np.zeros(size, np.bool_) if column is None else column.present
+        for column, size in zip(columns, sizes, strict=True)
+    ]
+    codes = np.full(sum(sizes), NIL, np.int32)
+    codes[np.concatenate(present)] = present_codes
+    return codes, Dictionary(pa.array(numbers))
+
+
+def _encode_strings(
+    columns: list[Column | None], sizes: list[int], json: bool
+) -> tuple[Ints, Dictionary]:
+    # Put the columns' own dictionaries end to end, after null.
     texts = [pa.array(["null"], pa.string())]
-    for column, (_, rows) in zip(taken, parts, strict=True):
+    indexes = []
+    for column, size in zip(columns, sizes, strict=True):
         if column is None:
-            own_codes.append(np.zeros(len(rows), np.int32))
+            indexes.append(np.zeros(size, np.int32))
             continue
         encoded = (canonical(column) if json else column).to_arrow().dictionary_encode()
-        own = numbers_of(encoded.indices.fill_null(-1))
-        own_codes.append(np.where(own < 0, 0, own + sum(map(len, texts))))
+        own_index = numbers_of(encoded.indices.fill_null(-1))
+        indexes.append(np.where(own_index < 0, 0, own_index + sum(map(len, texts))))
         texts.append(encoded.dictionary.cast(pa.string()))
+
+    # Merge equal strings. Null stays first, so that it gets the code NIL.
     all_texts = pa.concat_arrays(texts)
     if json:
         all_texts = _quote(all_texts)
     merged = all_texts.dictionary_encode()
-    return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(
-        merged.dictionary[1:]
-    )
+    code_of_index = numbers_of(merged.indices) - 1
+    return code_of_index[np.concatenate(indexes)], Dictionary(merged.dictionary[1:])
 
 
 def _present_values(column: Column) -> Ints:

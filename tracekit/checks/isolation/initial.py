@@ -42,43 +42,48 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
 
     steps: the steps on registers. elements: the keys among them that represent elements of sets.
     """
-    values = np.full(
-        len(txns.keys), NIL if txns.declared_initial is None else txns.declared_initial
-    )
+    declared = txns.declared_initial
+    values = np.full(len(txns.keys), NIL if declared is None else declared)
     values[elements] = NIL
-    if txns.declared_initial is not None:
+    if declared is not None:
         return Initial(values)
-    reads = steps[
-        (steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))
-    ]
+
+    may_be_preloaded = txns.any_initial | ~isin(steps.key, elements)
+    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & may_be_preloaded]
     writes = steps[steps.f == F.WRITE]
-    first = _first_reads(txns, reads, writes)
-    choice = _choice(txns)
-    seen = unique(first.value)
-    if (seen == NIL).all():
-        return Initial(
-            values,
-            () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice),
-        )
-    # A scan may have seen that a key was absent.
-    if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():
-        reads = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)]
+    first_reads = _first_reads(txns, reads, writes)
+    first_values = unique(first_reads.value)
+    if (first_values == NIL).all():
+        has_only_lists = (txns.steps.f == F.APPEND).any() and not len(steps)
+        return Initial(values, () if has_only_lists else assumed_empty(_choice(txns)))
+
+    # Other keys may start with the same value, unless a scan may have seen that they were absent.
+    if len(first_values) == 1 and not (txns.steps.f == F.SCAN).any():
+        reads = reads[isin(reads.value, (NIL, first_values[0])) & ~isin(reads.key, elements)]
         earliest = reads[order_by(txns.end[reads.txn])].first("key")
         values[earliest.key] = earliest.value
-    values[first.key] = first.value
-    value = txns.values.text(seen[0]) if len(seen) == 1 else None
+    values[first_reads.key] = first_reads.value
+
+    assumption = _describe_assumption(txns, first_values, writes)
+    in_doubt = len(first_values) > 1 or len(first_reads) == 1
+    return Initial(values, (assumption,), in_doubt=in_doubt)
+
+
+def _describe_assumption(txns: Transactions, first_values: Int64, writes: MicroOps) -> Statement:
+    """Says that the values which were read first count as initial, and whether that is a guess."""
+    if txns.any_initial:
+        return Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
+
     # An aborted read may be listed before its write, so failed writes count too, unless they write
     # the usual start, 0.
-    counted = ~txns.failed[writes.txn]
-    counted[~counted] = ~txns.values.matching("^0$", writes.value[~counted])
-    written = bool(isin(seen[seen != NIL], writes.value[counted]).any())
-    if txns.any_initial:
-        assumption = Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
-    elif value is None or written or txns.execution.derive(doubts_of).missing:
-        assumption = doubtful(choice, "the store", value, written)
-    else:
-        assumption = inferred(choice, value)
-    return Initial(values, (assumption,), in_doubt=len(seen) > 1 or len(first) == 1)
+    counts = ~txns.failed[writes.txn]
+    counts[~counts] = ~txns.values.matching("^0$", writes.value[~counts])
+    is_written = bool(isin(first_values[first_values != NIL], writes.value[counts]).any())
+
+    common_value = txns.values.text(first_values[0]) if len(first_values) == 1 else None
+    if common_value is None or is_written or txns.execution.derive(doubts_of).missing:
+        return doubtful(_choice(txns), "the store", common_value, is_written)
+    return inferred(_choice(txns), common_value)
 
 
 def _choice(txns: Transactions) -> Choice:

@@ -35,43 +35,50 @@ def has_one_order(execution: Execution) -> bool:
 
 
 def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
-    """The entries in the order of their linearization points; None if the times allow none (Gibbons
-    & Korach 1997).
+    """The entries in the order of their linearization points; None if the times allow none.
 
-    A write and its reads form a cluster. It must be current from the earliest of their ends until
-    the latest of their starts. If those come the other way round, any time in between will do at
-    which no other cluster must be current.
+    A write and its reads form a cluster (Gibbons & Korach 1997). It must be current from the
+    earliest of their ends until the latest of their starts. If those come the other way round, any
+    time in between will do at which no other cluster must be current.
     """
-    source = sessions.source
     reads = np.flatnonzero(sessions.source >= 0)
+    source = sessions.source[reads]
     end = np.where(sessions.open, NEVER, end)
-    if (start == BEGINNING).all() or (end[reads] < start[source[reads]]).any():
+    if (start == BEGINNING).all() or (end[reads] < start[source]).any():
         return None
+
+    # Each write represents its cluster.
     first_end = end.copy()
     last_start = start.copy()
-    np.minimum.at(first_end, source[reads], end[reads])
-    np.maximum.at(last_start, source[reads], start[reads])
+    np.minimum.at(first_end, source, end[reads])
+    np.maximum.at(last_start, source, start[reads])
     writes = np.flatnonzero(sessions.write)
     writes = writes[order_by(sessions.key[writes], np.minimum(first_end, last_start)[writes])]
     key = sessions.key[writes]
-    low = first_end[writes]
-    high = last_start[writes]
-    lasting = np.maximum.accumulate(np.where(low < high, np.arange(len(writes)), -1))
-    before = np.append(-1, lasting[:-1])[: len(writes)]
-    emptied = np.full(len(sessions.names), BEGINNING)
-    initial = np.flatnonzero(source == INITIAL)
-    np.maximum.at(emptied, sessions.key[initial], start[initial])
-    free_from = np.where((before >= 0) & (key[before] == key), high[before], emptied[key])
-    if (low < free_from).any():
+    first_end = first_end[writes]
+    last_start = last_start[writes]
+    must_last = first_end < last_start
+
+    # A key is free once its last lasting cluster, or else its initial value, has been read.
+    initial_reads = np.flatnonzero(sessions.source == INITIAL)
+    initial_until = np.full(len(sessions.names), BEGINNING)
+    np.maximum.at(initial_until, sessions.key[initial_reads], start[initial_reads])
+    last_lasting = np.maximum.accumulate(np.where(must_last, np.arange(len(writes)), -1))
+    previous = np.append(-1, last_lasting[:-1])[: len(writes)]
+    has_previous = (previous >= 0) & (key[previous] == key)
+    free_from = np.where(has_previous, last_start[previous], initial_until[key])
+    if (first_end < free_from).any():
         return None
+
     point = start.copy()
-    point[writes] = np.maximum(np.minimum(low, high), free_from)
-    point[reads] = np.maximum(start[reads], point[source[reads]])
+    point[writes] = np.maximum(np.minimum(first_end, last_start), free_from)
+    point[reads] = np.maximum(start[reads], point[source])
+
     # At one time, clusters take turns: first the one that was current, then those that are current
     # only then.
     turn = np.zeros(len(sessions), np.int64)
-    turn[writes] = 2 * (np.arange(1, len(writes) + 1) + len(writes) * (low < high))
-    turn[reads] = np.where(point[reads] == point[source[reads]], turn[source[reads]] + 1, 0)
+    turn[writes] = 2 * (np.arange(1, len(writes) + 1) + len(writes) * must_last)
+    turn[reads] = np.where(point[reads] == point[source], turn[source] + 1, 0)
     return order_by(point, turn)
 
 

@@ -252,32 +252,40 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     Writes and the `clocked` entries store their clocks, so edges can start at them.
     """
     sessions = history.sessions
-    n = len(sessions)
-    count = sessions.count
-    last = np.zeros(n, np.bool_)
-    last[sessions.starts[1:] - 1] = n > 0
-    branch = np.flatnonzero(sessions.open & ~last)
+    size = len(sessions)
+
+    # An open write that its session does not end with branches off, as a chain of its own.
+    ends_session = np.zeros(size, np.bool_)
+    ends_session[sessions.starts[1:] - 1] = size > 0
+    branches_off = sessions.open & ~ends_session
+    branch = np.flatnonzero(branches_off)
     chain = sessions.session.copy()
-    chain[branch] = count + np.arange(len(branch))
-    entry = order_by(chain).astype(np.int32) if len(branch) else np.arange(n, dtype=np.int32)
-    # If all of a session's operations are open writes that branch off, its chain is empty.
-    starts = np.zeros(count + len(branch) + 1, np.int32)
-    np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
+    chain[branch] = sessions.count + np.arange(len(branch))
+
+    # Nodes are numbered chain by chain. A chain is empty if all of its session branches off.
+    entry = order_by(chain).astype(np.int32) if len(branch) else np.arange(size, dtype=np.int32)
     node = inverse_permutation(entry).astype(np.int32)
-    nodes = np.empty((n, 4), np.int32)
-    nodes[:, 0] = chain[entry]
-    nodes[:, 1] = sessions.key[entry]
-    source = sessions.source[entry]
-    nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source) if n else source
+    starts = np.zeros(sessions.count + len(branch) + 1, np.int32)
+    np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
+
+    # A branch follows the last completed operation of its session.
+    last_in_chain = np.maximum.accumulate(np.where(branches_off, -1, np.arange(size)))
+    before = last_in_chain[branch]
+    in_same_session = before >= sessions.starts[sessions.session[branch]]
+    branches = Edges.of(
+        node[before[in_same_session]], node[branch[in_same_session]], EdgeKind.SESSION
+    )
+
     has_clock = sessions.write[entry] | clocked[entry]
+    has_clock[branches.start] = True
     # Causal memory needs the past of each session's last operation.
     has_clock[starts[1:][np.diff(starts) > 0] - 1] = True
-    # An open write that branches off follows the last completed operation of its session.
-    answered = np.where(~(sessions.open & ~last), np.arange(n), -1)
-    before = np.maximum.accumulate(answered)[branch] if n else branch
-    inside = before >= sessions.starts[sessions.session[branch]]
-    branches = Edges.of(node[before[inside]], node[branch[inside]], EdgeKind.SESSION)
-    has_clock[branches.start] = True
+
+    source = sessions.source[entry]
+    nodes = np.empty((size, 4), np.int32)
+    nodes[:, 0] = chain[entry]
+    nodes[:, 1] = sessions.key[entry]
+    nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source)
     nodes[:, 3] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
     return Chains(history, entry, node, starts, nodes, branches)
 
@@ -424,42 +432,57 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
     For each session, the last completed operation is enough, and only if it is newer than the one
     that the previous operation knew. An open write has no completion, so no edge starts there.
     """
-    operations = execution.operations
-    hb = execution.happens_before
-    sessions = chains.history.sessions
-    operation = chains.operation
-    invoke = operations.invoke[operation]
+    order = execution.happens_before
+    chain_of_node = chains.nodes[:, 0]
+    invoke = execution.operations.invoke[chains.operation]
+
+    # Only a node whose client has received a message since the previous one can learn anything.
+    last_receive = np.where(invoke >= 0, order.last_receive[invoke], -1)
+    continues_chain = chain_of_node[1:] == chain_of_node[:-1]
+    has_news = last_receive >= 0
+    has_news[1:] &= ~(continues_chain & (last_receive[1:] == last_receive[:-1]))
+    learners = np.flatnonzero(has_news)
+
     # Only sessions count, because the chain of an open write has no completion.
-    chain_of = {int(p): c for c, p in enumerate(sessions.process)}
-    receive = np.where(invoke >= 0, hb.last_receive[invoke], -1)
-    changed = receive >= 0
-    follows = chains.nodes[1:, 0] == chains.nodes[:-1, 0]
-    changed[1:] &= ~(follows & (receive[1:] == receive[:-1]))
-    starts = []
-    ends = []
-    asking = np.flatnonzero(changed)
-    index = hb.program.index
-    for low in range(0, len(asking), BLOCK):
-        nodes = asking[low : low + BLOCK]
-        frontier = hb.frontiers(invoke[nodes])
-        for process, chain in chain_of.items():
-            first, end = chains.span(chain)
-            own = np.arange(first, end)
-            completed = own[~sessions.open[chains.entry[first:end]]]
-            done = index[operations.completion[operation[completed]]]
-            count = np.searchsorted(done, frontier[:, process])
-            some = np.flatnonzero((count > 0) & (chains.nodes[nodes, 0] != chain))
-            start = completed[count[some] - 1]
-            end_node = nodes[some]
-            grown = np.ones(len(some), np.bool_)
-            grown[1:] = (start[1:] != start[:-1]) | (
-                chains.nodes[end_node[1:], 0] != chains.nodes[end_node[:-1], 0]
-            )
-            starts.append(start[grown])
-            ends.append(end_node[grown])
-    unordered = len(hb.unordered)
+    processes = chains.history.sessions.process.tolist()
+    chain_of_process = {process: chain for chain, process in enumerate(processes)}
+    tails = [np.empty(0, np.int32)]
+    heads = [np.empty(0, np.int32)]
+    for first in range(0, len(learners), BLOCK):
+        nodes = learners[first : first + BLOCK]
+        frontier = order.frontiers(invoke[nodes])
+        for process, chain in chain_of_process.items():
+            tail, head = _edges_from_chain(execution, chains, chain, nodes, frontier[:, process])
+            tails.append(tail)
+            heads.append(head)
+    edges = Edges.of(np.concatenate(tails), np.concatenate(heads), EdgeKind.MESSAGE)
+
+    unordered = len(order.unordered)
+    if not unordered:
+        return edges, None
     why = f"the predecessors of {unordered} events are not known, so causal order may be incomplete"
-    doubt = Statement(Why.ORDER_UNKNOWN, why) if unordered else None
-    if not starts:
-        return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), EdgeKind.MESSAGE), doubt
-    return Edges.of(np.concatenate(starts), np.concatenate(ends), EdgeKind.MESSAGE), doubt
+    return edges, Statement(Why.ORDER_UNKNOWN, why)
+
+
+def _edges_from_chain(
+    execution: Execution, chains: Chains, chain: int, nodes: Int64, known_events: NDArray[Any]
+) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Returns the last operation of a chain that each node knows of, and that node.
+
+    known_events: how many events of the chain's process are in each node's past.
+    """
+    first, end = chains.span(chain)
+    is_open = chains.history.sessions.open[chains.entry[first:end]]
+    completed = np.arange(first, end)[~is_open]
+    completions = execution.operations.completion[chains.operation[completed]]
+    known = np.searchsorted(execution.happens_before.program.index[completions], known_events)
+
+    chain_of_node = chains.nodes[:, 0]
+    learns = (known > 0) & (chain_of_node[nodes] != chain)
+    tail = completed[known[learns] - 1]
+    head = nodes[learns]
+
+    # Session order implies an edge from the same operation to a later node of the same chain.
+    is_new = np.ones(len(head), np.bool_)
+    is_new[1:] = (tail[1:] != tail[:-1]) | (chain_of_node[head[1:]] != chain_of_node[head[:-1]])
+    return tail[is_new], head[is_new]

@@ -66,8 +66,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     history = execution.derive(session_history)
     run = execution.trace.run
     real_time = execution.operations.real_time
-    skew = real_time.skew_ns
-    if skew is None:
+    if real_time.skew_ns is None:
         why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
@@ -77,33 +76,44 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
             f"({real_time.text})"
         )
         return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
-    final = final_reads(history, settle or 0, skew)
-    sure = final if settle is not None else final.latest().at_rest()
-    final = final if settle is not None else final.latest()
+
+    # Without a time to settle, only each replica's last read counts. It proves a violation only if
+    # the writes to all keys had stopped.
+    final = final_reads(history, settle or 0, real_time.skew_ns)
+    conclusive = final
+    if settle is None:
+        final = final.latest()
+        conclusive = final.at_rest()
     differing = final.disagreeing()
-    disagreeing = sure.disagreeing()
-    facts = _visibility(execution) | _counts(final, differing)
-    reasons = [] if run.quiescent or settle is not None else [_why_not_quiescent(differing)]
-    if not reasons:
-        reasons = (
-            _why_unclear(history, final)
-            + _why_too_few_reads(history, final)
-            + _why_still_writing(history, differing, disagreeing)
-        )
-        violations = [_violation(history, sure, key) for key in disagreeing[: options.listed]]
+
+    if run.quiescent or settle is not None:
+        violated = conclusive.disagreeing()
+        reasons = [
+            *_why_unclear(history, final),
+            *_why_too_few_reads(history, final),
+            *_why_still_writing(history, differing, violated),
+        ]
     else:
-        violations = []
-        disagreeing = []
-    model = (history.choice.text,) if history.choice else ()
-    initial = [guess.with_alternatives(()) if disagreeing else guess for guess in history.assumes]
-    rest = [] if reasons else [_quiescence_assumption(settle)]
+        violated = []
+        reasons = [_why_not_quiescent(differing)]
+
+    rests_on = [history.choice.text] if history.choice else []
+    rests_on += [real_time.text, _replica_assumption(execution)]
+    if not reasons:
+        rests_on.append(_quiescence_assumption(settle))
+    rests_on += [guess.with_alternatives(()) if violated else guess for guess in history.assumes]
+    if history.undeclared:
+        reasons.insert(0, history.undeclared)
+
+    facts = _visibility(execution) | _counts(final, differing)
+    violations = [_violation(history, conclusive, key) for key in violated[: options.listed]]
     return CheckResult(
         examined={"keys": facts["keys_with_final_reads"], "final reads": len(final.entry)},
         violations=tuple(violations),
-        violations_total=len(disagreeing),
-        reasons=(*([history.undeclared] if history.undeclared else []), *reasons),
+        violations_total=len(violated),
+        reasons=tuple(reasons),
         method="final reads by key and replica",
-        rests_on=(*model, real_time.text, _replica_assumption(execution), *rest, *initial),
+        rests_on=tuple(rests_on),
         facts={
             "keys": len(history.sessions.names),
             "open_writes_nobody_read": history.sessions.unread,

@@ -83,60 +83,65 @@ class FinalReads:
 def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     """The reads that began more than `settle` after the last write of their key finished.
 
-    O(n log n).
-
     Every operation other than a read counts as a write. For a write that never completed, its
-    invocation counts.
+    invocation counts. O(n log n).
     """
     sessions = history.sessions
     operations = history.operations
-    keys = len(sessions.names)
-    key_of = history.operations.keys[0]
-    writing, unclear = _find_writes(history)
-    ends = np.where(operations.outcome == Outcome.OK, operations.end, operations.start)
-    writes = np.flatnonzero(writing)
-    answered = operations.outcome[writes] == Outcome.OK
-    over = ends[writes]
-    order = writes[order_by(key_of[writes], over)]
-    last_write = np.full(keys, -1)
-    last_write[key_of[order]] = order
-    finished = np.full(keys, BEGINNING - 1)
-    np.maximum.at(finished, key_of[writes], over)
-    certain = np.zeros(keys, np.bool_)
-    certain[key_of[writes[answered]]] = True
-    certain[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
-    certain[sessions.unclear_keys] = False  # The updates may add up to the initial value.
-    judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=keys) > 0)
-    judged[key_of[unclear]] = False
-    keyless = None in sessions.names and keys > 1
-    if keyless and (key_of[unclear] == sessions.names.index(None)).any():
-        judged[:] = False  # An operation without a key may affect any key.
-    reads = np.flatnonzero(~sessions.write & judged[sessions.key])
-    key = sessions.key[reads].astype(np.int64)
-    begun = operations.start[sessions.operation[reads]]
+    key_count = len(sessions.names)
+    key_of, _ = operations.keys
+    is_write, unclear = _find_writes(history)
+    writes = np.flatnonzero(is_write)
+    is_acknowledged = operations.outcome[writes] == Outcome.OK
+    write_end = np.where(is_acknowledged, operations.end[writes], operations.start[writes])
+
+    # Find each key's last write, and when it finished.
+    by_end = writes[order_by(key_of[writes], write_end)]
+    last_write = np.full(key_count, -1)
+    last_write[key_of[by_end]] = by_end
+    finished = np.full(key_count, BEGINNING - 1)
+    np.maximum.at(finished, key_of[writes], write_end)
+
+    # These keys have certainly lost their initial value.
+    has_changed = np.zeros(key_count, np.bool_)
+    has_changed[key_of[writes[is_acknowledged]]] = True
+    has_changed[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
+    has_changed[sessions.unclear_keys] = False  # The updates may add up to the initial value.
+
+    is_judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=key_count) > 0)
+    is_judged[key_of[unclear]] = False
+    has_keyless = None in sessions.names and key_count > 1
+    if has_keyless and (key_of[unclear] == sessions.names.index(None)).any():
+        is_judged[:] = False  # An operation without a key may affect any key.
+
+    # The margin is subtracted only from times that are known, so that it cannot overflow.
     margin = settle + skew
-    late = np.flatnonzero((begun > finished[key]) & (begun != BEGINNING))
-    late = late[begun[late] - margin > finished[key[late]]]
+    reads = np.flatnonzero(~sessions.write & is_judged[sessions.key])
+    key = sessions.key[reads].astype(np.int64)
+    start = operations.start[sessions.operation[reads]]
+    late = np.flatnonzero((start > finished[key]) & (start != BEGINNING))
+    late = late[start[late] - margin > finished[key[late]]]
     reads = reads[late]
     key = key[late]
-    begun = begun[late]
+    start = start[late]
+
     replica, names = _replicas(history, reads)
-    at = order_by(key, replica, begun, reads)
     value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
     value = _normalize_sets(history, reads, value)
-    unwritten = sessions.source[reads] == UNWRITTEN
-    rest = begun - margin > ends[writing].max(initial=BEGINNING)
+    is_unwritten = sessions.source[reads] == UNWRITTEN
+    is_at_rest = start - margin > write_end.max(initial=BEGINNING)
+    order = order_by(key, replica, start, reads)
     return FinalReads(
-        reads[at],
-        key[at],
-        replica[at],
-        value[at],
-        unwritten[at],
-        rest[at],
+        reads[order],
+        key[order],
+        replica[order],
+        value[order],
+        is_unwritten[order],
+        is_at_rest[order],
         names,
         last_write,
-        judged,
-        certain,
+        is_judged,
+        has_changed,
         unclear,
     )
 

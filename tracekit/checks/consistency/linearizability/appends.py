@@ -83,41 +83,49 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
 
 
 def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
-    """The entries in the order that the reads suggest, and the time of each key's first conflict or
-    `NEVER`.
+    """Returns the entries in the order that the reads suggest.
+
+    Also returns the time of each key's first conflict, or `NEVER`.
     """
     entry, key, calls, bounds = _table(subhistories)
-    assert isinstance(subhistories.actions.values, Values), "appends are guarded assignments"
-    run = kernels("linearizability_appends", work=20 * len(entry))
-    chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
-    run.split_reads(calls, subhistories.actions.values.encoded[0], bounds, chains)
+    values = subhistories.actions.values
+    assert isinstance(values, Values), "appends are guarded assignments"
     start = calls[layout.START]
     end = calls[layout.END]
+
+    run = kernels("linearizability_appends", work=20 * len(entry))
+    chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
+    run.split_reads(calls, values.encoded[0], bounds, chains)
+
+    # A call that joined no chain is its own root. If it is a read, nothing explains it.
     root = chains[layout.ROOT]
-    reads = np.repeat(np.arange(len(bounds) - 1) % layout.KINDS == layout.READ, np.diff(bounds))
     alone = np.flatnonzero(root < 0)
     root[alone] = alone
-    unexplained = alone[reads[alone]]
+    is_read = np.repeat(np.arange(len(bounds) - 1) % layout.KINDS == layout.READ, np.diff(bounds))
+    unexplained = alone[is_read[alone]]
     conflict = np.full(len(subhistories), NEVER)
     np.minimum.at(conflict, key[unexplained], start[unexplained])
-    low = end.copy()
-    high = start.copy()
-    np.minimum.at(low, root, end)
-    np.maximum.at(high, root, start)
+
+    # A chain's zone lies between its first end and its last start.
     roots = np.flatnonzero(root == np.arange(len(root)))
-    low = low[roots]
-    high = high[roots]
-    later = entry[roots] >= 0
+    first_end = end.copy()
+    last_start = start.copy()
+    np.minimum.at(first_end, root, end)
+    np.maximum.at(last_start, root, start)
+    first_end = first_end[roots]
+    last_start = last_start[roots]
+
     # The initial value comes first. At equal times, forward zones come after backward ones.
-    by_zone = order_by(
-        key[roots], later, np.where(later, np.minimum(low, high), start[-1]), low < high
-    )
+    is_recorded = entry[roots] >= 0
+    zone_start = np.where(is_recorded, np.minimum(first_end, last_start), start[-1])
+    is_forward = first_end < last_start
     position = np.empty(len(root), np.int64)
-    position[roots] = inverse_permutation(by_zone)
+    position[roots] = inverse_permutation(order_by(key[roots], is_recorded, zone_start, is_forward))
+
     # Reads of one string keep the order of their ends, and follow the update that built it.
-    order = order_by(position[root], chains[layout.LENGTH])
-    run.first_conflicts(order, key, start, end, conflict)
-    order = entry[order]
+    rows = order_by(position[root], chains[layout.LENGTH])
+    run.first_conflicts(rows, key, start, end, conflict)
+    order = entry[rows]
     return order[order >= 0], conflict
 
 
@@ -126,37 +134,41 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
 
     An initial value is a put with entry -1.
     """
-    a = subhistories.actions
-    keys = np.flatnonzero(subhistories.sizes)
-    assert isinstance(a.values, Values), "appends are guarded assignments"
-    kind = np.full(len(a.end), layout.PUT, np.int8)
-    kind[a.effect == COMPUTED] = layout.APPEND
-    kind[(a.effect == COMPUTED) & (a.end == NEVER)] = layout.CRASHED_APPEND
-    kind[a.effect == ANY] = layout.READ
+    actions = subhistories.actions
+    assert isinstance(actions.values, Values), "appends are guarded assignments"
+    is_append = actions.effect == COMPUTED
+    kind = np.full(len(actions.end), layout.PUT, np.int8)
+    kind[is_append] = layout.APPEND
+    kind[is_append & (actions.end == NEVER)] = layout.CRASHED_APPEND
+    kind[actions.effect == ANY] = layout.READ
+
+    # Rows are grouped by key and kind. Reads are sorted by their ends, and the others by starts.
     group = subhistories.key * layout.KINDS + kind
-    entry = order_by(group, np.where(kind == layout.READ, a.end, a.start))
+    entry = order_by(group, np.where(kind == layout.READ, actions.end, actions.start))
     sizes = np.bincount(group, minlength=layout.KINDS * len(subhistories))
-    firsts = (np.cumsum(sizes) - sizes)[keys * layout.KINDS]
-    entry = np.insert(entry, firsts, -1)
-    sizes[keys * layout.KINDS] += 1
+
+    # Each key's first group gets a row for the initial value.
+    keys = np.flatnonzero(subhistories.sizes)
+    first_groups = keys * layout.KINDS
+    entry = np.insert(entry, (np.cumsum(sizes) - sizes)[first_groups], -1)
+    sizes[first_groups] += 1
     bounds = np.append(0, np.cumsum(sizes))
-    initial = bounds[keys * layout.KINDS]
+    initial_rows = bounds[first_groups]
+
+    value = _value(subhistories)[entry]
+    value[initial_rows] = subhistories.initial[keys]
+    offsets = actions.values.encoded[1]
     calls = np.empty((layout.NIL + 1, len(entry)), np.int64)
-    code = _value(subhistories)[entry]
-    code[initial] = subhistories.initial[keys]
-    calls[layout.START] = a.start[entry]
-    calls[layout.END] = a.end[entry]
-    calls[layout.NIL] = code == ABSENT
-    calls[layout.START, initial] = calls[layout.END, initial] = BEGINNING - 1
-    offsets = a.values.encoded[1]
-    calls[layout.OFFSET] = offsets[code] + 1  # The quotes are left out.
-    calls[layout.SIZE] = np.where(code == ABSENT, 0, offsets[code + 1] - 1 - calls[layout.OFFSET])
-    return (
-        entry,
-        np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS])),
-        calls,
-        bounds,
-    )
+    calls[layout.START] = actions.start[entry]
+    calls[layout.END] = actions.end[entry]
+    calls[layout.START, initial_rows] = BEGINNING - 1
+    calls[layout.END, initial_rows] = BEGINNING - 1
+    calls[layout.NIL] = value == ABSENT
+    calls[layout.OFFSET] = offsets[value] + 1  # The quotes are left out.
+    calls[layout.SIZE] = np.where(value == ABSENT, 0, offsets[value + 1] - 1 - calls[layout.OFFSET])
+
+    key = np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS]))
+    return entry, key, calls, bounds
 
 
 def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) -> Findings:

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, difference, isin
+from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
@@ -129,61 +129,61 @@ class _Unclear:
 def find_unclear(subhistories: Subhistories) -> _Unclear:
     """Finds the operations whose effect or timing is unknown. O(m)."""
     history = subhistories.history
-    actions = subhistories.actions
-    operations = history.operations
-    key, names = history.keys
-    skew = history.skew or 0
-    by = f" more than {duration(skew)}" if skew else ""
-    early = (
-        f"that started{by} before an earlier one of the same client finished, according to "
-        f"{operations.real_time.column}"
-    )
-    stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
-    if stepped.any():
-        stepped &= out_of_turn(history.execution.trace, operations, skew)
-    undecided = np.zeros(len(subhistories), np.bool_)
+    key_of, names = history.keys
+    key_count = len(subhistories)
+    undecided = np.zeros(key_count, np.bool_)
     reasons = []
     excuses = []
-    for some, code, what in (
-        (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
-        (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
-        (
-            actions.contradictory,
-            Why.CONTRADICTORY,
-            "whose response does not match the value that was to be written",
-        ),
-        (
-            difference(actions.malformed, actions.contradictory),
-            Why.UNSUPPORTED,
-            "that the model does not support, or whose values it cannot read",
-        ),
-        (actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"),
-    ):
-        if not len(some):
+    for operations, code, what in _classify_unclear(subhistories):
+        if not len(operations):
             continue
-        keys = np.zeros(len(subhistories), np.bool_)
-        keys[key[some]] = True
-        subject = f"{count(len(some), 'operation')} {what}"
-        lost = code is Why.EVENTS_MISSING
-        if None in names and len(names) > 1 and keys[names.index(None)]:
-            excuses.append(
-                (
-                    Statement(code, f"{subject} may affect any key"),
-                    np.ones(len(subhistories), np.bool_),
-                )
-            )
-        elif lost:
+        keys = np.zeros(key_count, np.bool_)
+        keys[key_of[operations]] = True
+        subject = f"{count(len(operations), 'operation')} {what}"
+        are_lost = code is Why.EVENTS_MISSING
+
+        some_lack_key = None in names and len(names) > 1 and keys[names.index(None)]
+        if some_lack_key:
+            all_keys = np.ones(key_count, np.bool_)
+            excuses.append((Statement(code, f"{subject} may affect any key"), all_keys))
+        elif are_lost:
             excuses.append((Statement(code, f"{subject} may explain it"), keys))
-        if not lost:
+
+        if not are_lost:
             undecided |= keys
-            share = f"{int(keys.sum())} of {count(len(subhistories), 'key')}"
-            reasons.append(
-                Statement(
-                    code,
-                    f"{share} undecided because of {subject} (first: {history.event(some[0])})",
-                )
-            )
+            share = f"{int(keys.sum())} of {count(key_count, 'key')}"
+            first = history.event(operations[0])
+            why = f"{share} undecided because of {subject} (first: {first})"
+            reasons.append(Statement(code, why))
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
+
+
+def _classify_unclear(subhistories: Subhistories) -> Iterator[tuple[Int64, Why, str]]:
+    """Yields groups of unclear operations, each with a code and a clause that describes them."""
+    history = subhistories.history
+    actions = subhistories.actions
+    operations = history.operations
+    skew = history.skew or 0
+
+    too_early = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
+    if too_early.any():
+        too_early &= out_of_turn(history.execution.trace, operations, skew)
+    by_how_much = f" more than {duration(skew)}" if skew else ""
+    clause = (
+        f"that started{by_how_much} before an earlier one of the same client finished, "
+        f"according to {operations.real_time.column}"
+    )
+    yield np.flatnonzero(too_early), Why.CONTRADICTORY, clause
+
+    yield np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)
+
+    clause = "whose response does not match the value that was to be written"
+    yield actions.contradictory, Why.CONTRADICTORY, clause
+
+    clause = "that the model does not support, or whose values it cannot read"
+    yield difference(actions.malformed, actions.contradictory), Why.UNSUPPORTED, clause
+
+    yield actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"
 
 
 def _what_is_doubtful(operations: Operations) -> str:

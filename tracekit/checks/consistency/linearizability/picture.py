@@ -111,15 +111,12 @@ def _linearize_others(
     Operations that were still open may have taken effect. late: whether earlier operations were
     left out.
     """
-    some = select_entries(part, begun)
-    some = replace(
-        some,
-        actions=replace(
-            some.actions, end=np.where(some.actions.end > until, NEVER, some.actions.end)
-        ),
-    )
-    some = with_unknown_initial_values(some) if late else some
-    findings = exhaustive.decide(some, budget)
+    prefix = select_entries(part, begun)
+    end = np.where(prefix.actions.end > until, NEVER, prefix.actions.end)
+    prefix = replace(prefix, actions=replace(prefix.actions, end=end))
+    if late:
+        prefix = with_unknown_initial_values(prefix)
+    findings = exhaustive.decide(prefix, budget)
     if findings.broken or findings.undecided or 0 not in findings.orders:
         return begun[:0], {}
     entry_of = dict(zip(part.actions.operation[begun].tolist(), begun.tolist(), strict=True))
@@ -134,8 +131,7 @@ def _linearize_others(
             current = int(a.effect[entry])
         elif current == ANY:
             current = int(a.equals[entry])
-        else:
-            current = current
+
         values[entry] = a.values.text(current) if current not in (ANY, ABSENT) else "nil"
     return order, values
 

@@ -125,33 +125,36 @@ class Clusters:
 
 def clusters_of(subhistories: Subhistories) -> Clusters:
     """Finds the clusters of keys that are all `written_once`. O(n log n)."""
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
-    writes = a.effect != ANY
-    value = np.where(writes, a.effect, a.equals)
-    value[~writes & (a.or_equals != ANY)] = ABSENT
-    written = np.flatnonzero(writes)
-    size = max(len(a.values), 1)
+    is_write = actions.effect != ANY
+    writes = np.flatnonzero(is_write)
+    value = np.where(is_write, actions.effect, actions.equals)
+    value[~is_write & (actions.or_equals != ANY)] = ABSENT
     is_initial = value == subhistories.initial[key]
-    if size > 16 * len(key):  # One key of many has few of the values.
-        value = factorize(value)[1]
-        size = len(key) + 1
+
+    value_count = max(len(actions.values), 1)
+    if value_count > 16 * len(key):  # One key of many has few of the values.
+        _, value = factorize(value)
+        value_count = len(key) + 1
+
     # A table lookup is five times faster than a binary search, and is right unless keys share a
     # value.
-    table = np.full(size, -1, np.int32)
-    table[value[written]] = np.arange(len(written), dtype=np.int32)
-    cluster = table[value].astype(np.int64)
-    missed = np.flatnonzero((cluster >= 0) & (np.append(key[written], -1)[cluster] != key))
-    if len(missed):
-        names = key[written] * size + value[written]
-        wanted = key[missed] * size + value[missed]
-        order = order_by(names)
-        place = order[np.searchsorted(names[order][:-1], wanted)]
-        cluster[missed] = np.where(names[place] == wanted, place, -1)
-    cluster[is_initial] = len(written) + key[is_initial]
-    return Clusters(
-        cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes
-    )
+    write_of_value = np.full(value_count, -1, np.int32)
+    write_of_value[value[writes]] = np.arange(len(writes), dtype=np.int32)
+    cluster = write_of_value[value].astype(np.int64)
+    on_wrong_key = np.flatnonzero((cluster >= 0) & (np.append(key[writes], -1)[cluster] != key))
+    if len(on_wrong_key):
+        written = key[writes] * value_count + value[writes]
+        wanted = key[on_wrong_key] * value_count + value[on_wrong_key]
+        order = order_by(written)
+        nearest = order[np.searchsorted(written[order][:-1], wanted)]
+        cluster[on_wrong_key] = np.where(written[nearest] == wanted, nearest, -1)
+
+    # After the clusters of the writes comes one for each key's initial value.
+    cluster[is_initial] = len(writes) + key[is_initial]
+    writer = np.concatenate([writes, np.full(len(subhistories), -1, np.int64)])
+    return Clusters(cluster, writer, is_write)
 
 
 @immutable
@@ -247,34 +250,44 @@ def _by_zones(subhistories: Subhistories) -> Findings:
 def _has_order(subhistories: Subhistories, skew: int) -> bool:
     """Whether the clusters of one key can be ordered, given program order and the skew."""
     clusters = clusters_of(subhistories)
-    before = previous(subhistories)
-    a = subhistories.actions
-    of = clusters.cluster
-    writer = clusters.writer[of]
-    ends = np.where(a.end == NEVER, NEVER, np.minimum(a.end, LATEST_END) + skew)
-    follows = np.flatnonzero(before >= 0)
-    same = of[follows] == of[before[follows]]
-    early = (writer >= 0) & (ends < np.append(a.start, INITIAL_WRITE_TIME)[writer])
-    if (of < 0).any() or early.any() or clusters.writes[follows[same]].any():
+    cluster = clusters.cluster
+    start = subhistories.actions.start
+    end = subhistories.actions.end
+    end = np.where(end == NEVER, NEVER, np.minimum(end, LATEST_END) + skew)
+
+    # Program order links each call to its client's previous one.
+    previous_call = previous(subhistories)
+    later = np.flatnonzero(previous_call >= 0)
+    earlier = previous_call[later]
+    in_one_cluster = cluster[later] == cluster[earlier]
+
+    # No order helps a read that has no write, or that precedes it in time or in program order.
+    writer = clusters.writer[cluster]
+    ends_before_write = (writer >= 0) & (end < np.append(start, INITIAL_WRITE_TIME)[writer])
+    write_follows_read = clusters.writes[later[in_one_cluster]]
+    if (cluster < 0).any() or ends_before_write.any() or write_follows_read.any():
         return False
-    used, place = factorize(of)
-    n = len(used)
-    zone = np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL_WRITE_TIME)], axis=1)
-    np.minimum.at(zone[:, 0], place, ends)
-    np.maximum.at(zone[:, 1], place, a.start)
-    # The initial value precedes everything.
-    zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME
-    source = place[before[follows[~same]]]
-    target = place[follows[~same]]
-    by_source = order_by(source)
-    first = np.searchsorted(source[by_source], np.arange(n + 1))
-    waits = np.bincount(target, minlength=n).astype(np.int64)
-    sorting = np.stack([order_by(zone[:, side]) for side in (0, 1)], axis=1)
+
+    # Each cluster is a node. Its zone is its first end and its last start.
+    used, node = factorize(cluster)
+    size = len(used)
+    zone = np.stack([np.full(size, NEVER), np.full(size, INITIAL_WRITE_TIME)], axis=1)
+    np.minimum.at(zone[:, 0], node, end)
+    np.maximum.at(zone[:, 1], node, start)
+    zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME  # The initial value is first.
+    by_zone = np.stack([order_by(zone[:, 0]), order_by(zone[:, 1])], axis=1)
+
+    tail = node[earlier[~in_one_cluster]]
+    head = node[later[~in_one_cluster]]
+    by_tail = order_by(tail)
+    first_edge = np.searchsorted(tail[by_tail], np.arange(size + 1))
+    in_degree = np.bincount(head, minlength=size).astype(np.int64)
+
     run = kernels("linearizability_values", work=4 * len(subhistories.key))
-    free = np.zeros(n, np.int64)
-    order = np.zeros(n, np.int64)
-    placed: int = run.values_order(zone, sorting, first, target[by_source], waits, free, order)
-    return placed == n
+    free = np.zeros(size, np.int64)
+    order = np.zeros(size, np.int64)
+    placed: int = run.values_order(zone, by_zone, first_edge, head[by_tail], in_degree, free, order)
+    return placed == size
 
 
 def _find_stale_read_of_key(subhistories: Subhistories, key: int, budget: Budget) -> Violation:
@@ -396,45 +409,48 @@ def _time_of_some_violation(subhistories: Subhistories) -> int | None:
 def _overwrite_chain(
     subhistories: Subhistories, clusters: Clusters, read: int, skew: int
 ) -> list[tuple[int, int]]:
-    """Why a read is stale, as (earlier, later) pairs from the read back to its write; empty if it
-    is not stale.
+    """Why a read is stale, as (earlier, later) pairs from the read back to its write.
+
+    The list is empty if it is not stale.
     """
-    a = subhistories.actions
-    of = clusters.cluster
-    own = clusters.cluster[read]
-    initial = clusters.writer[own] < 0
-    began_before = _before(subhistories, read, skew)
-    levels = [of == own]
+    start = subhistories.actions.start
+    cluster = clusters.cluster
+    reads_initial = clusters.writer[cluster[read]] < 0
+    precedes_read = _before(subhistories, read, skew)
+
+    def pick(candidates: Bool) -> int:
+        return _pick(candidates, clusters.writes, start)
+
+    # Search breadth first from the read's own cluster for a later one that precedes the read.
+    levels = [cluster == cluster[read]]
     while True:
-        reached = (
-            np.ones(len(of), np.bool_)
-            if initial and len(levels) == 1
-            else _after(subhistories, levels[-1], skew)
-        )
-        following = isin(of, of[reached]) & ~np.logical_or.reduce(levels)
-        newer = np.flatnonzero(following & began_before)
-        if len(newer):
+        if reads_initial and len(levels) == 1:
+            reached = np.ones(len(cluster), np.bool_)
+        else:
+            reached = _after(subhistories, levels[-1], skew)
+        next_level = isin(cluster, cluster[reached]) & ~np.logical_or.reduce(levels)
+        proofs = np.flatnonzero(next_level & precedes_read)
+        if len(proofs):
             break
-        if not following.any():
+        if not next_level.any():
             return []
-        levels.append(following)
-    # The clearest proof is a write between the one that was read and the read. Prefer the last such
-    # write.
-    between = order_by((clusters.writes & reached)[newer], a.start[newer])
-    proof = int(newer[between[-1]])
+        levels.append(next_level)
+
+    # The clearest proof is the last write between the one that was read and the read.
+    is_write_between = (clusters.writes & reached)[proofs]
+    proof = int(proofs[order_by(is_write_between, start[proofs])[-1]])
     steps = [(proof, read)]
-    later = _pick(reached & (of == of[proof]), clusters.writes, a.start)
-    for back in range(len(levels) - 1, -1, -1):
-        if back == 0 and initial:
+
+    # Walk back through the levels.
+    later = pick(reached & (cluster == cluster[proof]))
+    for depth in reversed(range(len(levels))):
+        if depth == 0 and reads_initial:
             break  # The initial value precedes everything.
-        earlier = _pick(levels[back] & _before(subhistories, later, skew), clusters.writes, a.start)
+        earlier = pick(levels[depth] & _before(subhistories, later, skew))
         steps.append((earlier, later))
-        if back:
-            later = _pick(
-                (of == of[earlier]) & _after(subhistories, levels[back - 1], skew),
-                clusters.writes,
-                a.start,
-            )
+        if depth:
+            follows_level = _after(subhistories, levels[depth - 1], skew)
+            later = pick((cluster == cluster[earlier]) & follows_level)
     return steps
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import isin, order_by
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT, history_of
 from tracekit.execution import Execution, Options
@@ -50,35 +50,42 @@ def judge_without_invocations(
 
 
 def with_starts(execution: Execution, *, longest: bool) -> Execution:
-    """The same run with a start time for every call, making the calls as long or as short as
-    possible.
-    """
+    """The same run with a start time for every call, making calls as long or as short as possible."""
     operations = execution.operations
     trace = execution.trace
     model = execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")
-    start = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
-    order = order_by(operations.process, trace.seq[operations.row])
-    follows = np.append(False, np.diff(operations.process[order]) == 0)
-    earliest = start.copy()
-    _, tick, answers = np.unique(start, return_inverse=True, return_counts=True)
-    # Another response with the same timestamp may have come after the next call began.
-    after = start + (answers[tick] == 1)
-    earliest[order] = np.minimum(
-        np.where(follows, np.roll(after[order], 1), start.min()), start[order]
-    )
+    end = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
+
+    is_long = np.full(len(end), longest)
     f = operations.f
     given = operations.returned
-    slow = np.full(len(start), longest)
     if given is not None and f is not None and f.texts is not None:
         calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.values]
         # A consumer may well log an element before its producer does, or narrowly miss it.
-        slow |= (calls == "enqueue") | ((calls == "dequeue") & ~given.present)
+        is_long |= (calls == "enqueue") | ((calls == "dequeue") & ~given.present)
         given = replace(given, valid=given.present & ~isin(calls, list(DESCRIBED_BY_RESULT)))
-    start = np.where(slow, earliest, start)
-    made = Execution(trace, execution.options)
-    made.spellings = execution.spellings
-    made.operations = replace(
+    start = np.where(is_long, _find_earliest_starts(execution, end), end)
+
+    timed = Execution(trace, execution.options)
+    timed.spellings = execution.spellings
+    timed.operations = replace(
         operations, invoke=operations.completion, invoked=given, start=start, problems={}
     )
-    return made
+    return timed
+
+
+def _find_earliest_starts(execution: Execution, end: Int64) -> Int64:
+    """A call can have started when its client got the previous response."""
+    operations = execution.operations
+    order = order_by(operations.process, execution.trace.seq[operations.row])
+    has_previous = np.append(False, np.diff(operations.process[order]) == 0)
+
+    # Another response with the same timestamp may have come after the next call began.
+    _, tick, responses_at_tick = np.unique(end, return_inverse=True, return_counts=True)
+    free_from = end + (responses_at_tick[tick] == 1)
+    after_previous = np.where(has_previous, np.roll(free_from[order], 1), end.min())
+
+    earliest = end.copy()
+    earliest[order] = np.minimum(after_previous, end[order])
+    return earliest

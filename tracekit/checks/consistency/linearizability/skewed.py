@@ -78,35 +78,50 @@ def allow_for_skew(
     """
     if skew is None:
         return _without_clocks(subhistories, findings, budget)
-    broken = isin(np.arange(len(subhistories)), list(findings.broken))
-    asked = subhistories.having(
-        subhistories.history.execution.derive(unordered_calls)[subhistories.actions.operation]
-    )
-    asked = asked | broken if skew else asked & ~broken
-    if not skew and subhistories.actions.calls is not None and asked.any():
-        # Breaking ties between equal times is cheap and implies program order. Search only if that
-        # fails.
-        strict = methods.judge(break_ties(of_keys(subhistories, asked)), budget)
-        asked &= isin(np.arange(len(subhistories)), [*strict.broken, *strict.undecided])
-    if not asked.any():
+    keys = _select_keys_to_revise(subhistories, findings, skew, budget)
+    if not keys.any():
         return findings, []
-    ordered, unclear = with_program_order(of_keys(subhistories, asked))
-    again = judge(ordered, skew, budget)
+
+    ordered, has_concurrent_calls = with_program_order(of_keys(subhistories, keys))
+    revised = judge(ordered, skew, budget)
     excused = [
-        key for key in findings.broken if key not in again.broken and key not in again.undecided
+        key for key in findings.broken if key not in revised.broken and key not in revised.undecided
     ]
+
     reasons = []
-    if unordered := [key for key in excused if unclear[key]]:
+    if doubtful := [key for key in excused if has_concurrent_calls[key]]:
         why = (
-            f"{subhistories.listed(unordered)}: not linearizable by the timestamps, "
+            f"{subhistories.listed(doubtful)}: not linearizable by the timestamps, "
             f"but linearizable with a skew of {duration(skew)}. "
             "However, a client has several calls pending at once, and the order of those calls is "
             "not checked"
         )
         reasons.append(Statement(Why.ORDER_UNKNOWN, why))
-    by_skew = [subhistories.names[key] for key in excused if not unclear[key]]
-    facts = {**findings.facts, **({"linearizable_by_skew": by_skew} if by_skew else {})}
-    return replace(findings, facts=facts).instead(asked, again), reasons
+
+    facts = dict(findings.facts)
+    if by_skew := [subhistories.names[key] for key in excused if not has_concurrent_calls[key]]:
+        facts["linearizable_by_skew"] = by_skew
+    return replace(findings, facts=facts).instead(keys, revised), reasons
+
+
+def _select_keys_to_revise(
+    subhistories: Subhistories, findings: Findings, skew: int, budget: Budget
+) -> Bool:
+    """Skew may excuse a violated key, and program order may refute a key that passed."""
+    all_keys = np.arange(len(subhistories))
+    is_broken = isin(all_keys, list(findings.broken))
+    is_unordered = subhistories.history.execution.derive(unordered_calls)
+    needs_program_order = subhistories.having(is_unordered[subhistories.actions.operation])
+    if skew:
+        return needs_program_order | is_broken
+
+    keys = needs_program_order & ~is_broken
+    if subhistories.actions.calls is not None and keys.any():
+        # Breaking ties between equal times is cheap and implies program order. Search only if that
+        # fails.
+        strict = methods.judge(break_ties(of_keys(subhistories, keys)), budget)
+        keys &= isin(all_keys, [*strict.broken, *strict.undecided])
+    return keys
 
 
 def _without_clocks(

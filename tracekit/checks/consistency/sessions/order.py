@@ -273,27 +273,37 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     that write and the read get one edge each, but only up to the next own write that the session
     read. That is enough, because the read of that one orders the rest.
     """
-    n = len(sessions)
+    first_gatherer = len(sessions)
     entry = index.entry
-    own = (sessions.write & ~sessions.open)[entry]
+    is_write = (sessions.write & ~sessions.open)[entry]
     source = sessions.source[entry].astype(np.int64)
-    last = index.previous(own)
-    mine = np.flatnonzero(own)
-    nothing = np.full(len(mine), -1)
-    parts = [(entry[mine], n + mine, nothing)]
-    chained = mine[last[mine] >= 0]
-    parts.append((n + last[chained], n + chained, nothing[: len(chained)]))
-    reads = np.flatnonzero((source >= 0) & (last >= 0))
-    place = inverse_permutation(entry)
-    written = place[source[reads]]
-    of_own = (index.group[written] == index.group[reads]) & own[written] & (written < reads)
-    foreign = reads[~of_own]
-    parts.append((n + last[foreign], source[foreign], entry[foreign]))
-    reads = reads[of_own]
-    written = written[of_own]
-    earlier = last[written] >= 0
-    parts.append((n + last[written[earlier]], entry[written[earlier]], entry[reads[earlier]]))
-    parts.append(_overwritten_own_writes(entry, own, last, reads, written))
+    previous_write = index.previous(is_write)
+
+    def gatherer_before(positions: Int64) -> Int64:
+        return first_gatherer + previous_write[positions]
+
+    # Each gatherer follows its write and the previous gatherer.
+    writes = np.flatnonzero(is_write)
+    chained = writes[previous_write[writes] >= 0]
+    no_read = np.full(len(writes), -1)
+    parts = [
+        (entry[writes], first_gatherer + writes, no_read),
+        (gatherer_before(chained), first_gatherer + chained, no_read[: len(chained)]),
+    ]
+
+    reads = np.flatnonzero((source >= 0) & (previous_write >= 0))
+    seen = inverse_permutation(entry)[source[reads]]
+    sees_own = (index.group[seen] == index.group[reads]) & is_write[seen] & (seen < reads)
+    of_others = reads[~sees_own]
+    parts.append((gatherer_before(of_others), source[of_others], entry[of_others]))
+
+    reads = reads[sees_own]
+    seen = seen[sees_own]
+    not_first = previous_write[seen] >= 0
+    parts.append(
+        (gatherer_before(seen[not_first]), entry[seen[not_first]], entry[reads[not_first]])
+    )
+    parts.append(_overwritten_own_writes(entry, is_write, previous_write, reads, seen))
     return Constraints.of(Axiom.READ_YOUR_WRITES, parts, beside=entry)
 
 

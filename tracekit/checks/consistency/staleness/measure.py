@@ -281,33 +281,38 @@ def _behind(
     replaced_by = np.full(len(reads), -1)
     if not len(writes) or not len(reads):
         return versions, replaced_by
-    order = writes[order_by(group[writes], start[writes])]
-    key = group[order]
+    writes = writes[order_by(group[writes], start[writes])]
+    write_group = group[writes]
+
+    # The writes[first:last] began after a read's source was done, so they are certainly newer.
     source = sessions.source[reads].astype(np.int64)
-    # Times are compared with the skew as a margin, and NEVER stays later than all of them.
-    read_done = np.where(source >= 0, done[source], -(2**63))
-    first = _after(key, start[order], group[reads], _later(read_done, skew))
-    last = _begins(key, int(group.max()) + 1)[group[reads] + 1]
-    earliest = _first_done(key, done[order])
-    begun = start[reads]
-    at = np.where(first < last, earliest[np.minimum(first, len(order) - 1)], -1)
-    stale = np.flatnonzero((at >= 0) & (_later(done[order[np.maximum(at, 0)]], skew) < begun))
-    replaced_by[stale] = order[at[stale]]
+    source_done = np.where(source >= 0, done[source], -(2**63))
+    first = _after(write_group, start[writes], group[reads], _later(source_done, skew))
+    last = _begins(write_group, int(group.max()) + 1)[group[reads] + 1]
+
+    # The read is stale if one of them was done before it began.
+    read_start = start[reads]
+    done_first = _first_done(write_group, done[writes])
+    newer = np.where(first < last, done_first[np.minimum(first, len(writes) - 1)], -1)
+    newer_done = _later(done[writes[np.maximum(newer, 0)]], skew)
+    stale = np.flatnonzero((newer >= 0) & (newer_done < read_start))
+    replaced_by[stale] = writes[newer[stale]]
     if not len(stale):
         return versions, replaced_by
-    by_moment = stale[order_by(begun[stale])]
-    by_done = order_by(done[order])
-    count = np.zeros(len(stale), np.int64)
+
+    stale = stale[order_by(read_start[stale])]
+    by_done = order_by(done[writes])
+    missed = np.zeros(len(stale), np.int64)
     kernels("staleness", work=2 * len(sessions)).versions_between(
-        _later(done[order[by_done]], skew),
+        _later(done[writes[by_done]], skew),
         by_done,
-        begun[by_moment],
-        first[by_moment],
-        last[by_moment],
-        count,
-        len(order),
+        read_start[stale],
+        first[stale],
+        last[stale],
+        missed,
+        len(writes),
     )
-    versions[by_moment] = count
+    versions[stale] = missed
     return versions, replaced_by
 
 

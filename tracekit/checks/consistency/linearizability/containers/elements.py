@@ -338,47 +338,52 @@ def describe_blocked(
 
 
 def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int32:
-    """For each operation that found its container empty, the first position from its start at which
-    it may be.
+    """For each operation that found its container empty, the first position at which it may be.
 
     If that position lies after the operation's end, its key is added to `broken`.
     """
-    subhistories = elements.subhistories
     line = elements.line
     empties = elements.empties
     empty_at = next_possibly_empty(elements)[line.start[empties]]
-    hopeless = empties[empty_at > line.end[empties]]
-    for entry in hopeless[order_by(line.end[hopeless])].tolist():
-        key = int(subhistories.key[entry])
+    wrong = empties[empty_at > line.end[empties]]
+    for entry in wrong[order_by(line.end[wrong])].tolist():
+        key = int(elements.subhistories.key[entry])
         if key not in broken:
-            members = np.flatnonzero(elements.key == key)
-            who = subhistories.history.who(subhistories.actions.operation[entry])
-            what = f"{who} found {subhistories.name(key)} empty, but"
-            there = (elements.enter[members, 1] < line.start[entry]) & (
-                elements.leave[members, 0] > line.end[entry]
-            )
-            lost = members[there & (elements.remove[members] < 0)]
-            if not len(lost):
-                broken[key] = describe_blocked(
-                    elements, "empty-while-occupied", entry, members, what
-                )
-                continue
-            lost = lost[order_by(subhistories.calls.given[elements.insert[lost]])]
-            names = [elements.name(v) for v in lost]
-            which = listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
-            many = which if len(names) == 1 else f"{len(names)} elements"
-            text = (
-                f"{what} {many} had been inserted and never "
-                f"removed{'' if len(names) == 1 else f': {which}'}."
-            )
-            core = {entry}
-            for element in lost[:3]:
-                core |= {int(elements.insert[element]), elements.entered_by(element)}
-            facts = {"elements": names[:100]}
-            broken[key] = broken_by(
-                subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts
-            )
+            broken[key] = _describe_wrongly_empty(elements, key, entry)
     return empty_at
+
+
+def _describe_wrongly_empty(elements: Elements, key: int, entry: int) -> Broken:
+    subhistories = elements.subhistories
+    who = subhistories.history.who(subhistories.actions.operation[entry])
+    opening = f"{who} found {subhistories.name(key)} empty, but"
+
+    members = np.flatnonzero(elements.key == key)
+    entered_before = elements.enter[members, 1] < elements.line.start[entry]
+    left_after = elements.leave[members, 0] > elements.line.end[entry]
+    lost = members[entered_before & left_after & (elements.remove[members] < 0)]
+    if not len(lost):
+        return describe_blocked(elements, "empty-while-occupied", entry, members, opening)
+
+    lost = lost[order_by(subhistories.calls.given[elements.insert[lost]])]
+    names = [elements.name(element) for element in lost]
+    if len(names) == 1:
+        text = f"{opening} {names[0]} had been inserted and never removed."
+    else:
+        text = (
+            f"{opening} {len(names)} elements had been inserted and never removed: "
+            f"{list_elements(names)}."
+        )
+
+    proofs = [(int(elements.insert[element]), elements.entered_by(element)) for element in lost[:3]]
+    core = {operation for proof in proofs for operation in proof} | {entry}
+    facts = {"elements": names[:100]}
+    return broken_by(subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts)
+
+
+def list_elements(names: list[str]) -> str:
+    """Lists up to four elements, or else three and the number of the others."""
+    return listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
 
 
 def findings_of(

@@ -109,33 +109,38 @@ def _describe_cycle(
 
 
 def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[int, Int64]:
-    """A linearization of each key, with everything as early as the order and the chosen empty
-    points allow.
-    """
-    line = elements.line
+    """A linearization of each key, with everything as early as the order and the empty points allow."""
     subhistories = elements.subhistories
-    cuts = unique(empty_at)
-    block = np.searchsorted(cuts, elements.leave[:, 0])
-    order = order[order_by(block[order])]
-    place = inverse_permutation(order)
-    after_cut = (
-        np.where(block[order] > 0, cuts[np.maximum(block[order], 1) - 1], 0) if len(cuts) else 0
-    )
-    entering = np.maximum.accumulate(np.maximum(elements.enter[order, 0], after_cut))
-    leaving = np.maximum.accumulate(np.maximum(entering, elements.leave[order, 0]))
-    heading = np.maximum(entering, np.r_[0, leaving[:-1]])
-    at = np.full(len(subhistories.key), -1, np.int64)
-    rank = np.zeros(len(subhistories.key), np.int64)
-    seen = np.flatnonzero(elements.seen >= 0)
-    nth = place[elements.seen[seen]]
-    at[seen] = np.maximum(line.start[seen], heading[nth])
-    rank[seen] = 4 * nth + 1
-    at[elements.insert] = entering[place]
-    rank[elements.insert] = 4 * place
-    out = np.flatnonzero(elements.remove >= 0)
-    at[elements.remove[out]] = leaving[place[out]]
-    rank[elements.remove[out]] = 4 * place[out] + 2
-    at[elements.empties] = empty_at
-    gone = np.searchsorted(block[order], np.searchsorted(cuts, empty_at), side="right")
-    rank[elements.empties] = 4 * gone - 1
-    return by_key(subhistories, at, rank)
+
+    # The empty points divide time into periods. An element enters in the period in which it leaves.
+    empty_points = unique(empty_at)
+    period = np.searchsorted(empty_points, elements.leave[:, 0])
+    order = order[order_by(period[order])]
+    period = period[order]
+    period_start = np.append(0, empty_points)[period]
+
+    # These are indexed by position in the queue.
+    enters_at = np.maximum.accumulate(np.maximum(elements.enter[order, 0], period_start))
+    leaves_at = np.maximum.accumulate(np.maximum(enters_at, elements.leave[order, 0]))
+    is_head_from = np.maximum(enters_at, np.r_[0, leaves_at[:-1]])
+    position = inverse_permutation(order)
+
+    # At one point, each element has four turns: enqueue, peeks, dequeue, and empty responses.
+    point = np.full(len(subhistories.key), -1, np.int64)
+    turn = np.zeros(len(subhistories.key), np.int64)
+    sightings = np.flatnonzero(elements.seen >= 0)
+    seen_position = position[elements.seen[sightings]]
+    point[sightings] = np.maximum(elements.line.start[sightings], is_head_from[seen_position])
+    turn[sightings] = 4 * seen_position + 1
+
+    point[elements.insert] = enters_at[position]
+    turn[elements.insert] = 4 * position
+
+    removed = np.flatnonzero(elements.remove >= 0)
+    point[elements.remove[removed]] = leaves_at[position[removed]]
+    turn[elements.remove[removed]] = 4 * position[removed] + 2
+
+    gone = np.searchsorted(period, np.searchsorted(empty_points, empty_at), side="right")
+    point[elements.empties] = empty_at
+    turn[elements.empties] = 4 * gone - 1
+    return by_key(subhistories, point, turn)

@@ -115,49 +115,70 @@ def decide(subhistories: Subhistories) -> Findings:
     A member is absent, then present, then absent again, unless its remove came first and changed
     nothing. The add is placed as late, and the remove as early, as the observations allow.
     """
-    g = _members(subhistories)
-    line = g.line
+    members = _members(subhistories)
+    line = members.line
+    end_time = subhistories.actions.end
+    has_remove = members.remove >= 0
 
-    def at(entries: Int64, positions: Int32 | Int64, missing: int) -> Int64:
-        return np.where(entries >= 0, positions[entries], np.int64(missing))
+    # An open add need not have happened, unless somebody saw its member.
+    was_taken = np.zeros(len(members.key), np.bool_)
+    was_taken[members.of[members.role.took]] = True
+    was_seen = (members.found_first >= 0) | was_taken
+    is_add_open = _at(members.add, end_time, 0) == NEVER
+    has_add = (members.add >= 0) & (was_seen | ~is_add_open)
 
-    took = np.zeros(len(g.key), np.bool_)
-    took[g.of[g.role.took]] = True
-    wanted = (g.found_first >= 0) | took
-    open_add = (g.add >= 0) & (at(g.add, subhistories.actions.end, 0) == NEVER) & ~wanted
-    has_add = (g.add >= 0) & ~open_add
     # The member is present by the end of its first sighting, and until the start of its last.
-    found_by = at(g.found_first, line.end, FAR)
-    found_from = at(g.found_last, line.start, -FAR)
-    add_from = at(g.add, line.start, 0)
-    add_by = np.minimum(at(g.add, line.end, 0), found_by)
-    out_from = np.maximum(at(g.remove, line.start, 0), np.maximum(found_from, add_from))
-    out_by = at(g.remove, line.end, 0)
-    add_before = np.minimum(add_by, out_by)
-    spans = (g.remove >= 0) & (add_from <= add_before) & (out_from <= out_by)
-    inside = g.role.absent & (line.start > add_before[g.of]) & (line.end < out_from[g.of])
-    spans[g.of[inside]] = False
-    forced = (g.remove >= 0) & (at(g.remove, subhistories.actions.end, NEVER) != NEVER)
-    needs_from = np.maximum(add_from, at(g.missed_last, line.start, -FAR))
-    needs_from = np.maximum(needs_from, np.where(forced, at(g.remove, line.start, 0), -FAR))
-    stays = ~took & (needs_from <= add_by)
-    fine = np.where(has_add, spans | stays, ~wanted)
-    broken: dict[int, Broken] = {}
-    ended = subhistories.history.operations.end
-    for member in np.flatnonzero(~fine).tolist():
-        key = int(g.key[member])
-        wrong = _contradiction(
-            g, member, bool(has_add[member]), np.flatnonzero(inside & (g.of == member))
-        )
-        others = broken.get(key, wrong)
-        first = wrong if ended[wrong.breaks] < ended[others.breaks] else others
-        broken[key] = replace(first, count=others.count + (key in broken))
+    add_from = _at(members.add, line.start, 0)
+    add_by = np.minimum(_at(members.add, line.end, 0), _at(members.found_first, line.end, FAR))
+    remove_start = _at(members.remove, line.start, 0)
+    seen_until = _at(members.found_last, line.start, -FAR)
+    remove_from = np.maximum(remove_start, np.maximum(seen_until, add_from))
+    remove_by = _at(members.remove, line.end, 0)
+
+    # Either it is added and then removed, and nobody misses it in between.
+    present_from = np.minimum(add_by, remove_by)
+    misses_between = (line.start > present_from[members.of]) & (line.end < remove_from[members.of])
+    misses_between &= members.role.absent
+    comes_and_goes = has_remove & (add_from <= present_from) & (remove_from <= remove_by)
+    comes_and_goes[members.of[misses_between]] = False
+
+    # Or it is added after all who missed it, and after a completed remove.
+    is_remove_complete = _at(members.remove, end_time, NEVER) != NEVER
+    absent_until = np.maximum(add_from, _at(members.missed_last, line.start, -FAR))
+    absent_until = np.maximum(absent_until, np.where(is_remove_complete, remove_start, -FAR))
+    stays = ~was_taken & (absent_until <= add_by)
+
+    is_explained = np.where(has_add, comes_and_goes | stays, ~was_seen)
+    broken = _collect_violations(members, np.flatnonzero(~is_explained), has_add, misses_between)
     if broken or not keeps_orders(subhistories):
         return Findings(broken)
-    spans &= has_add & ~stays
-    added = np.where(spans, np.minimum(add_before, out_from), add_by)
-    added = np.where(spans & (add_before >= out_from), out_from, added)
-    return Findings(orders=_linearizations(g, has_add, spans, added, out_from))
+
+    must_go = comes_and_goes & has_add & ~stays
+    added_at = np.where(must_go, np.minimum(present_from, remove_from), add_by)
+    return Findings(orders=_linearizations(members, has_add, must_go, added_at, remove_from))
+
+
+def _at(entries: Int64, positions: Int32 | Int64, missing: int) -> Int64:
+    """The positions of some operations, with `missing` where there is no operation."""
+    return np.where(entries >= 0, positions[entries], np.int64(missing))
+
+
+def _collect_violations(
+    members: _Members, unexplained: Int64, has_add: Bool, misses_between: Bool
+) -> dict[int, Broken]:
+    """Returns each key's violation that is complete first, with the count of all."""
+    ended = members.subhistories.history.operations.end
+    broken: dict[int, Broken] = {}
+    for member in unexplained.tolist():
+        key = int(members.key[member])
+        misses = np.flatnonzero(misses_between & (members.of == member))
+        violation = _contradiction(members, member, bool(has_add[member]), misses)
+        if key in broken:
+            earlier = broken[key]
+            first = violation if ended[violation.breaks] < ended[earlier.breaks] else earlier
+            violation = replace(first, count=earlier.count + 1)
+        broken[key] = violation
+    return broken
 
 
 def _linearizations(
@@ -198,34 +219,42 @@ def _linearizations(
     return by_key(members.subhistories, point, turn)
 
 
-def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Broken:
+def _contradiction(members: _Members, member: int, has_add: bool, misses: Int64) -> Broken:
     """The violation that shows the few operations on a member that contradict each other."""
-    subhistories = g.subhistories
-    line = g.line
-    calls = g.subhistories.calls
-    key = int(g.key[member])
-    entries = np.flatnonzero(g.of == member)
-    value = calls.values.text(int(calls.given[entries[0]]))
-    where = subhistories.name(key)
+    subhistories = members.subhistories
+    line = members.line
+    entries = np.flatnonzero(members.of == member)
+    value = subhistories.calls.values.text(int(subhistories.calls.given[entries[0]]))
+    where = subhistories.name(int(members.key[member]))
+
+    def who(entry: int) -> str:
+        return subhistories.history.who(subhistories.actions.operation[entry])
+
     if not has_add:
-        seen = entries[(g.role.there | g.role.took)[entries]]
-        first = int(seen[np.argmin(line.end[seen])])
-        who = subhistories.history.who(subhistories.actions.operation[first])
-        text = f"{who} found {value} in {where}, but nobody had added it."
+        sightings = entries[(members.role.there | members.role.took)[entries]]
+        first = int(sightings[np.argmin(line.end[sightings])])
+        text = f"{who(first)} found {value} in {where}, but nobody had added it."
         return broken_by(subhistories, "never-inserted", text, (first,))
-    slots = (g.add, g.remove, g.found_first, g.found_last, g.missed_last)
-    core = {int(slot[member]) for slot in slots if slot[member] >= 0} | set(inside[:1].tolist())
-    if g.remove[member] >= 0:
+
+    add = int(members.add[member])
+    remove = int(members.remove[member])
+    found_first = int(members.found_first[member])
+    found_last = int(members.found_last[member])
+    missed_last = int(members.missed_last[member])
+    if remove >= 0:
         text = (
             f"{value} was added to {where} once and removed once, but no timing of the two "
             "explains every response."
         )
-    elif g.found_first[member] >= 0 and line.end[g.found_first[member]] < line.start[g.add[member]]:
+    elif found_first >= 0 and line.end[found_first] < line.start[add]:
         text = f"{value} was found in {where} before it was added."
     else:
-        missed = subhistories.history.who(subhistories.actions.operation[g.missed_last[member]])
         text = (
-            f"{missed} did not find {value} in {where}, but it had been added and nobody had "
-            "removed it."
+            f"{who(missed_last)} did not find {value} in {where}, but it had been added and nobody "
+            "had removed it."
         )
+    decisive = {
+        entry for entry in (add, remove, found_first, found_last, missed_last) if entry >= 0
+    }
+    core = decisive | set(misses[:1].tolist())
     return broken_by(subhistories, "contradicting-answers", text, core)

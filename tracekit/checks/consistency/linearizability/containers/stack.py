@@ -7,7 +7,6 @@ import itertools
 import numpy as np
 
 from tracekit.base.arrays import Int32, Int64, order_by, unique
-from tracekit.base.words import listed
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.linearizability.containers.elements import (
@@ -16,6 +15,7 @@ from tracekit.checks.consistency.linearizability.containers.elements import (
     check_empty_responses,
     find_cover,
     findings_of,
+    list_elements,
 )
 from tracekit.kernels import containers as layout
 from tracekit.kernels.engine import kernels
@@ -95,43 +95,41 @@ def _power(size: int) -> int:
 
 
 def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Broken:
-    """The violation for elements that keep the stack occupied although none of them can be at the
-    bottom.
-    """
-    key = int(elements.key[members[0]])
+    """The violation for elements that keep the stack occupied, although none can be the bottom."""
+    subhistories = elements.subhistories
     covering = find_cover(elements, members, left, right)
     first = covering[0]
     last = covering[-1]
-    ties = []
-    for one, other in itertools.pairwise(covering):
-        ties.append((elements.entered_by(other), elements.left_from(one), BEFORE))
+
+    # Each element is on the stack before the previous one can have left.
+    ties = [
+        (elements.entered_by(later), elements.left_from(earlier), BEFORE)
+        for earlier, later in itertools.pairwise(covering)
+    ]
     reasons = []
-    for v in covering:
-        if elements.enter[v, 0] > left:
-            ties.append((elements.entered_by(first), int(elements.insert[v]), BEFORE))
-            reasons.append(f"{elements.name(v)} was pushed after {elements.name(first)}")
+    for element in covering:
+        name = elements.name(element)
+        if elements.enter[element, 0] > left:
+            ties.append((elements.entered_by(first), int(elements.insert[element]), BEFORE))
+            reasons.append(f"{name} was pushed after {elements.name(first)}")
         else:
             if elements.remove[last] >= 0:
-                ties.append((int(elements.remove[v]), elements.left_from(last), BEFORE))
-            reasons.append(f"{elements.name(v)} was popped before {elements.name(last)}")
-    core = {e for tie in ties for e in tie[:2]}
-    for v in covering:
-        core |= {int(e) for e in (elements.insert[v], elements.remove[v]) if e >= 0}
-    names = [elements.name(v) for v in covering]
-    several = names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"]
+                ties.append((int(elements.remove[element]), elements.left_from(last), BEFORE))
+            reasons.append(f"{name} was popped before {elements.name(last)}")
+
+    core = {entry for tie in ties for entry in tie[:2]}
+    for element in covering:
+        push_and_pop = (elements.insert[element], elements.remove[element])
+        core |= {int(entry) for entry in push_and_pop if entry >= 0}
+
+    names = [elements.name(element) for element in covering]
     text = (
-        f"LIFO order is violated in {elements.subhistories.name(key)}. "
-        f"{listed(several)} were in it together, but none can have been at the bottom: "
+        f"LIFO order is violated in {subhistories.name(int(elements.key[members[0]]))}. "
+        f"{list_elements(names)} were in it together, but none can have been at the bottom: "
         f"{'; '.join(reasons[:4])}."
     )
-    return broken_by(
-        elements.subhistories,
-        "out-of-order",
-        text,
-        core,
-        ties=ties,
-        facts={"elements": names[:100]},
-    )
+    facts = {"elements": names[:100]}
+    return broken_by(subhistories, "out-of-order", text, core, ties=ties, facts=facts)
 
 
 def _linearizations(

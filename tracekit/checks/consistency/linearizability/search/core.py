@@ -81,35 +81,43 @@ def core_of(
 ) -> Core | None:
     """The core of a violated key; None if the limits allow nothing smaller than the whole history.
 
-    scale: see `exhaustive.decide`. nearest: the distance of the first cut from the violation, in
-        events.
+    scale: see `exhaustive.decide`.
+    nearest: the length of the first window that is tried, in events.
     """
-    part, entries = _until(subhistories, stuck)
-    events = timeline(part)
-    place = int(np.flatnonzero(events == 2 * int(np.flatnonzero(entries == stuck.entry)[0]) + 1)[0])
-    invoked, completed = (np.full(len(entries), len(events) + 1, np.int64) for _ in range(2))
-    for kind, places in ((0, invoked), (1, completed)):
-        of_kind = np.flatnonzero((events & 1 == kind) & (np.arange(len(events)) <= place))
-        places[events[of_kind] >> 1] = of_kind
-    # This includes later completions with the same timestamp.
-    open_then = np.where(completed > place, NEVER, part.actions.end)
-    part = replace(part, actions=replace(part.actions, end=open_then))
-    cuts = sorted({max(0, place - nearest * 4**power) for power in range(14)})
-    for cut, states in sorted(_states_at(part, cuts, budget, scale).items(), reverse=True):
-        live = completed >= cut
-        window = _Window(select_entries(part, live), np.flatnonzero(live), states, budget, scale)
-        kept = (invoked >= cut)[live]
-        if window.breaks(kept):
-            kept, minimal = _minimize(window, kept)
-            chosen = window.entries[kept]
-            chosen = chosen[order_by(completed[chosen])]
-            return Core(
-                tuple(entries[chosen].tolist()),
-                tuple(entries[window.entries[~kept]].tolist()),
-                tuple(states),
-                int((completed < cut).sum()),
-                minimal,
-            )
+    prefix, entries = _until(subhistories, stuck)
+
+    # Event 2k is the invocation of entry k, and event 2k + 1 its completion.
+    events = timeline(prefix)
+    culprit = int(np.flatnonzero(entries == stuck.entry)[0])
+    violation_at = int(np.flatnonzero(events == 2 * culprit + 1)[0])
+    position = np.full(2 * len(entries), len(events) + 1, np.int64)
+    position[events[: violation_at + 1]] = np.arange(violation_at + 1)
+    invoked = position[0::2]
+    completed = position[1::2]
+
+    # Later completions with the same timestamp count as open too.
+    end = np.where(completed > violation_at, NEVER, prefix.actions.end)
+    prefix = replace(prefix, actions=replace(prefix.actions, end=end))
+
+    # Try ever longer windows that end with the violation.
+    starts = sorted({max(0, violation_at - nearest * 4**power) for power in range(14)})
+    for start, states in sorted(_states_at(prefix, starts, budget, scale).items(), reverse=True):
+        is_live = completed >= start
+        live = np.flatnonzero(is_live)
+        window = _Window(select_entries(prefix, is_live), live, states, budget, scale)
+        kept = invoked[live] >= start
+        if not window.breaks(kept):
+            continue
+
+        kept, is_minimal = _minimize(window, kept)
+        core = window.entries[kept]
+        return Core(
+            tuple(entries[core[order_by(completed[core])]].tolist()),
+            tuple(entries[window.entries[~kept]].tolist()),
+            tuple(states),
+            int((~is_live).sum()),
+            is_minimal,
+        )
     return None
 
 
