@@ -238,53 +238,66 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
 
 
 def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
-    """Pairs the rows of any history, and notes those that do not fit."""
+    """Pairs the rows of any history, and notes those that do not fit.
+
+    Rows are grouped by process, and by ``op`` if they have one. In a sound history, invocations and
+    completions then alternate in each group.
+    """
     rows = program.rows
-    ordered, start_of_group, with_op = _group_by_op(trace, rows[client_rows(trace)[rows]])
+    ordered, starts_group, has_op = _group_by_op(trace, rows[client_rows(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
-    previous_invoke = np.zeros(len(ordered), np.bool_)
-    previous_invoke[1:] = is_invoke[:-1]
-    previous_invoke &= ~start_of_group
-    answers = ~is_invoke & previous_invoke & _same_call(trace, ordered)
+    follows_invoke = np.zeros(len(ordered), np.bool_)
+    follows_invoke[1:] = is_invoke[:-1]
+    follows_invoke &= ~starts_group
+    completes = ~is_invoke & follows_invoke & _same_call(trace, ordered)
+
+    reinvokes = is_invoke & follows_invoke
+    is_mismatch = ~is_invoke & follows_invoke & ~completes
+    is_duplicate = ~is_invoke & ~completes & has_op & ~starts_group
+    comes_too_early = ~is_invoke & has_op & starts_group
+    comes_too_early[:-1] &= ~starts_group[1:]
+    comes_too_early[-1:] = False
+
     problems: dict[str, Problem] = {}
-    duplicate = ~is_invoke & ~answers & with_op & ~start_of_group
-    again = is_invoke & previous_invoke
-    unfit = ~is_invoke & previous_invoke & ~answers
-    if (again | unfit).any():
+    if (reinvokes | is_mismatch).any():
+        # The previous call's completion may be missing from the log.
         after_gap = np.diff(trace.seq[ordered] - program.index[ordered], prepend=0) > 0
-        lost = _follow_lost_completions(
-            trace, ordered, start_of_group, again & ~with_op, answers, after_gap
+        after_loss = _follow_lost_completions(
+            trace, ordered, starts_group, reinvokes & ~has_op, completes, after_gap
         )
-        _note(problems, "invocation without completion", ordered[np.flatnonzero(lost) - 1])
-        again = again & ~lost
-        unfit = unfit & (with_op | ~after_gap)
-        overlaps = _answers_earlier_call(trace, ordered, start_of_group, again, after_gap) | unfit
-        group = np.cumsum(start_of_group) - 1
-        moved_on = again & ~with_op & ~isin(group, group[overlaps])
-        _note(problems, ABANDONED, ordered[np.flatnonzero(moved_on) - 1])
-        again &= ~moved_on
-    _note(problems, MISMATCH, ordered[unfit])
-    _note(problems, "second completion of one operation", ordered[duplicate & ~previous_invoke])
-    _note(problems, "second invocation of one operation", ordered[again & with_op])
-    first_answers = with_op & start_of_group & ~is_invoke
-    first_answers[:-1] &= ~start_of_group[1:]
-    first_answers[-1:] = False
-    _note(problems, "completion before the invocation of its operation", ordered[first_answers])
-    headless = ~is_invoke & ~answers & ~duplicate & ~first_answers & ~unfit
-    _note(problems, "completion without invocation", ordered[headless])
-    _note(
-        problems, "invocation while an operation of the process is open", ordered[again & ~with_op]
-    )
-    begins = is_invoke | (~answers & ~duplicate)
-    places = np.flatnonzero(begins)
-    places = places[order_by(ordered[places])]
-    invoked = is_invoke[places]
-    answered = np.append(answers[1:], False)[places]
-    invoke = np.where(invoked, ordered[places], -1)
-    completion = np.where(invoked & ~answered, -1, ordered[places + answered])
-    doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)
-    doubtful = (doubtful | unfit | np.append(unfit[1:], False)[: len(unfit)])[places]
-    return invoke, completion, doubtful, problems
+        _note(problems, "invocation without completion", ordered[np.flatnonzero(after_loss) - 1])
+        reinvokes &= ~after_loss
+        is_mismatch &= has_op | ~after_gap
+
+        # A client whose calls never overlap has given up on the previous one.
+        overlaps = _answers_earlier_call(trace, ordered, starts_group, reinvokes, after_gap)
+        group = np.cumsum(starts_group) - 1
+        moves_on = reinvokes & ~has_op & ~isin(group, group[overlaps | is_mismatch])
+        _note(problems, ABANDONED, ordered[np.flatnonzero(moves_on) - 1])
+        reinvokes &= ~moves_on
+
+    lacks_invocation = ~is_invoke & ~completes & ~is_duplicate & ~comes_too_early & ~is_mismatch
+    for problem, is_affected in (
+        (MISMATCH, is_mismatch),
+        ("second completion of one operation", is_duplicate & ~follows_invoke),
+        ("second invocation of one operation", reinvokes & has_op),
+        ("completion before the invocation of its operation", comes_too_early),
+        ("completion without invocation", lacks_invocation),
+        ("invocation while an operation of the process is open", reinvokes & ~has_op),
+    ):
+        _note(problems, problem, ordered[is_affected])
+
+    # Each operation starts at its invocation, or at a completion that has none.
+    first = np.flatnonzero(is_invoke | (~completes & ~is_duplicate))
+    first = first[order_by(ordered[first])]
+    has_invocation = is_invoke[first]
+    is_completed = np.append(completes[1:], False)[first]
+    invoke = np.where(has_invocation, ordered[first], -1)
+    completion = np.where(has_invocation & ~is_completed, -1, ordered[first + is_completed])
+
+    is_doubtful = _find_doubtful(starts_group, has_op, reinvokes, is_duplicate | comes_too_early)
+    precedes_mismatch = np.append(is_mismatch[1:], False)[: len(is_mismatch)]
+    return invoke, completion, (is_doubtful | is_mismatch | precedes_mismatch)[first], problems
 
 
 def _happens_before(trace: Trace, program: ProgramOrder) -> HappensBefore:

@@ -159,59 +159,55 @@ def _validate(
     findings: Findings,
     budget: Budget,
 ) -> None:
+    """Searches each group of events for a behavior of the specification.
+
+    fitting: for each event, the indexes of the actions that match it.
+    """
     declared = [method for _, method in specification._actions]
     actions = {
-        event: [declared[i] for i in which]
-        for event, which in fitting.items()
+        event: [declared[index] for index in indexes]
+        for event, indexes in fitting.items()
         if event["kind"] != "fail"
     }
     if all(event["kind"] == "info" for event in actions):
         findings.note(reasons=[Statement(Why.NOTHING_EXAMINED, "none of its operations succeeded")])
         return
-    used = {method for methods in actions.values() for method in methods}
-    idle = [method.__name__ for method in dict.fromkeys(declared) if method not in used]
+
     windows, clock = _windows(execution, specification, list(actions))
     findings.result = replace(findings.result, method="search for a behavior of your specification")
     findings.note(rests_on=[Statement(Assumed.REAL_TIME, f"time windows: {clock}")])
-    if idle:
-        findings.note(
-            rests_on=[
-                Statement(
-                    Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event matches)"
-                )
-            ]
-        )
-    compared: dict[str, bool] = {}
-    for label, part in partition(list(actions), specification._per).items():
-        search = Search(Schedule(part, windows), actions, budget)
-        contradiction = search.schedule.order()[1]
+    used = {method for methods in actions.values() for method in methods}
+    unused = [method.__name__ for method in dict.fromkeys(declared) if method not in used]
+    if unused:
+        text = f"{name}: {listed(unused)} never happened (no event matches)"
+        findings.note(rests_on=[Statement(Assumed.COVERAGE, text)])
+
+    was_compared: dict[str, bool] = {}
+    for label, events in partition(list(actions), specification._per).items():
+        search = Search(Schedule(events, windows), actions, budget)
+        _, contradiction = search.schedule.order()
         if contradiction is not None:
-            why = Statement(
-                Why.CONTRADICTORY,
+            text = (
                 "the time windows contradict the order of processes and messages near "
-                f"{contradiction}",
+                f"{contradiction}"
             )
-            findings.note(reasons=[why], tried=["--skew, or wider windows"])
+            reason = Statement(Why.CONTRADICTORY, text)
+            findings.note(reasons=[reason], tried=["--skew, or wider windows"])
             return
+
         conforms = search.run(specification)
-        compared |= {
-            field: seen or compared.get(field, False) for field, seen in search.compared.items()
-        }
+        for column, is_recorded in search.compared.items():
+            was_compared[column] = is_recorded or was_compared.get(column, False)
         if conforms is None:
             _give_up(execution, label, search, findings)
             return
         if not conforms:
             findings.add_violation(partial(describe_dead_end, execution, label, search))
-    absent = [field for field, seen in compared.items() if not seen]
+
+    absent = [column for column, is_recorded in was_compared.items() if not is_recorded]
     if absent and findings.result:
-        findings.note(
-            reasons=[
-                Statement(
-                    Why.FIELD_MISSING,
-                    f"recorded() names {listed(absent)}, which none of its events records",
-                )
-            ]
-        )
+        text = f"recorded() names {listed(absent)}, which none of its events records"
+        findings.note(reasons=[Statement(Why.FIELD_MISSING, text)])
 
 
 def _give_up(execution: Execution, part: str, search: Search, findings: Findings) -> None:

@@ -258,25 +258,22 @@ def rollback_line(
     """
     _require_known(order, failed or ())
     program = order.program
-    process = order.trace.process
-    by_place = order_by(process[checkpoints], program.index[checkpoints])
-    checkpoints = checkpoints[by_place]
+    owner = order.trace.process
+    checkpoints = checkpoints[order_by(owner[checkpoints], program.index[checkpoints])]
     saved = program.index[checkpoints] + 1
     sizes = np.diff(program.starts)
-    lost = [
-        name in (failed if failed is not None else order.trace.processes)
-        for name in order.trace.processes
-    ]
+
+    # A process can stop at its checkpoints and, unless it failed, where it is now.
     stops: list[int] = []
     starts = [0]
     present = sizes.copy()
-    for p, size in enumerate(sizes.tolist()):
-        mine = saved[process[checkpoints] == p].tolist()
-        if not lost[p] and size not in mine:
-            mine.append(size)
-        elif lost[p]:
-            present[p] = mine[-1] if mine else 0
-        stops += mine
+    for process, size in enumerate(sizes.tolist()):
+        own_stops = saved[owner[checkpoints] == process].tolist()
+        if failed is None or order.trace.processes[process] in failed:
+            present[process] = own_stops[-1] if own_stops else 0
+        elif size not in own_stops:
+            own_stops.append(size)
+        stops += own_stops
         starts.append(len(stops))
     if not stops:
         # Stop at the initial states. An empty list would allow stopping anywhere.

@@ -443,46 +443,49 @@ class HappensBefore:
         return receives[after], sends[after]
 
     def _fewest_messages(self, first: int, second: int, receives: Rows, sends: Rows) -> Rows:
-        """Finds the chain with the fewest messages by a breadth-first search over receives."""
+        """Finds the chain with the fewest messages by a breadth-first search.
+
+        receives, sends: the two ends of each message that the chain may use.
+        """
         process = self.trace.process
         index = self.program.index
-        levels = [
-            (
-                np.flatnonzero((process[sends] == process[first]) & (index[sends] >= index[first])),
-                np.empty(0, np.int64),
-            )
-        ]
-        seen = np.zeros(len(receives), np.bool_)
-        seen[levels[0][0]] = True
+        sent_after_first = (process[sends] == process[first]) & (index[sends] >= index[first])
+
+        # Each level has its messages, and for each the message of the previous level that led to it.
+        messages = np.flatnonzero(sent_after_first)
+        levels = [(messages, np.empty(0, np.int64))]
+        is_visited = sent_after_first
         while True:
-            current = levels[-1][0]
-            arrived = current[
-                (process[receives[current]] == process[second])
-                & (index[receives[current]] <= index[second])
-            ]
-            if len(arrived):
+            received = receives[messages]
+            reach_second = (process[received] == process[second]) & (
+                index[received] <= index[second]
+            )
+            if reach_second.any():
                 break
+
             # At each process, the earliest receive of this level reaches the most.
-            best: dict[int, int] = {}
-            for i in current[order_by(index[receives[current]])].tolist():
-                best.setdefault(int(process[receives[i]]), i)
-            parent = np.full(len(self.trace.processes), -1, np.int64)
-            parent[list(best)] = list(best.values())
-            via = parent[process[sends]]
-            follows = ~seen & (via >= 0) & (index[sends] >= index[receives[np.maximum(via, 0)]])
-            reached = np.flatnonzero(follows)
-            if not len(reached):
+            earliest: dict[int, int] = {}
+            for message in messages[order_by(index[received])].tolist():
+                earliest.setdefault(int(process[receives[message]]), message)
+            earliest_at = np.full(len(self.trace.processes), -1, np.int64)
+            earliest_at[list(earliest)] = list(earliest.values())
+
+            cause = earliest_at[process[sends]]
+            is_sent_after = (cause >= 0) & (index[sends] >= index[receives[np.maximum(cause, 0)]])
+            messages = np.flatnonzero(is_sent_after & ~is_visited)
+            if not len(messages):
                 return np.array([first, second], np.int64)
-            seen[reached] = True
-            levels.append((reached, via[reached]))
+            is_visited[messages] = True
+            levels.append((messages, cause[messages]))
+
         chain = [second]
-        at = int(arrived[0])
-        for reached, via in reversed(levels):
-            if chain[-1] != receives[at]:
-                chain.append(int(receives[at]))
-            chain.append(int(sends[at]))
-            if len(via):
-                at = int(via[np.searchsorted(reached, at)])
+        message = int(messages[reach_second][0])
+        for level, causes in reversed(levels):
+            if chain[-1] != receives[message]:
+                chain.append(int(receives[message]))
+            chain.append(int(sends[message]))
+            if len(causes):
+                message = int(causes[np.searchsorted(level, message)])
         if chain[-1] != first:
             chain.append(first)
         return np.array(chain[::-1], np.int64)

@@ -170,48 +170,65 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
                 help=f"if you trust it: {shell.quoted('--model', text)}",
             )
         return Choice(load(text, at), origin=origin)
-    name, _, tail = text.partition(":")
+
+    name, _, options = text.partition(":")
     name = name.strip()
     if name in JEPSEN:
-        base, _, usual = JEPSEN[name].means.partition(":")
-        choice = parse_model(f"{base}:{','.join(filter(None, (usual, tail)))}", at, Chosen.WORKLOAD)
+        base, _, usual_options = JEPSEN[name].means.partition(":")
+        all_options = ",".join(filter(None, (usual_options, options)))
+        choice = parse_model(f"{base}:{all_options}", at, Chosen.WORKLOAD)
         return replace(choice, workload=name)
+
     model = MODELS.get(name) or models().get(name)
     if model is None:
-        near = nearest(name, models())
         raise TracekitError(
             "TK302",
             f"unknown model {name or '(nothing)'}",
             at=at,
             found=text,
             want=", ".join(models()),
-            near=near,
+            near=nearest(name, models()),
             help="tracekit list models lists them all; for your own model, use file.py:NAME",
         )
-    known = model.options if model.make or model in TRANSACTIONS else {**OPTIONS, **model.options}
-    chosen = {option: values[0] for option, values in known.items()}
-    initial = None
-    for part in filter(None, (p.strip() for p in re.split(r",(?=\s*[a-z]+=)", tail))):
-        option, _, value = (p.strip() for p in part.partition("="))
-        if option == "initial" and value and model.begins is not None:
-            initial = _initial(model, value, at)
-            continue
-        if option not in known or not _allowed(value, known[option]):
-            wanted = {option: known[option]} if option in known else known
-            raise TracekitError(
-                "TK302",
-                f"the model {name} has no option {part}",
-                at=at,
-                found=text,
-                want=" or ".join(
-                    f"{o}={_spelled(v, values)}" for o, values in wanted.items() for v in values
-                )
-                or ("initial=VALUE" if model.begins else "no options, since this model has none"),
-            )
-        chosen[option] = value
+
+    chosen, initial = _parse_options(model, text, at)
     own = {option: chosen[option] for option in model.options}
     fail, nil, revision = (chosen.get(option) == value for option, value in ASSERTING.items())
     return Choice(model, fail, nil, origin, own, revision, initial)
+
+
+def _parse_options(model: Model, text: str, at: str) -> tuple[dict[str, str], str | None]:
+    """Returns the value of every option, and the initial value if the text gives one."""
+    name, _, options = text.partition(":")
+    known = model.options if model.make or model in TRANSACTIONS else {**OPTIONS, **model.options}
+    chosen = {option: values[0] for option, values in known.items()}
+    initial = None
+
+    # An initial value may have commas of its own.
+    settings = map(str.strip, re.split(r",(?=\s*[a-z]+=)", options))
+    for setting in filter(None, settings):
+        option, _, value = map(str.strip, setting.partition("="))
+        if option == "initial" and value and model.begins is not None:
+            initial = _initial(model, value, at)
+        elif option in known and _allowed(value, known[option]):
+            chosen[option] = value
+        else:
+            relevant = {option: known[option]} if option in known else known
+            summary = f"the model {name.strip()} has no option {setting}"
+            expected = _list_options(model, relevant)
+            raise TracekitError("TK302", summary, at=at, found=text, want=expected)
+    return chosen, initial
+
+
+def _list_options(model: Model, options: Mapping[str, tuple[str, ...]]) -> str:
+    settings = [
+        f"{option}={_spelled(value, values)}"
+        for option, values in options.items()
+        for value in values
+    ]
+    if settings:
+        return " or ".join(settings)
+    return "initial=VALUE" if model.begins else "no options, since this model has none"
 
 
 def _initial(model: Model, value: str, at: str) -> str:
