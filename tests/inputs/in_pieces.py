@@ -26,7 +26,7 @@ def feed(
     fed = 0
     for cut in (*cuts, None):
         if resume:
-            reader = LogReader(path, formats, json.loads(json.dumps(reader.state())))
+            reader = LogReader(path, formats, json.loads(json.dumps(reader.checkpoint())))
             fed = reader.consumed
         pieces.append(reader.feed(data[fed:cut], last=cut is None))
         fed = cut

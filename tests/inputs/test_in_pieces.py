@@ -401,7 +401,7 @@ def test_a_rotation_continues_the_log(closes: bool) -> None:
     reader = LogReader(Path("a.csv"), [])
     pieces = [reader.feed(b"process,kind,lamport\nn1,internal,1\nn1,internal,2", last=closes)]
     reader.rotate(Path("b.csv"))
-    reader = LogReader(Path("b.csv"), [], json.loads(json.dumps(reader.state())))
+    reader = LogReader(Path("b.csv"), [], json.loads(json.dumps(reader.checkpoint())))
     pieces.append(reader.feed(b"process,kind,lamport\nn1,internal,3\n", last=True))
     places = [
         (piece.event(row), piece.source(row)) for piece in pieces for row in range(len(piece))
@@ -422,7 +422,7 @@ def test_the_state_does_not_grow_with_the_log() -> None:
             for k in range(300)
         )
         piece = reader.feed("".join(calls).encode())
-        sizes.append(len(json.dumps(reader.state())))
+        sizes.append(len(json.dumps(reader.checkpoint())))
     assert (piece.accounts[0].total, piece.accounts[0].shapes[0].count) == (7200, 3600)
     assert sizes[-1] < sizes[2] + 100
 

@@ -95,7 +95,7 @@ def test_little_is_kept_and_it_can_be_restored():
     lines = KeptLines(Path("n1.log"), [])
     for start in range(0, len(text), 50_000):
         lines.add(text[start : start + 50_000])
-        lines = KeptLines.restored(Path("n1.log"), [], json.loads(json.dumps(lines.state())))
+        lines = KeptLines.restored(Path("n1.log"), [], json.loads(json.dumps(lines.checkpoint())))
     Path("n1.log").write_bytes(text)
     assert meaning(lines.read()[0]) == meaning(read_traces("n1.log")[0])
     assert len(lines.text) < len(text) / 8

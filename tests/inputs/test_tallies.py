@@ -86,7 +86,7 @@ def test_counts_that_version_0_1_saved_are_continued() -> None:
     data = LOG.read_bytes()
     reader = LogReader(LOG, FORMATS)
     reader.feed(data[: every_line(LOG)[5]], last=False)
-    state = json.loads(json.dumps(reader.state()))
+    state = json.loads(json.dumps(reader.checkpoint()))
     totals = state["stream"]["totals"]
     assert totals.pop("tallies") == [["carried", "key", 0, 4]]
     totals["counts"] = {"key is carried over from an earlier line in \0row\0": 4}

@@ -93,7 +93,7 @@ def test_a_followed_file_that_vanishes_may_have_lost_lines(
         append(path, b"two\n")
     if resumes:
         tail.close()
-        tail = Tail(path, tail.state())
+        tail = Tail(path, tail.checkpoint())
     losses = [*(tail.read(99).lost for _ in range(4)), tail.describe_loss()]
     tail.close()
     assert any(losses) == is_lost

@@ -14,7 +14,7 @@ import pytest
 
 from tracekit import version
 from tracekit.analysis.follow import checker, follower
-from tracekit.analysis.follow.state_task import SCHEMA, describe_task
+from tracekit.analysis.follow.checkpoint_task import SCHEMA, describe_task
 from tracekit.cli.main import main
 from tracekit.inputs.config import Config
 

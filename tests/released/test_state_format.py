@@ -17,10 +17,10 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tracekit.analysis.follow import state_1
+from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.checker import Progress
-from tracekit.analysis.follow.state_encoding import ADDED_FIELDS, decode, encode, stored_fields
-from tracekit.analysis.follow.state_names import CLASSES, UNLISTED, name_of_cut
+from tracekit.analysis.follow.checkpoint_encoding import ADDED_FIELDS, decode, encode, stored_fields
+from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_cut
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.cuts import all_cuts
 from tracekit.analysis.parts.traffic import SentIds
@@ -108,7 +108,7 @@ def test_the_results_of_checks_can_be_stored(sample):
 
 
 def test_every_class_of_the_first_format_is_in_the_table():
-    assert set(state_1.CLASS_NAMES.values()) <= CLASSES.keys()
+    assert set(checkpoint_1.CLASS_NAMES.values()) <= CLASSES.keys()
 
 
 def test_a_class_outside_the_table_is_saved_but_not_loaded():

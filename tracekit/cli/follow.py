@@ -17,12 +17,12 @@ from pathlib import Path
 
 from tracekit.analysis.analyst import HORIZON, Resources
 from tracekit.analysis.follow.checker import Checker, Progress
+from tracekit.analysis.follow.checkpoint import CheckpointFile
+from tracekit.analysis.follow.checkpoint_task import Task, default_path, describe_task
 from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed, Tail
-from tracekit.analysis.follow.state import StateFile
-from tracekit.analysis.follow.state_task import Task, default_path, describe_task
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, listed
@@ -267,7 +267,7 @@ def followed(
 
 def _open_state(
     name: str | None, names: Sequence[str], task: Task, terminal: Terminal
-) -> StateFile | None:
+) -> CheckpointFile | None:
     pipes = [log for log in names if is_pipe(Path(log))]
     if name is not None:
         if pipes:
@@ -277,13 +277,13 @@ def _open_state(
                 "follow a file",
             )
         writable(name, "--state")
-        return StateFile(Path(name), task)
+        return CheckpointFile(Path(name), task)
     if pipes:
         return None
     path = default_path(task)
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        return StateFile(path, task)
+        return CheckpointFile(path, task)
     except (OSError, TracekitError) as error:
         why = (
             error.summary
@@ -297,7 +297,7 @@ def _open_state(
 
 
 def _resume(
-    file: StateFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
+    file: CheckpointFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
 ) -> tuple[Progress, tuple[str, ...]]:
     """Returns the saved progress or a new one, and a note about that.
 

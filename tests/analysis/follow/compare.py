@@ -38,7 +38,7 @@ class Script:
         self.pieces = list(pieces)
         self.closes = closes
 
-    def state(self):
+    def checkpoint(self):
         return {}
 
     def read(self, size):

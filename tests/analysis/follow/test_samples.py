@@ -9,8 +9,8 @@ import pytest
 from tests.analysis.follow.compare import Script, compare, follow, write_logs
 from tests.record.support import ROOT
 from tracekit.analysis.follow import follower
-from tracekit.analysis.follow.state import StateFile
-from tracekit.analysis.follow.state_task import describe_task
+from tracekit.analysis.follow.checkpoint import CheckpointFile
+from tracekit.analysis.follow.checkpoint_task import describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.reading import read_trace
 
@@ -62,7 +62,7 @@ def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch
         data[start : start + len(data) // 4 + 1]
         for start in range(0, len(data), len(data) // 4 + 1)
     ]
-    state = StateFile(tmp_path / "state", describe_task(["run"], Config(), 15))
+    state = CheckpointFile(tmp_path / "state", describe_task(["run"], Config(), 15))
     work = follower.Follower._work
 
     def work_and_reload(self, is_behind):

@@ -27,7 +27,7 @@ class Reader:
     def __call__(self):
         if self.restarts:
             self.tail.close()
-            self.tail = Tail(self.path, json.loads(json.dumps(self.tail.state())))
+            self.tail = Tail(self.path, json.loads(json.dumps(self.tail.checkpoint())))
         data = b""
         while True:
             chunk = self.tail.read(self.size)

@@ -12,9 +12,9 @@ from typing import NamedTuple, Protocol
 
 from tracekit.analysis.blame import in_causal_order
 from tracekit.analysis.follow.checker import Checker
+from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
 from tracekit.analysis.follow.logs import Log
-from tracekit.analysis.follow.state import StateFile
 from tracekit.analysis.follow.verdict import final_result, with_fewer_listed
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.parts.merging import identity
@@ -107,11 +107,15 @@ class Follower:
     """
 
     def __init__(
-        self, inputs: Sequence[Input], checker: Checker, display: Display, state: StateFile | None
+        self,
+        inputs: Sequence[Input],
+        checker: Checker,
+        display: Display,
+        checkpoint: CheckpointFile | None,
     ) -> None:
         self.checker = checker
         self.display = display
-        self.state = state
+        self.checkpoint = checkpoint
         self.logs = checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
         self._started = time.monotonic()
@@ -232,8 +236,8 @@ class Follower:
 
     def _save(self) -> None:
         started = time.monotonic()
-        if self.state:
-            self.state.save(self.checker.progress)
+        if self.checkpoint:
+            self.checkpoint.save(self.checker.progress)
         self._may_save = time.monotonic() + SAVE_REST * (time.monotonic() - started)
         self._save_due = max(self._may_save, time.monotonic() + SAVE_S)
         self._is_saved = True
@@ -248,8 +252,8 @@ class Follower:
                 self.display.violation(violation, id)
                 printed[id] = violation.check
                 self._save_due = min(self._save_due, self._may_save)
-                if self.state:
-                    self.state.note_printed(id, violation.check)
+                if self.checkpoint:
+                    self.checkpoint.note_printed(id, violation.check)
         for id in list(islice(printed, max(0, len(printed) - MAX_PRINTED))):
             del printed[id]
 

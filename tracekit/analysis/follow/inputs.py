@@ -78,11 +78,11 @@ class Input:
         self.formats = formats
         self.max_text = max_text
         self.heard = time.monotonic()
-        state = position and position["reader"]
+        checkpoint = position and position["reader"]
         self._reader: LogReader | Rereader = (
-            Rereader(path, formats, max_text, state)
-            if state and "kept" in state
-            else LogReader(path, formats, state)
+            Rereader(path, formats, max_text, checkpoint)
+            if checkpoint and "kept" in checkpoint
+            else LogReader(path, formats, checkpoint)
         )
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
         self._has_position = self._has_caught_up = self._has_grown = self._is_closed = False
@@ -186,14 +186,14 @@ class Input:
         position = None
         lost = chunk.lost
         is_reread = isinstance(reader, Rereader)
-        # Its state is all its text.
+        # Its checkpoint is all its text.
         has_moved = rows is not None or bool(chunk.file or (chunk.data and not is_reread))
         if isinstance(self.source, Tail) and (has_moved or not self._has_position):
             self._has_position = True
             held_back = reader.held_back.decode("latin-1")
             position = {
-                "source": self.source.state(),
-                "reader": reader.state(),
+                "source": self.source.checkpoint(),
+                "reader": reader.checkpoint(),
                 "held_back": held_back,
             }
         # Through a pipe, another log may follow an end marker.

@@ -39,19 +39,21 @@ class Rereader:
         path: Path,
         formats: Sequence[str],
         max_bytes: float,
-        state: Mapping[str, Any] | None = None,
+        checkpoint: Mapping[str, Any] | None = None,
     ) -> None:
         self.max_bytes = max_bytes
-        self.is_full = bool(state and state["is_full"])
+        self.is_full = bool(checkpoint and checkpoint["is_full"])
         self._lines = (
-            KeptLines.restored(path, formats, state["kept"]) if state else KeptLines(path, formats)
+            KeptLines.restored(path, formats, checkpoint["kept"])
+            if checkpoint
+            else KeptLines(path, formats)
         )
         self._is_outdated = True
         self._due = 0.0
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns plain JSON from which another can carry on."""
-        return {"kept": self._lines.state(), "is_full": self.is_full}
+        return {"kept": self._lines.checkpoint(), "is_full": self.is_full}
 
     def rotate(self, path: Path) -> None:
         """Continues in a new file."""

@@ -51,14 +51,14 @@ class Chunk:
 
 
 class Tail:
-    """Reads a file, and then the files that take its place. state: what `state` has returned.
+    """Reads a file, and then the files that take its place. checkpoint: what `checkpoint` has returned.
 
     When it leaves a file, it must find where that file went. Each newer file of the log there is
     either read or reported as lost.
     """
 
-    def __init__(self, path: Path, state: Mapping[str, Any] | None = None) -> None:
-        state = state or {
+    def __init__(self, path: Path, checkpoint: Mapping[str, Any] | None = None) -> None:
+        checkpoint = checkpoint or {
             "offset": 0,
             "mark": "",
             "inode": 0,
@@ -66,19 +66,19 @@ class Tail:
             "lost": "",
         }
         self.path = path
-        self._mark = str(state["mark"]).encode("latin-1")
-        self._offset: int = state["offset"]
-        self._inode: int = state["inode"]
-        self._modified: int = state["modified"]
-        self._lost: str = state["lost"]
+        self._mark = str(checkpoint["mark"]).encode("latin-1")
+        self._offset: int = checkpoint["offset"]
+        self._inode: int = checkpoint["inode"]
+        self._modified: int = checkpoint["modified"]
+        self._lost: str = checkpoint["lost"]
         # The fingerprints of files before the open one.
-        self._older: set[int | None] = set(state.get("older", ()))
+        self._older: set[int | None] = set(checkpoint.get("older", ()))
         self._file: IO[bytes] | None = None
         # The previous file, and how much of it was read.
         self._left: tuple[IO[bytes], int] | None = None
         self._later: tuple[object, list[Path]] = (None, [])
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns plain JSON from which another tail can carry on."""
         return {
             "offset": self._offset,
@@ -432,7 +432,7 @@ class Feed:
         """Ends the log."""
         self._is_closed = True
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """What has been read cannot be read again, so there is no position."""
         return {}
 

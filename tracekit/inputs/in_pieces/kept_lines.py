@@ -70,23 +70,27 @@ class KeptLines:
     ignored: int = 0
     files: list[tuple[str, int]] = field(default_factory=list)
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns plain JSON for `restored`."""
-        state = {name: getattr(self, name) for name in ("sieve", "sifted", "dropped", "ignored")}
-        return state | {
+        checkpoint = {
+            name: getattr(self, name) for name in ("sieve", "sifted", "dropped", "ignored")
+        }
+        return checkpoint | {
             "text": self.text.decode("latin-1"),
             "numbers": self.numbers.hex(),
             "files": list(self.files),
         }
 
     @classmethod
-    def restored(cls, path: Path, formats: Sequence[str], state: Mapping[str, Any]) -> KeptLines:
-        """Does the opposite of `state`."""
+    def restored(
+        cls, path: Path, formats: Sequence[str], checkpoint: Mapping[str, Any]
+    ) -> KeptLines:
+        """Does the opposite of `checkpoint`."""
         buffers = {
-            "text": bytearray(state["text"], "latin-1"),
-            "numbers": bytearray.fromhex(state["numbers"]),
+            "text": bytearray(checkpoint["text"], "latin-1"),
+            "numbers": bytearray.fromhex(checkpoint["numbers"]),
         }
-        return cls(path, formats, **{**state, **buffers})
+        return cls(path, formats, **{**checkpoint, **buffers})
 
     @property
     def unfinished(self) -> bytes:

@@ -134,7 +134,7 @@ class LogReader:
     Parameters
     ----------
     formats: as for `read_traces`.
-    state: what `state` has returned. The caller then feeds the bytes from `consumed` on.
+    checkpoint: what `checkpoint` has returned. The caller then feeds the bytes from `consumed` on.
 
     Raises
     ------
@@ -143,22 +143,27 @@ class LogReader:
     """
 
     def __init__(
-        self, path: Path, formats: Sequence[str], state: Mapping[str, Any] | None = None
+        self, path: Path, formats: Sequence[str], checkpoint: Mapping[str, Any] | None = None
     ) -> None:
-        state = json.loads(json.dumps(state or {}))
+        checkpoint = json.loads(json.dumps(checkpoint or {}))
         self._formats = formats
         self._pending = b""
-        self._path = path if state.get("path", str(path)) == str(path) else Path(state["path"])
+        self._path = (
+            path if checkpoint.get("path", str(path)) == str(path) else Path(checkpoint["path"])
+        )
         self._position = (
-            _Position(**state["position"]) if state else _Position(str(path), path.name)
+            _Position(**checkpoint["position"]) if checkpoint else _Position(str(path), path.name)
         )
         self._tails = [
-            (_Position(**place), text.encode("latin-1")) for place, text in state.get("tails", ())
+            (_Position(**place), text.encode("latin-1"))
+            for place, text in checkpoint.get("tails", ())
         ]
-        self._choice: dict[str, str] | None = state.get("format")
+        self._choice: dict[str, str] | None = checkpoint.get("format")
         self._stream: Stream | None = None
         if self._choice:
-            self._stream = Stream(self._path, dialect_of(self._path, self._choice), state["stream"])
+            self._stream = Stream(
+                self._path, dialect_of(self._path, self._choice), checkpoint["stream"]
+            )
 
     @property
     def consumed(self) -> int:
@@ -204,16 +209,16 @@ class LogReader:
         self._pending = self._pending[:end] if is_unfinished else self._pending
         return is_unfinished
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns plain JSON from which another reader can carry on."""
-        state = {
+        checkpoint = {
             "path": str(self._path),
             "position": asdict(self._position),
             "format": self._choice,
             "tails": [(asdict(position), data.decode("latin-1")) for position, data in self._tails],
-            "stream": self._stream and self._stream.state(),
+            "stream": self._stream and self._stream.checkpoint(),
         }
-        return dict(json.loads(json.dumps(state)))
+        return dict(json.loads(json.dumps(checkpoint)))
 
     def rotate(self, path: Path) -> None:
         """Continues in a new file, from its start.

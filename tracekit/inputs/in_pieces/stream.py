@@ -45,22 +45,22 @@ class Stream:
     counts: by process, the events so far. rows: those of all processes, including repeated ones.
     """
 
-    def __init__(self, path: Path, dialect: Dialect, state: Mapping[str, Any]) -> None:
+    def __init__(self, path: Path, dialect: Dialect, checkpoint: Mapping[str, Any]) -> None:
         self.path = path
         self.dialect = dialect
-        self.context = [Line(*line) for line in state.get("context", ())]
-        self.digests: dict[str, str] = state.get("digests", {})
-        self.is_start: bool = state.get("is_start", True)
-        self.counts: dict[str, int] = dict(state.get("counts", {}))
-        self.rows: int = state.get("rows", 0)
-        self.ended: bool = state.get("ended", False)
-        self.memory: dict[str, Any] = state.get("memory", {})
-        self.totals = Totals(state.get("totals", {}))
+        self.context = [Line(*line) for line in checkpoint.get("context", ())]
+        self.digests: dict[str, str] = checkpoint.get("digests", {})
+        self.is_start: bool = checkpoint.get("is_start", True)
+        self.counts: dict[str, int] = dict(checkpoint.get("counts", {}))
+        self.rows: int = checkpoint.get("rows", 0)
+        self.ended: bool = checkpoint.get("ended", False)
+        self.memory: dict[str, Any] = checkpoint.get("memory", {})
+        self.totals = Totals(checkpoint.get("totals", {}))
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns what the constructor takes."""
         names = ("context", "digests", "is_start", "counts", "rows", "ended", "memory")
-        return {name: getattr(self, name) for name in names} | {"totals": self.totals.state()}
+        return {name: getattr(self, name) for name in names} | {"totals": self.totals.checkpoint()}
 
     def read(
         self, block: Block, lines: int, at: str, *, is_last: bool, may_wait: bool
@@ -154,7 +154,7 @@ class Stream:
             return changed
         from tracekit.history.numerals import settle_numerals
 
-        # A state that tracekit 0.1.0 saved has the digests of canonical numbers.
+        # A checkpoint that tracekit 0.1.0 saved has the digests of canonical numbers.
         again = digests(settle_numerals(reading.trace, are_numbers=True), earlier, reading.made_up)
         return [name for name in changed if self.digests.get(name) != again.get(name)]
 

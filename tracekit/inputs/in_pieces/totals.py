@@ -40,24 +40,24 @@ class Totals:
     harmless: the shapes whose lines do not count as unreadable.
     """
 
-    def __init__(self, state: Mapping[str, Any]) -> None:
-        skipped = state.get("set_aside", {"counts": {}, "first": ()})
+    def __init__(self, checkpoint: Mapping[str, Any]) -> None:
+        skipped = checkpoint.get("set_aside", {"counts": {}, "first": ()})
         self.set_aside = SetAsides(
             dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"])
         )
-        self.accounts = [_account_from(entry) for entry in state.get("accounts", ())]
+        self.accounts = [_account_from(entry) for entry in checkpoint.get("accounts", ())]
         self.guesses = {
-            _subject(guess): guess for guess in map(_guess_from, state.get("guesses", ()))
+            _subject(guess): guess for guess in map(_guess_from, checkpoint.get("guesses", ()))
         }
-        self.tallies = _tallies_from(state)
-        notes = state.get("unmatched")
+        self.tallies = _tallies_from(checkpoint)
+        notes = checkpoint.get("unmatched")
         self.unmatched: list[str] | None = (
             None if notes is None else list(map(statement_from, notes))
         )
-        self.harmless: set[str] = set(state.get("harmless", ()))
-        self.sampled: Any = state.get("sampled")
+        self.harmless: set[str] = set(checkpoint.get("harmless", ()))
+        self.sampled: Any = checkpoint.get("sampled")
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns what the constructor takes."""
         return {
             "set_aside": {
@@ -218,11 +218,12 @@ def _subject(guess: Guess) -> str:
     return guess.declare if "period_ns" in guess.facts else f"{guess.chosen}\0{guess.declare}"
 
 
-def _tallies_from(state: Mapping[str, Any]) -> dict[Tally, int]:
+def _tallies_from(checkpoint: Mapping[str, Any]) -> dict[Tally, int]:
     tallies = {
-        Tally(code, field, source): rows for code, field, source, rows in state.get("tallies", ())
+        Tally(code, field, source): rows
+        for code, field, source, rows in checkpoint.get("tallies", ())
     }
-    for key, rows in state.get("counts", {}).items():
+    for key, rows in checkpoint.get("counts", {}).items():
         if key.endswith(OLD_CARRIED_KEY):
             tallies[Tally(CARRIED, key.removesuffix(OLD_CARRIED_KEY))] = rows
     return tallies

@@ -1,10 +1,12 @@
 """Saves the progress of following in a file, so that a process that was killed can resume.
 
+Users know a checkpoint as the file of ``--state``, so messages call it the state.
+
 The file has a line of JSON that says what is followed, the progress as JSON, and its rows as Arrow
 streams. These are replaced together and atomically. Then comes a line for each violation that has
 been printed since.
 
-`state_task` defines the first line, `state_encoding` the rest, and `state_1` how the earlier format
+`checkpoint_task` defines the first line, `checkpoint_encoding` the rest, and `checkpoint_1` how the earlier format
 differs.
 """
 
@@ -24,8 +26,8 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.analysis.follow.checker import Progress
-from tracekit.analysis.follow.state_encoding import decode, encode
-from tracekit.analysis.follow.state_task import SCHEMA, Task
+from tracekit.analysis.follow.checkpoint_encoding import decode, encode
+from tracekit.analysis.follow.checkpoint_task import SCHEMA, Task
 from tracekit.errors import TracekitError
 from tracekit.trace.output import unwritable, write_whole
 from tracekit.trace.recovery import lock
@@ -39,10 +41,10 @@ UNUSABLE = (
     RecursionError,
     pa.ArrowException,
 )
-"""What reading a damaged or unknown state may raise."""
+"""What reading a damaged or unknown checkpoint may raise."""
 
 
-class StateFile:
+class CheckpointFile:
     """The saved progress of one task. Only one process can use it at a time.
 
     Raises
@@ -163,7 +165,7 @@ class StateFile:
 def _split(
     data: bytes, sizes: Sequence[int], checksum: int
 ) -> tuple[list[memoryview], dict[str, str]]:
-    """Returns the blocks that `StateFile.save` wrote, and the violations that have been printed
+    """Returns the blocks that `CheckpointFile.save` wrote, and the violations that have been printed
     since.
     """
     view = memoryview(data)

@@ -50,7 +50,7 @@ CLASS_NAMES = {
     "tracekit.follow.shelf:WindowsByKey": "windows-by-key",
     "tracekit.results:WitnessEvent": "witness-event",
 }
-"""For each import path, the name in `state_names.CLASSES`."""
+"""For each import path, the name in `checkpoint_names.CLASSES`."""
 
 
 def describe_task(
@@ -70,7 +70,7 @@ def describe_task(
 def _spell(settings: Settings) -> str:
     """Returns the `repr` that these settings had.
 
-    If one that was added later is in use, no state matches.
+    If one that was added later is in use, no checkpoint matches.
     """
     values = {name: getattr(settings, name) for name in SETTINGS}
     if replace(Settings(), **values) != settings:

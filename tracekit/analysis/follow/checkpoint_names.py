@@ -1,4 +1,4 @@
-"""The names by which a saved state refers to classes and cuts.
+"""The names by which a saved checkpoint refers to classes and cuts.
 
 They never change, wherever the code moves.
 
@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from tracekit.analysis.follow import state_1
+from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.backlog import Past
 from tracekit.analysis.follow.checker import Progress
 from tracekit.analysis.follow.groups import Collected
@@ -63,7 +63,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "witness-event": WitnessEvent,
 }
 UNLISTED = "unlisted"
-"""The name of any other class, such as a plugin's. Following goes on, but the state cannot be
+"""The name of any other class, such as a plugin's. Following goes on, but the checkpoint cannot be
 loaded."""
 
 _NAMES = {kind: name for name, kind in CLASSES.items()}
@@ -76,7 +76,7 @@ def name_of_class(kind: type[Any]) -> str:
 
 def class_named(name: str) -> type[Any]:
     """Returns the class with this name in either format. Raises KeyError if there is none."""
-    return CLASSES[state_1.CLASS_NAMES.get(name, name)]
+    return CLASSES[checkpoint_1.CLASS_NAMES.get(name, name)]
 
 
 def name_of_cut(cut: Cut) -> str:

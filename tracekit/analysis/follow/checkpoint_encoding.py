@@ -1,6 +1,6 @@
 """Turns the progress of following into plain JSON and Arrow streams, and back.
 
-Decoding builds only the classes that `state_names` lists. It imports nothing, and runs nothing that
+Decoding builds only the classes that `checkpoint_names` lists. It imports nothing, and runs nothing that
 a file names.
 """
 
@@ -14,7 +14,12 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.follow.state_names import class_named, cut_named, name_of_class, name_of_cut
+from tracekit.analysis.follow.checkpoint_names import (
+    class_named,
+    cut_named,
+    name_of_class,
+    name_of_cut,
+)
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.scratch import from_tables, to_table
 from tracekit.analysis.parts.traffic import SentIds
@@ -32,7 +37,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     Account: ("templates",),
     Shape: ("likeness",),
 }
-"""The fields that older states lack. Their defaults must say that nothing is known."""
+"""The fields that older checkpoints lack. Their defaults must say that nothing is known."""
 
 
 def stored_fields(kind: type[Any]) -> list[str]:

@@ -1,4 +1,4 @@
-"""Identifies what is being followed, so that a state is resumed only with the same logs and
+"""Identifies what is being followed, so that a checkpoint is resumed only with the same logs and
 settings.
 """
 
@@ -13,14 +13,14 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any
 
-from tracekit.analysis.follow import state_1
+from tracekit.analysis.follow import checkpoint_1
 from tracekit.inputs.config import Config
 from tracekit.inputs.settings import Settings
 
 SCHEMA = "tracekit.state/2"
 
 Task = Mapping[str, Mapping[str, Any]]
-"""For each format that can be read, what the first line of a state must say about the logs and the
+"""For each format that can be read, what the first line of a checkpoint must say about the logs and the
 settings."""
 
 
@@ -37,7 +37,7 @@ def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:
     digest = hashlib.sha256(json.dumps(described, sort_keys=True, default=str).encode()).hexdigest()
     return {
         SCHEMA: {"schema": SCHEMA, "logs": logs, "settings": digest},
-        state_1.SCHEMA: state_1.describe_task(logs, settings, horizon, files.values()),
+        checkpoint_1.SCHEMA: checkpoint_1.describe_task(logs, settings, horizon, files.values()),
     }
 
 
@@ -63,7 +63,7 @@ def _without_defaults(settings: Settings) -> dict[str, Any]:
 def default_path(task: Task) -> Path:
     """Returns a file among the user's own state, with a name of its own for each task.
 
-    A state that an earlier version has left under another name stays there.
+    A checkpoint that an earlier version has left under another name stays there.
     """
     home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")  # noqa: PTH111 (it never raises)
     paths = {}
