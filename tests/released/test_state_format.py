@@ -15,12 +15,14 @@ from enum import Enum
 from pathlib import Path
 
 import pytest
+from tracekit.analysis.follow.checkpoint_log import StoredLog
 
 import tracekit
 from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.checker import Progress
 from tracekit.analysis.follow.checkpoint_encoding import ADDED_FIELDS, decode, encode, stored_fields
 from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_cut
+from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.cuts import all_cuts
 from tracekit.analysis.parts.traffic import SentIds
@@ -42,6 +44,8 @@ def reachable(annotation, seen):
     """Adds the classes that a value with this annotation may contain, going by the annotations of
     their fields.
     """
+    if annotation is Log:
+        annotation = StoredLog
     if typing.get_origin(annotation) is not Callable:
         for argument in typing.get_args(annotation):
             reachable(argument, seen)

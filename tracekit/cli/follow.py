@@ -23,6 +23,7 @@ from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed, Tail
+from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, listed
@@ -320,8 +321,7 @@ def _resume(
     if file and saved:
         for log, name in zip(saved.logs, names, strict=True):
             log.name = name
-            log.has_more = True
-            log.has_ended = False
+            log.state.handle(Event.RESUMED)
         events = sum(log.events for log in saved.logs)
         printed = len(saved.printed)
         note = (

@@ -4,4 +4,6 @@
 been judged, and `backlog` puts those of all logs in order. `groups` judges them in the windows of
 `tracekit.analysis.parts`, and `checker` decides which violations are certain. `follower` is the
 loop around all this, and `checkpoint` lets it resume.
+
+Read `state` first. It has the state machine that the others report to.
 """

@@ -12,6 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.follow.logs import Log, sample_of_run
+from tracekit.analysis.follow.state import Mode, Waiting
 from tracekit.analysis.parts.census import Census, by_row, largest
 from tracekit.analysis.parts.clocks import arrives_early
 from tracekit.analysis.parts.large_run import Numbering, has_moved_times, outline_of
@@ -144,6 +145,11 @@ class Backlog:
     def __len__(self) -> int:
         return len(self.rows)
 
+    @property
+    def has_reread_logs(self) -> bool:
+        """Whether later readings may still replace some rows, so that no window can have them."""
+        return any(Mode.REREAD in log.state for log in self.logs)
+
     def _named(self, log: Log) -> Trace:
         names = [Path(other.sample.path or "").name for other in self._read]
         return (
@@ -212,7 +218,8 @@ class Backlog:
         read = zip(self._read, self._own, self._moments, strict=True)
         own = {log.name: self._frontier(log, rows, moment) for log, rows, moment in read}
         return {
-            log.name: LATEST if log.has_ended else own.get(log.name, EARLIEST) for log in self.logs
+            log.name: LATEST if log.state.has_ended else own.get(log.name, EARLIEST)
+            for log in self.logs
         }
 
     def _frontier(self, log: Log, rows: Trace, moment: Int64) -> int:
@@ -295,13 +302,13 @@ class Backlog:
     def ahead(self) -> set[str]:
         """The logs that need not be read for now, because others have to catch up with them."""
         reached = (
-            self._before([log.name for log in self.logs if log.has_more], 0)
+            self._before([log.name for log in self.logs if log.state.is_behind], 0)
             if self.clock
             else len(self)
         )
         counts = np.bincount(self._log[reached:], minlength=len(self._read))
         behind = min(
-            (self.frontiers[log.name] for log in self.logs if log.has_more), default=LATEST
+            (self.frontiers[log.name] for log in self.logs if log.state.is_behind), default=LATEST
         )
         return {
             log.name
@@ -316,7 +323,7 @@ class Backlog:
 
         The last ones stay, because they show what comes next.
         """
-        awaited = [log.name for log in self.logs if not log.is_left_behind]
+        awaited = [log.name for log in self.logs if Waiting.AWAITED in log.state]
         return max(0, min(self._before(awaited, self._margin), len(self) - self.horizon))
 
     def consistent(self, count: int) -> Bool:

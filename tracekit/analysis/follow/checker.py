@@ -38,6 +38,13 @@ from tracekit.analysis.follow.logs import (
     with_unknown_calls,
 )
 from tracekit.analysis.follow.shelf import WindowsByKey
+from tracekit.analysis.follow.state import (
+    CollectedChecks,
+    Event,
+    RunState,
+    Waiting,
+    WindowedChecks,
+)
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.cut import InTime
 from tracekit.analysis.parts.estimate import analysis_bytes
@@ -119,29 +126,31 @@ class Checker:
         self.measuring: frozenset[str] = frozenset()
         self.ahead: set[str] = set()
         self.holding_back: dict[str, int] = {}
-        self._outdated: set[type[Group]] = {Windows, Collected}
+        self.state = RunState()
         self._collected_due = 0.0
 
     @property
     def has_work(self) -> bool:
         """Whether `advance` may find something new."""
-        is_due = Windows in self._outdated or (
-            bool(self._outdated) and time.monotonic() >= self._collected_due
-        )
+        is_due = WindowedChecks.STALE in self.state or self._are_collected_due()
         return is_due and any(log.events for log in self.progress.logs)
+
+    def _are_collected_due(self) -> bool:
+        return CollectedChecks.STALE in self.state and time.monotonic() >= self._collected_due
 
     def receive(self, log: Log, arrival: Arrival) -> None:
         """Takes what has been read of a log."""
-        if arrival.rows is not None or (log.has_ended, log.has_more) != (
-            arrival.has_ended,
-            arrival.has_more,
-        ):
-            self._outdated = {Windows, Collected}
         if arrival.rows is not None:
             self._excuse_by_late_rows(arrival.rows)
         if arrival.is_loss_earlier:
             self._excuse_by_loss(arrival.lost)
+
+        reading_before = log.state.reading
         log.add(arrival)
+        if arrival.rows is not None or log.state.reading is not reading_before:
+            self.state.handle(Event.LOG_CHANGED)
+        if arrival.position is not None:
+            self.state.handle(Event.POSITION_MOVED)
 
     def _excuse_by_loss(self, why: str) -> None:
         """Withdraws the violations that were found before it was known that lines are missing among
@@ -178,42 +187,41 @@ class Checker:
     def advance(self) -> tuple[list[Violation], bool]:
         """Judges what can be judged now. Also returns whether that made a window."""
         backlog = self.backlog()
-        if (
-            any(log.is_reread for log in backlog.logs)
-            and len(backlog) > self._capacity(backlog) // 4
-        ):
+        if backlog.has_reread_logs and len(backlog) > self._capacity(backlog) // 4:
             freeze(self.progress.logs)
             backlog = self.backlog()
+
         job = self.plan(backlog)
-        progress = self.progress
-        has_caught_up = not any(log.has_more for log in self.progress.logs)
-        count = self._size_of_window(backlog)
+        has_caught_up = not any(log.state.is_behind for log in self.progress.logs)
+        window_size = self._size_of_window(backlog)
+
         violations = []
-        groups: list[Group] = []
-        if (
-            Collected in self._outdated
-            and time.monotonic() >= self._collected_due
-            and (has_caught_up or count)
-        ):
-            started = time.monotonic()
-            violations += self.judge_ahead(
-                [one for one in progress.groups if isinstance(one, Collected)], backlog, job
-            )
-            self._collected_due = time.monotonic() + REST * (time.monotonic() - started)
-            self._outdated.discard(Collected)
-        if count:
-            violations += self._make_window(backlog, count, job)
-        elif Windows in self._outdated:
-            groups += [one for one in progress.groups if isinstance(one, Windows) and has_caught_up]
-            violations += self.judge_ahead(groups, backlog, job)
-            self._outdated.discard(Windows)
+        if self._are_collected_due() and (has_caught_up or window_size):
+            violations += self._judge_collected(backlog, job)
+
+        if window_size:
+            violations += self._make_window(backlog, window_size, job)
+        elif WindowedChecks.STALE in self.state:
+            if has_caught_up:
+                windowed = [group for group in self.progress.groups if isinstance(group, Windows)]
+                violations += self.judge_ahead(windowed, backlog, job)
+            self.state.handle(Event.JUDGED_WINDOWED)
+
         self.ahead = backlog.ahead()
         self.holding_back = backlog.holding_back()
-        return violations, bool(count)
+        return violations, bool(window_size)
+
+    def _judge_collected(self, backlog: Backlog, job: Job) -> list[Violation]:
+        started = time.monotonic()
+        collected = [group for group in self.progress.groups if isinstance(group, Collected)]
+        violations = self.judge_ahead(collected, backlog, job)
+        self._collected_due = time.monotonic() + REST * (time.monotonic() - started)
+        self.state.handle(Event.JUDGED_COLLECTED)
+        return violations
 
     def postpone(self) -> None:
         """Does no more work until a log has changed."""
-        self._outdated = set()
+        self.state.handle(Event.POSTPONED)
         self.ahead = set()
 
     def backlog(self) -> Backlog:
@@ -280,29 +288,40 @@ class Checker:
         return self.room * int(backlog.weights.sum()) // max(1, needed)
 
     def _size_of_window(self, backlog: Backlog) -> int:
-        """How many rows make the next window, or 0.
-
-        If too many wait, the logs that are behind no longer count.
-        """
-        most = min(max(MAX_BACKLOG, 2 * FIRST_WINDOW * self.horizon), self._capacity(backlog) // 4)
-        if any(log.is_reread for log in backlog.logs):
+        """How many rows make the next window, or 0."""
+        wanted_limit = max(MAX_BACKLOG, 2 * FIRST_WINDOW * self.horizon)
+        limit = min(wanted_limit, self._capacity(backlog) // 4)
+        if backlog.has_reread_logs:
             return 0
-        if len(backlog) > most:
-            for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
-                if backlog.ready() >= (len(backlog) - self.horizon) // 2 or (
-                    log.has_more and backlog.clock
-                ):
-                    break
-                log.is_left_behind = True
-        least = self.horizon * (1 if self.progress.past.sample is not None else FIRST_WINDOW)
-        count = backlog.ready()
-        return count if count >= least or len(backlog) > most else 0
+
+        is_full = len(backlog) > limit
+        if is_full:
+            self._leave_slow_logs_behind(backlog)
+
+        is_first = self.progress.past.sample is None
+        least = FIRST_WINDOW * self.horizon if is_first else self.horizon
+        ready = backlog.ready()
+        return ready if ready >= least or is_full else 0
+
+    def _leave_slow_logs_behind(self, backlog: Backlog) -> None:
+        """Stops waiting for the slowest logs, until half of the backlog can make a window."""
+        for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
+            is_enough = backlog.ready() >= (len(backlog) - self.horizon) // 2
+            will_catch_up = log.state.is_behind and backlog.clock
+            if is_enough or will_catch_up:
+                break
+            log.state.handle(Event.BACKLOG_FULL)
 
     # Windows
 
     def _make_window(self, backlog: Backlog, count: int, job: Job) -> list[Violation]:
         job = with_open_ends(
-            job, [log for log in backlog.logs if log.is_left_behind and not log.has_ended]
+            job,
+            [
+                log
+                for log in backlog.logs
+                if Waiting.LEFT_BEHIND in log.state and not log.state.has_ended
+            ],
         )
         chosen = backlog.consistent(count)
         window = backlog.rows.select(
@@ -337,7 +356,7 @@ class Checker:
                 names := [name for name in group.names if name in self.required]
             ):
                 continue
-            for name in () if any(log.lost for log in backlog.logs) else names:
+            for name in () if any(log.state.lost for log in backlog.logs) else names:
                 self.progress.certain.pop(name, None)
             for name, result in self._certain_results(
                 replace(group, names=names), backlog, job
@@ -393,7 +412,7 @@ class Checker:
         """Judges logs that are reread as a whole, where the other readings of their guesses can be
         tried.
         """
-        unended = partial(_unended, [log for log in backlog.logs if not log.has_ended])
+        unended = partial(_unended, [log for log in backlog.logs if not log.state.has_ended])
         run = in_every_reading(
             unended, whole_run(list(map(while_growing, self.progress.logs)), self.config)
         )
@@ -416,7 +435,7 @@ class Checker:
             name for name, some in certain.items() if len(some) < len(found[name].violations)
         ]
         if doubtful and not _may_have_traitors(job.outline.sample):
-            open_job = with_open_ends(job, [log for log in backlog.logs if not log.has_ended])
+            open_job = with_open_ends(job, [log for log in backlog.logs if not log.state.has_ended])
             for name, result in _look_ahead(
                 replace(group, names=doubtful), backlog.rows, open_job
             ).items():

@@ -6,8 +6,8 @@ The file has a line of JSON that says what is followed, the progress as JSON, an
 streams. These are replaced together and atomically. Then comes a line for each violation that has
 been printed since.
 
-`checkpoint_task` defines the first line, `checkpoint_encoding` the rest, and `checkpoint_1` how the earlier format
-differs.
+`checkpoint_task` defines the first line, `checkpoint_encoding` the rest, and `checkpoint_1` how the
+earlier format differs.
 """
 
 from __future__ import annotations
@@ -165,8 +165,8 @@ class CheckpointFile:
 def _split(
     data: bytes, sizes: Sequence[int], checksum: int
 ) -> tuple[list[memoryview], dict[str, str]]:
-    """Returns the blocks that `CheckpointFile.save` wrote, and the violations that have been printed
-    since.
+    """Returns the blocks that `CheckpointFile.save` wrote, and the violations that have been
+    printed since.
     """
     view = memoryview(data)
     ends = np.cumsum(sizes).tolist()

@@ -1,7 +1,7 @@
 """Turns the progress of following into plain JSON and Arrow streams, and back.
 
-Decoding builds only the classes that `checkpoint_names` lists. It imports nothing, and runs nothing that
-a file names.
+Decoding builds only the classes that `checkpoint_names` lists. It imports nothing, and runs nothing
+that a file names.
 """
 
 from __future__ import annotations
@@ -14,12 +14,14 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.checkpoint_names import (
     class_named,
     cut_named,
     name_of_class,
     name_of_cut,
 )
+from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.scratch import from_tables, to_table
 from tracekit.analysis.parts.traffic import SentIds
@@ -77,6 +79,8 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
             return {"enum": [name_of_class(type(value)), value.value]}
         case Cut():
             return {"cut": name_of_cut(value)}
+        case Log():
+            return encode(StoredLog.of(value), tables)
         case Trace():
             tables.append(_as_stream(value))
             return {"trace": [len(tables) - 1, members()]}
@@ -133,7 +137,8 @@ def decode(value: Any, tables: Sequence[memoryview]) -> Any:
             return dict(each(pairs))
         case {"object": [name, encoded]}:
             kind = class_named(name)
-            return kind(**members(kind, encoded))
+            decoded = kind(**members(kind, encoded))
+            return decoded.restore() if isinstance(decoded, StoredLog) else decoded
         case dict():
             ((container, items),) = value.items()
             return {"tuple": tuple, "frozenset": frozenset, "set": set}[container](each(items))

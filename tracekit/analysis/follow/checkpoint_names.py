@@ -14,8 +14,8 @@ from typing import Any
 from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.backlog import Past
 from tracekit.analysis.follow.checker import Progress
+from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.groups import Collected
-from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.parts.census import Census, Piece
 from tracekit.analysis.parts.cut import Cut
@@ -44,7 +44,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "collected": Collected,
     "edge": Edge,
     "link": Link,
-    "log": Log,
+    "log": StoredLog,
     "merged": Merged,
     "past": Past,
     "piece": Piece,

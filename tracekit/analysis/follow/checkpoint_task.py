@@ -20,8 +20,8 @@ from tracekit.inputs.settings import Settings
 SCHEMA = "tracekit.state/2"
 
 Task = Mapping[str, Mapping[str, Any]]
-"""For each format that can be read, what the first line of a checkpoint must say about the logs and the
-settings."""
+"""For each format that can be read, what the first line of a checkpoint must say about the logs and
+the settings."""
 
 
 def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:

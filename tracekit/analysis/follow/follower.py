@@ -15,6 +15,7 @@ from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
 from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.state import Checkpoint, Event, Phase, Reading, Waiting
 from tracekit.analysis.follow.verdict import final_result, with_fewer_listed
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.parts.merging import identity
@@ -97,7 +98,7 @@ def id_of(violation: Violation) -> str:
 
 
 def _describe_loss(log: Log) -> str:
-    return f"{log.lost}, so lines may have been lost and no check can hold"
+    return f"{log.state.lost}, so lines may have been lost and no check can hold"
 
 
 class Follower:
@@ -116,21 +117,26 @@ class Follower:
         self.checker = checker
         self.display = display
         self.checkpoint = checkpoint
+        self.state = checker.state
         self.logs = checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
-        self._started = time.monotonic()
-        self._stopped = float("inf")
-        self._judge_due = self._release_due = self._may_save = self._save_due = 0.0
-        self._is_saved = False
         self._told: set[str] = set()
-        self._frozen_after: set[bool] = set()
+        self._gc_frozen_after: set[bool] = set()
+
+        # Times, by `time.monotonic`
+        self._started = time.monotonic()
+        self._stop_requested = float("inf")
+        self._judge_due = 0.0
+        self._release_due = 0.0
+        self._may_save = 0.0
+        self._save_due = 0.0
 
     def stop(self) -> None:
         """Makes `follow` return once it has read what is there.
 
-        A signal handler or another thread may call this.
+        A signal handler or another thread may call this, so it leaves the state to `follow`.
         """
-        self._stopped = min(self._stopped, time.monotonic())
+        self._stop_requested = min(self._stop_requested, time.monotonic())
 
     def follow(self) -> bool:
         """Returns True when all logs have ended, or False after `stop`.
@@ -138,26 +144,37 @@ class Follower:
         Raises TracekitError for an unreadable log.
         """
         self._save()
-        reading: Task[_Round] | None = None
+        next_round: Task[_Round] | None = None
         try:
-            while True:
-                latest = reading.result() if reading else self._read()
-                is_busy = (
-                    sum(arrival.size for arrival in latest.arrivals.values()) >= MIN_OVERLAPPED
-                )
-                self._receive(latest.arrivals)
-                is_behind = any(log.has_more for log in self.logs)
-                if all(log.has_ended for log in self.logs):
-                    return True
-                if latest.started > self._stopped + (GRACE_S if is_behind else 0):
-                    self._save()
-                    return False
-                reading = Task(self._read_meanwhile) if is_behind or is_busy else None
-                self._work(is_behind)
-                if reading is None:
-                    time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
+            while Phase.FOLLOWING in self.state:
+                latest = next_round.result() if next_round else self._read()
+                next_round = self._handle_round(latest)
         finally:
             gc.unfreeze()
+        return Phase.ENDED in self.state
+
+    def _handle_round(self, latest: _Round) -> Task[_Round] | None:
+        """Judges what was read. Returns the next round, if that is already being read."""
+        bytes_read = sum(arrival.size for arrival in latest.arrivals.values())
+        self._receive(latest.arrivals)
+        is_behind = any(log.state.is_behind for log in self.logs)
+
+        if all(log.state.has_ended for log in self.logs):
+            self.state.handle(Event.ALL_LOGS_ENDED)
+            return None
+
+        grace_s = GRACE_S if is_behind else 0
+        if latest.started > self._stop_requested + grace_s:
+            self._save()
+            self.state.handle(Event.STOPPED)
+            return None
+
+        is_busy = is_behind or bytes_read >= MIN_OVERLAPPED
+        next_round = Task(self._read_meanwhile) if is_busy else None
+        self._work(is_behind)
+        if next_round is None:
+            time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
+        return next_round
 
     def _read_meanwhile(self) -> _Round:
         with sparing_one_processor():  # for the checks
@@ -165,29 +182,34 @@ class Follower:
 
     def _read(self) -> _Round:
         started = time.monotonic()
+        behind = {log.name for log in self.logs if log.state.is_behind}
         names = [name for name in self.inputs if name not in self.checker.ahead]
-        if not any(log.has_more and log.name in names for log in self.logs):
+        if behind.isdisjoint(names):
             names = list(self.inputs)
-        left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
+
+        # What a short log leaves of its share goes to the others, so long ones come last.
+        names.sort(key=lambda name: name in behind)
+        bytes_left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
         arrivals = {}
-        names.sort(key=[log.name for log in self.logs if log.has_more].__contains__)
-        # What a short log leaves of its share goes to the others.
         for done, name in enumerate(names):
-            arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))
-            left -= arrivals[name].size
+            share = max(1, bytes_left // (len(names) - done))
+            arrivals[name] = self.inputs[name].read(share)
+            bytes_left -= arrivals[name].size
         return _Round(arrivals, started)
 
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
-        is_first = False
+        has_first_position = False
         for log in self.logs:
             arrival = arrivals.pop(log.name, None)
-            if arrival is not None:
-                is_first |= arrival.position is not None and (
-                    log.position is None or not log.events
-                )
-                self.checker.receive(log, arrival)
-                self._is_saved &= arrival.position is None
-        if is_first:  # Without its first bytes, a file could not be found again after a rotation.
+            if arrival is None:
+                continue
+            is_new = log.position is None or not log.events
+            if is_new and arrival.position is not None:
+                has_first_position = True
+            self.checker.receive(log, arrival)
+
+        # Without its first bytes, a file could not be found again after a rotation.
+        if has_first_position:
             self._save()
 
     def _work(self, is_behind: bool) -> None:
@@ -197,14 +219,14 @@ class Follower:
             self._judge_due = (
                 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
             )
-            self._is_saved = False
+            self.state.handle(Event.ADVANCED)
             self._print(violations)
             self._collect_garbage(made_window)
         if not is_behind and started >= self._release_due:
             release_freed(even_if_kept=True)
             self._release_due = started + RELEASE_S
         self._tell_limits()
-        if not self._is_saved and time.monotonic() >= self._save_due:
+        if Checkpoint.STALE in self.state and time.monotonic() >= self._save_due:
             self._save()
         if is_behind or not self.checker.has_work or started < self._judge_due:
             self.display.status(self._status(is_behind))
@@ -230,8 +252,8 @@ class Follower:
         """
         gc.collect()
         # The first rounds import much, which need not be looked at again.
-        if made_window not in self._frozen_after:
-            self._frozen_after.add(made_window)
+        if made_window not in self._gc_frozen_after:
+            self._gc_frozen_after.add(made_window)
             gc.freeze()
 
     def _save(self) -> None:
@@ -240,7 +262,7 @@ class Follower:
             self.checkpoint.save(self.checker.progress)
         self._may_save = time.monotonic() + SAVE_REST * (time.monotonic() - started)
         self._save_due = max(self._may_save, time.monotonic() + SAVE_S)
-        self._is_saved = True
+        self.state.handle(Event.SAVED)
 
     # Telling
 
@@ -264,9 +286,9 @@ class Follower:
 
     def _tell_limits(self) -> None:
         for log in self.logs:
-            if log.lost:
+            if log.state.lost:
                 self._tell_once(_describe_loss(log))
-            if log.is_left_behind:
+            if Waiting.LEFT_BEHIND in log.state:
                 self._tell_once(
                     f"too many events are waiting for {log.name}, so they are checked without it"
                 )
@@ -285,9 +307,7 @@ class Follower:
 
     def _status(self, is_behind: bool) -> Status:
         going = {
-            log.name: self.inputs[log.name]
-            for log in self.logs
-            if not log.has_ended and not log.has_more
+            log.name: self.inputs[log.name] for log in self.logs if Reading.CAUGHT_UP in log.state
         }
         return Status(
             sum(log.events for log in self.logs),
@@ -305,36 +325,51 @@ class Follower:
     # The end
 
     def finish(self) -> RunResult:
-        """Judges the rest, prints the violations that had to wait for the end, and returns the
-        result.
-        """
-        status = self._status(False)
-        notes = [f"{name} did not exist" for name in status.missing]
-        notes += [
-            f"{name} had been silent for {seconds:,.0f} s"
-            for name, seconds in status.silent.items()
-        ]
-        is_cut_short = False
-        for log, one in zip(self.logs, self.inputs.values(), strict=True):
-            if log.has_more or (
-                one.is_being_written and not log.has_ended and not self.checker.settings.complete
-            ):
-                is_cut_short = True
-                if one.drop_unfinished_line() and not log.has_more:
-                    notes.append(f"the last line of {log.name} was only half written")
-            self.checker.receive(log, one.close(log.has_more))
+        """Judges the rest, prints the violations that had to wait, and returns the result."""
+        self.state.handle(Event.FINISHED)
+        notes = self._describe_waiting()
+        is_cut_short = self._close_inputs(notes)
+
         result = final_result(self.checker, is_cut_short)
         required = {check.check for check in result.required}
-        own = {check.check for check in result.required if check.implied_by not in required}
-        self._print(violation for violation in result.violations if violation.check in own)
-        violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
-        for name in sorted(set(self.checker.progress.printed.values()) - violated):
-            notes.append(
-                f"the violation of {name} printed above is withdrawn, because later lines explain "
-                "it or put it in doubt"
-            )
-        notes += [_describe_loss(log) for log in self.logs if log.lost]
+        not_implied = {check.check for check in result.required if check.implied_by not in required}
+        self._print(violation for violation in result.violations if violation.check in not_implied)
+
+        notes += self._describe_withdrawn(result)
+        notes += [_describe_loss(log) for log in self.logs if log.state.lost]
         for note in (*result.notes, *notes):
             self._tell_once(note)
         seconds = time.monotonic() - self._started
         return replace(with_fewer_listed(result), notes=(*result.notes, *notes), seconds=seconds)
+
+    def _describe_waiting(self) -> list[str]:
+        status = self._status(is_behind=False)
+        notes = [f"{name} did not exist" for name in status.missing]
+        for name, seconds in status.silent.items():
+            notes.append(f"{name} had been silent for {seconds:,.0f} s")
+        return notes
+
+    def _close_inputs(self, notes: list[str]) -> bool:
+        """Reads what was held back, and returns whether the run goes on beyond what was read.
+
+        Adds a note for each line that was only half written.
+        """
+        is_cut_short = False
+        for log, log_input in zip(self.logs, self.inputs.values(), strict=True):
+            is_behind = log.state.is_behind
+            may_go_on = not log.state.has_ended and not self.checker.settings.complete
+            if is_behind or (log_input.is_being_written and may_go_on):
+                is_cut_short = True
+                if log_input.drop_unfinished_line() and not is_behind:
+                    notes.append(f"the last line of {log.name} was only half written")
+            self.checker.receive(log, log_input.close(is_behind))
+        return is_cut_short
+
+    def _describe_withdrawn(self, result: RunResult) -> list[str]:
+        printed = set(self.checker.progress.printed.values())
+        violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
+        return [
+            f"the violation of {name} printed above is withdrawn, because later lines explain it "
+            "or put it in doubt"
+            for name in sorted(printed - violated)
+        ]

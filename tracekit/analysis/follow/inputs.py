@@ -14,6 +14,7 @@ from typing import Any
 
 from tracekit.analysis.follow.rereading import Rereader
 from tracekit.analysis.follow.sources import Chunk, Feed, Tail
+from tracekit.analysis.follow.state import Activity, Event, InputState, event_after_read
 from tracekit.analysis.parts.census import Piece
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
@@ -38,8 +39,8 @@ class Arrival:
     size: how many bytes that was.
     rows, summary: the new events, with the metadata of the log so far. None if no line is complete.
     position: where the next round goes on, as plain JSON. None if that has not changed.
-    has_more, lost, is_loss_earlier: see `Chunk`.
-    has_ended: whether the log is closed, or stops with its end marker.
+    outcome: how the read ended, as an event for the log's state.
+    lost, is_loss_earlier: see `Chunk`.
     logs_calls_at_end: whether one line has both a call and its response.
     is_reread: whether the rows are all of the log's, and replace the earlier ones.
     """
@@ -48,8 +49,7 @@ class Arrival:
     rows: Trace | None
     summary: Piece | None
     position: Mapping[str, Any] | None
-    has_more: bool
-    has_ended: bool
+    outcome: Event
     lost: str
     logs_calls_at_end: bool
     is_reread: bool = False
@@ -78,14 +78,16 @@ class Input:
         self.formats = formats
         self.max_text = max_text
         self.heard = time.monotonic()
+        self.state = InputState()
+
         checkpoint = position and position["reader"]
-        self._reader: LogReader | Rereader = (
-            Rereader(path, formats, max_text, checkpoint)
-            if checkpoint and "kept" in checkpoint
-            else LogReader(path, formats, checkpoint)
-        )
+        self._reader: LogReader | Rereader
+        if checkpoint and "kept" in checkpoint:
+            self._reader = Rereader(path, formats, max_text, checkpoint)
+        else:
+            self._reader = LogReader(path, formats, checkpoint)
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
-        self._has_position = self._has_caught_up = self._has_grown = self._is_closed = False
+        self._last_position: Mapping[str, Any] | None = None
 
     @property
     def silent_s(self) -> float:
@@ -96,34 +98,40 @@ class Input:
     @property
     def is_being_written(self) -> bool:
         """Whether it has grown just now, as opposed to having been read just now."""
-        return self._has_grown and not self.silent_s and not self._is_closed
+        return Activity.GROWING in self.state and not self.silent_s
 
     def read(self, size: int) -> Arrival:
         """Reads at most `size` bytes. Raises TracekitError like `LogReader`."""
-        if self._is_closed:
+        if Activity.CLOSED in self.state:
             return self._arrival(None, Chunk(is_closed=True))
+
         chunk = self.source.read(size)
         if chunk.data:
             self.heard = time.monotonic()
-            self._has_grown = self._has_caught_up
-        self._has_caught_up |= not chunk.has_more
+            self.state.handle(Event.GOT_BYTES)
+        if not chunk.has_more:
+            self.state.handle(Event.REACHED_END)
+        if chunk.is_closed:
+            self.state.handle(Event.CLOSED)
+
         data = self._unread + chunk.data
         self._unread = b""
-        if (
-            data.startswith(MAGIC)
-            and isinstance(self._reader, LogReader)
-            and not self._reader.consumed
-        ):
+        self._refuse_parquet(data)
+        if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
+            data = b"\n"
+
+        rows = self._feed(data)
+        if chunk.file is not None:
+            self._reader.rotate(chunk.file)
+        return self._arrival(rows, chunk)
+
+    def _refuse_parquet(self, data: bytes) -> None:
+        is_start = isinstance(self._reader, LogReader) and not self._reader.consumed
+        if is_start and data.startswith(MAGIC):
             hint = "remove --follow, or record JSON Lines"
             raise TracekitError(
                 "TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint
             )
-        if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
-            data = b"\n"
-        rows = self._feed(data, chunk.is_closed)
-        if chunk.file is not None:
-            self._reader.rotate(chunk.file)
-        return self._arrival(rows, chunk)
 
     def drop_unfinished_line(self) -> bool:
         """Leaves out a line that is only half written, and says whether there was one."""
@@ -131,20 +139,22 @@ class Input:
 
     def close(self, has_more: bool) -> Arrival:
         """Reads what was held back."""
-        if self._is_closed:
+        if Activity.CLOSED in self.state:
             return self._arrival(None, Chunk(is_closed=True))
-        rows = self._feed(b"", True)
-        has_ended = self._reader.ended and not has_more
-        # No line has followed a truncation or a deletion, so no chunk has reported it.
-        lost = (
-            self.source.describe_loss() if isinstance(self.source, Tail) and not has_ended else ""
-        )
-        return replace(
-            self._arrival(rows, Chunk(has_more=has_more, lost=lost)), has_ended=has_ended
-        )
 
-    def _feed(self, data: bytes, is_last: bool) -> Trace | None:
-        self._is_closed = is_last
+        self.state.handle(Event.CLOSED)
+        rows = self._feed(b"")
+        has_ended = self._reader.ended and not has_more
+
+        # No line has followed a truncation or a deletion, so no chunk has reported it.
+        lost = ""
+        if isinstance(self.source, Tail) and not has_ended:
+            lost = self.source.describe_loss()
+        arrival = self._arrival(rows, Chunk(has_more=has_more, lost=lost))
+        return replace(arrival, outcome=event_after_read(has_more, has_ended))
+
+    def _feed(self, data: bytes) -> Trace | None:
+        is_last = Activity.CLOSED in self.state
         try:
             return self._reader.feed(data, is_last)
         except TracekitError as error:
@@ -156,7 +166,7 @@ class Input:
                 raise
             if not self._start_rereading():
                 raise
-        return self._feed(b"", is_last)
+        return self._feed(b"")
 
     def _search_for_format(self, error: TracekitError) -> str:
         """A server's first line about an election may be far from the start of its log."""
@@ -183,36 +193,42 @@ class Input:
 
     def _arrival(self, rows: Trace | None, chunk: Chunk) -> Arrival:
         reader = self._reader
-        position = None
-        lost = chunk.lost
-        is_reread = isinstance(reader, Rereader)
-        # Its checkpoint is all its text.
-        has_moved = rows is not None or bool(chunk.file or (chunk.data and not is_reread))
-        if isinstance(self.source, Tail) and (has_moved or not self._has_position):
-            self._has_position = True
-            held_back = reader.held_back.decode("latin-1")
-            position = {
-                "source": self.source.checkpoint(),
-                "reader": reader.checkpoint(),
-                "held_back": held_back,
-            }
+        position = self._new_position(rows, chunk)
+
         # Through a pipe, another log may follow an end marker.
         may_end = isinstance(self.source, Tail) or bool(self.silent_s)
         is_marked = reader.ended and may_end and not chunk.has_more and not reader.held_back.strip()
+
+        lost = chunk.lost
         if isinstance(reader, Rereader) and reader.is_full:
             lost = f"{self.path} can only be read as a whole, which no longer fits in --max-memory"
-        summary = None if rows is None else Piece.of(replace(rows, fragment=None))
-        has_ended = chunk.is_closed or is_marked
-        calls_at_end = reader.logs_calls_at_end
+
         return Arrival(
-            len(chunk.data),
-            rows,
-            summary,
-            position,
-            chunk.has_more,
-            has_ended,
-            lost,
-            calls_at_end,
-            is_reread,
-            chunk.is_loss_earlier,
+            size=len(chunk.data),
+            rows=rows,
+            summary=None if rows is None else Piece.of(replace(rows, fragment=None)),
+            position=position,
+            outcome=event_after_read(chunk.has_more, chunk.is_closed or is_marked),
+            lost=lost,
+            logs_calls_at_end=reader.logs_calls_at_end,
+            is_reread=isinstance(reader, Rereader),
+            is_loss_earlier=chunk.is_loss_earlier,
         )
+
+    def _new_position(self, rows: Trace | None, chunk: Chunk) -> Mapping[str, Any] | None:
+        """Returns where a file is to be resumed, unless an earlier arrival has said the same."""
+        if not isinstance(self.source, Tail):
+            return None
+
+        # A rereader's checkpoint is all its text, which is too much to copy for every few bytes.
+        has_streamed = bool(chunk.data) and not isinstance(self._reader, Rereader)
+        has_moved = rows is not None or chunk.file is not None or has_streamed
+        if self._last_position is not None and not has_moved:
+            return None
+
+        self._last_position = {
+            "source": self.source.checkpoint(),
+            "reader": self._reader.checkpoint(),
+            "held_back": self._reader.held_back.decode("latin-1"),
+        }
+        return self._last_position

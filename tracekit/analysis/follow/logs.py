@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from tracekit.analysis.follow.inputs import Arrival
+from tracekit.analysis.follow.state import Event, LogState, Loss, Mode
 from tracekit.analysis.parts.census import Piece, sample_of_log
 from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_open_links
 from tracekit.analysis.parts.rows import stack
@@ -35,33 +36,21 @@ class Log:
     Attributes
     ----------
     name: as the user gave it.
-    position, has_more, has_ended, logs_calls_at_end: as in its latest `Arrival`.
+    position, logs_calls_at_end: as in its latest `Arrival`.
     events: how many it has had.
     pieces: the rows that have not been handed to the windows.
     summary: has the log's sample with its latest metadata, and its clients' overlap so far.
     repeats: the guess that no line was shipped twice, if two pieces have given cause for one.
-    lost: why lines may have been lost.
-    maybe_lost: the same, until the next row shows by its `seq` that none was.
-    is_left_behind: whether windows no longer wait for it.
-    is_reread: whether its rows are still replaced by later readings, so that no window can have
-        them.
-    is_frozen: whether they were, and later readings are now ignored.
     """
 
     name: str
+    state: LogState = field(default_factory=LogState)
     position: Mapping[str, Any] | None = None
-    has_more: bool = True
-    has_ended: bool = False
     logs_calls_at_end: bool = False
     events: int = 0
     pieces: list[Trace] = field(default_factory=list)
     summary: Piece | None = None
     repeats: tuple[str, ...] = ()
-    lost: str = ""
-    maybe_lost: str = ""
-    is_left_behind: bool = False
-    is_reread: bool = False
-    is_frozen: bool = False
 
     @property
     def sample(self) -> Trace:
@@ -87,27 +76,30 @@ class Log:
 
         Such a log may have a line about elections once in a month.
         """
-        return self.is_reread and not self.has_calls
+        return Mode.REREAD in self.state and not self.has_calls
 
     def add(self, arrival: Arrival) -> None:
         """Takes what has been read."""
+        self.state.handle(arrival.outcome)
         self.position = arrival.position or self.position
-        self.has_more = arrival.has_more
-        self.has_ended = arrival.has_ended
         self.logs_calls_at_end = arrival.logs_calls_at_end
+
         if arrival.is_reread:
             self._replace_rows(arrival)
         elif arrival.rows is not None and arrival.summary is not None:
             self._add_rows(arrival.rows, arrival.summary)
-        self.maybe_lost = self.maybe_lost or arrival.lost
+
+        if arrival.lost:
+            self.state.handle(Event.LOSS_SUSPECTED, arrival.lost)
         # No later row can show that nothing was lost.
-        if arrival.is_loss_earlier or self.has_ended:
-            self.lost = self.lost or self.maybe_lost
+        if arrival.is_loss_earlier or self.state.has_ended:
+            self.state.handle(Event.GAP_POSSIBLE)
 
     def _replace_rows(self, arrival: Arrival) -> None:
-        self.lost = self.lost or arrival.lost
-        if arrival.rows is not None and not self.is_frozen:
-            self.is_reread = True
+        if arrival.lost:
+            self.state.handle(Event.LINES_LOST, arrival.lost)
+        if arrival.rows is not None and Mode.FROZEN not in self.state:
+            self.state.handle(Event.REREAD)
             self.summary = arrival.summary
             self.events = len(arrival.rows)
             self.pieces = [arrival.rows]
@@ -115,11 +107,10 @@ class Log:
 
     def _add_rows(self, rows: Trace, piece: Piece) -> None:
         if len(rows):
-            self.lost = self.lost or (
-                "" if not self.maybe_lost or self._goes_on_with(rows) else self.maybe_lost
-            )
-            self.maybe_lost = ""
-            self.is_left_behind = False
+            self.state.handle(Event.GOT_ROWS)
+            if Loss.SUSPECTED in self.state:
+                is_seamless = self._goes_on_with(rows)
+                self.state.handle(Event.SEQ_CONTINUED if is_seamless else Event.GAP_POSSIBLE)
         self.events += len(rows)
         self.pieces.append(rows)
         if self.summary is not None:
@@ -151,7 +142,7 @@ def while_growing(log: Log) -> Log:
 
     Logs that have any such thing are reread.
     """
-    if not log.is_reread or not is_unlinked(log.sample):
+    if Mode.REREAD not in log.state or not is_unlinked(log.sample):
         return log
     rows = in_every_reading(without_open_links, log.rows())
     return replace(log, pieces=[rows], summary=Piece.of(rows))
@@ -161,7 +152,7 @@ def require_templates(logs: Sequence[Log], config: Config) -> None:
     """Raises TracekitError TK212 if a template has matched no line, although all lines were
     read.
     """
-    if any(log.has_more or log.lost for log in logs):
+    if any(log.state.is_behind or log.state.lost for log in logs):
         return
     read = [log for log in logs if log.summary]
     formats = dict.fromkeys(format for log in read for format in config.settings(log.name).from_)
@@ -189,9 +180,7 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
         events=len(rows),
         pieces=[rows],
         summary=Piece.of(rows),
-        has_more=any(log.has_more for log in servers),
-        has_ended=all(log.has_ended for log in servers),
-        lost=next((log.lost for log in servers if log.lost), ""),
+        state=LogState.joined([log.state for log in servers]),
     )
     return [joined, *(log for log in logs if all(log is not server for server in servers))]
 
@@ -199,17 +188,13 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
 def freeze(logs: Sequence[Log]) -> None:
     """Keeps the rows of the logs that are reread as they are, so that windows can have them."""
     joined = {log.name: log for log in with_servers_joined(logs)}
-    for log in filter(lambda log: log.is_reread, logs):
+    for log in filter(lambda log: Mode.REREAD in log.state, logs):
         own = joined.get(log.name, Log(log.name))
         log.events = own.events
         log.pieces = own.pieces
         log.summary = own.summary
-        log.lost = (
-            log.lost
-            or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
-        )
-        log.is_reread = False
-        log.is_frozen = True
+        why = f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
+        log.state.handle(Event.OUTGREW_MEMORY, why)
 
 
 def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
@@ -239,14 +224,15 @@ def whole_run(logs: Sequence[Log], config: Config) -> Trace:
 def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> Trace:
     origins: Origins = {}
     for log in (log for log in logs if log.name in traces):
-        rows = traces[log.name] if log.is_reread else as_one_log(traces[log.name])
+        rows = traces[log.name] if Mode.REREAD in log.state else as_one_log(traces[log.name])
         origins[rows.declaring(config.settings(log.name).complete, None)] = (log.name,)
     run = as_run(_only_run(origins), config)
     for log in logs:
-        if log.lost:
-            entry = SetAside(log.name, LOST_LINES, log.lost)
+        if log.state.lost:
+            entry = SetAside(log.name, LOST_LINES, log.state.lost)
             run = replace(
-                with_unknown_calls(run, log.lost), set_aside=SetAsides.of([entry]) + run.set_aside
+                with_unknown_calls(run, log.state.lost),
+                set_aside=SetAsides.of([entry]) + run.set_aside,
             )
     return run
 

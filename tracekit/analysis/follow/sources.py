@@ -51,7 +51,8 @@ class Chunk:
 
 
 class Tail:
-    """Reads a file, and then the files that take its place. checkpoint: what `checkpoint` has returned.
+    """Reads a file, and then the files that take its place. checkpoint: what `checkpoint` has
+    returned.
 
     When it leaves a file, it must find where that file went. Each newer file of the log there is
     either read or reported as lost.

@@ -18,6 +18,7 @@ from tracekit.analysis.follow.checker import (
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
 from tracekit.analysis.follow.logs import Log, require_templates, whole_run
 from tracekit.analysis.follow.shelf import WindowsByKey
+from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
@@ -44,12 +45,12 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     progress = checker.progress
     logs = checker.progress.logs
     for log in logs:
-        log.lost = log.lost or log.maybe_lost
+        log.state.handle(Event.GAP_POSSIBLE)
     require_templates(logs, checker.config)
     if not any(log.events for log in logs):
         return _without_events(logs)
     is_whole = not is_cut_short and all(
-        log.summary and log.sample.complete and not log.lost for log in logs
+        log.summary and log.sample.complete and not log.state.lost for log in logs
     )
     result = _analyze_whole(checker, is_cut_short) if progress.past.sample is None else None
     if (
@@ -89,7 +90,7 @@ def _as_it_stands(run: Trace, logs: Sequence[Log], is_cut_short: bool) -> Trace:
     absent = {
         log.name: {"start": False, "end": False}
         for log in logs
-        if not log.summary and not log.has_ended
+        if not log.summary and not log.state.has_ended
     }
     run = replace(run, run=replace(run.run, coverage={**run.run.coverage, **absent}))
     if not is_cut_short:
@@ -117,7 +118,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     outline = replace(
         backlog.outline, sample=_as_it_stands(backlog.outline.sample, logs, is_cut_short)
     )
-    job = with_open_ends(replace(job, outline=outline), [log for log in logs if log.has_more])
+    job = with_open_ends(
+        replace(job, outline=outline), [log for log in logs if log.state.is_behind]
+    )
     for group in groups:
         feed(group, backlog.rows, job, True)
     sample = Execution(replace(outline.sample, outline=outline), settings.options)
@@ -226,15 +229,15 @@ def _with_all_culprits(
 def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
     """No check holds for a run of which some lines have not been read."""
     reasons = [
-        Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.lost}")
+        Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.state.lost}")
         for log in logs
-        if log.lost
+        if log.state.lost
     ]
-    if unread := [log.name for log in logs if log.has_more]:
+    if unread := [log.name for log in logs if log.state.is_behind]:
         reasons.append(
             Statement(Why.INTERRUPTED, f"interrupted before the end of {listed(unread)} was read")
         )
-    if absent := [log.name for log in logs if not log.summary and not log.has_ended]:
+    if absent := [log.name for log in logs if not log.summary and not log.state.has_ended]:
         reasons.append(Statement(Why.EVENTS_MISSING, f"no event was read from {listed(absent)}"))
     if check.verdict is not Verdict.HOLDS or not reasons:
         return check

@@ -1,0 +1,46 @@
+"""A log as checkpoints store it, with its state spelled out as flags."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields
+from typing import Any
+
+from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.state import LogState
+from tracekit.analysis.parts.census import Piece
+from tracekit.base.immutable import immutable
+from tracekit.trace.trace import Trace
+
+_COPIED = [field.name for field in fields(Log) if field.name != "state"]
+
+
+@immutable
+class StoredLog:
+    """Has the fields of a `Log`, and those of `LogState.to_stored` in place of its state."""
+
+    name: str
+    position: Mapping[str, Any] | None
+    has_more: bool
+    has_ended: bool
+    logs_calls_at_end: bool
+    events: int
+    pieces: list[Trace]
+    summary: Piece | None
+    repeats: tuple[str, ...]
+    lost: str
+    maybe_lost: str
+    is_left_behind: bool
+    is_reread: bool
+    is_frozen: bool
+
+    @classmethod
+    def of(cls, log: Log) -> StoredLog:
+        """Returns what is stored of a log."""
+        copied = {name: getattr(log, name) for name in _COPIED}
+        return cls(**copied, **log.state.to_stored())
+
+    def restore(self) -> Log:
+        """Returns the log that was stored."""
+        copied = {name: getattr(self, name) for name in _COPIED}
+        return Log(state=LogState.from_stored(vars(self)), **copied)
