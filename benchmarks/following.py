@@ -23,32 +23,32 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 
 from benchmarks.recordings import record
-from tracekit.analysis.parts.splits import parquet_splits
+from tracekit.analysis.parts.chunk_readers import parquet_readers
 from tracekit.exports.jsonl import write
 
 RECORDING = "raft-large-broken.parquet"
 PLANTED = b'"planted"'
 BLOCK = 1 << 18
-PIECE_ROWS = 250_000
+CHUNK_ROWS = 250_000
 
 
 def as_json_lines(source: Path) -> Path:
-    """Converts a run piece by piece, unless that has been done."""
+    """Converts a run chunk by chunk, unless that has been done."""
     target = source.with_suffix(".jsonl")
     if target.exists():
         return target
-    piece_file = target.with_suffix(".piece")
+    chunk_file = target.with_suffix(".chunk")
     partial = target.with_suffix(".partial")
     with partial.open("wb") as file:
-        for piece in (
-            piece for split in parquet_splits(source, PIECE_ROWS) for piece in split.pieces()
+        for chunk in (
+            chunk for reader in parquet_readers(source, CHUNK_ROWS) for chunk in reader.chunks()
         ):
-            write(piece, piece_file)
-            text = piece_file.read_bytes()
+            write(chunk, chunk_file)
+            text = chunk_file.read_bytes()
             end = text.rindex(b'{"tracekit.complete"')
             file.write(text[text.index(b"\n") + 1 if file.tell() else 0 : end])
         file.write(text[end:])
-    piece_file.unlink()
+    chunk_file.unlink()
     return partial.rename(target)
 
 

@@ -40,8 +40,8 @@ from tracekit.formats.compression import MAX_RATIO, SMALL, limit_expansion
 from tracekit.formats.native.recording import MAX_FIELDS
 from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_LINE
 from tracekit.formats.tracing import attributes
+from tracekit.inputs.chunked.reader import MAX_PENDING
 from tracekit.inputs.containers import MAX_MEMBERS, MAX_TAR_HEADER
-from tracekit.inputs.in_pieces.reader import MAX_PENDING
 from tracekit.inputs.recognition import MAX_SET_UP
 from tracekit.kernels.edn import MAX_KEYS
 from tracekit.order import expressions as predicates

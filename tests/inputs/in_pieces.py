@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.formats.text import read_binary
-from tracekit.inputs.in_pieces import LogReader
+from tracekit.inputs.chunked import LogReader
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import Trace
 

@@ -26,7 +26,7 @@ from tracekit.cli.follow import log_names
 from tracekit.errors import TracekitError
 from tracekit.formats import compression
 from tracekit.formats.text import HEAD, head_of, open_stream, read_binary
-from tracekit.inputs.in_pieces.reader import blocks_of, read_in_pieces
+from tracekit.inputs.chunked.reader import bytes_in_chunks, read_in_chunks
 from tracekit.inputs.paths import expand_glob, find_files
 from tracekit.inputs.reading import existing
 from tracekit.trace import s3
@@ -65,7 +65,8 @@ class Disk:
         with open_stream(path) as stream:
             assert stream.read() == whole
         assert (
-            b"".join(block for block, _ in blocks_of(path, HEAD, lambda done, total: None)) == whole
+            b"".join(block for block, _ in bytes_in_chunks(path, HEAD, lambda done, total: None))
+            == whole
         )
         assert head_of(path)[:HEAD] == whole[:HEAD]
         return whole
@@ -247,7 +248,7 @@ class TestHoles:
             file.seek(100_000_000)
             file.write(FRESH)
         assert file_bytes(Path("app.log"), 1 << 30).loaded == len(FRESH)
-        assert sum(map(len, read_in_pieces(Path("app.log"), (), 200))) == 8
+        assert sum(map(len, read_in_chunks(Path("app.log"), (), 200))) == 8
 
 
 class TestExpansion:

@@ -20,8 +20,8 @@ from tests.mappings.tables import HEADER, mapping
 from tests.test_cases import CASES
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks
 from tracekit.inputs.drafting import draft_by_kind
-from tracekit.inputs.in_pieces import LogReader, jepsen, read_in_pieces
 from tracekit.inputs.reading import read_traces
 from tracekit.results import Verdict
 from tracekit.trace.guesses import guesses_among
@@ -160,7 +160,7 @@ def test_converted_samples_even_if_compressed(name: str) -> None:
         main(["convert", Path(name).stem, "-o", name])
     path = Path(f"{name}.gz")
     path.write_bytes(gzip.compress(Path(name).read_bytes(), 1))
-    pieces = list(read_in_pieces(path, [], Path(name).stat().st_size // 5))
+    pieces = list(read_in_chunks(path, [], Path(name).stat().st_size // 5))
     assert len(pieces) >= 5
     assert_same(path, [], pieces)
 
@@ -381,7 +381,7 @@ def test_computed_ends_are_moved_across_pieces() -> None:
     rows = [f"c{k % 10},write,x,{k},{k},{chance.randrange(9, 12)}" for k in range(7000)]
     path = save("calls.csv", [HEADER, *rows])
     formats = [str(save("m.toml", toml))]
-    assert_same(path, formats, list(read_in_pieces(path, formats, 70_000)))
+    assert_same(path, formats, list(read_in_chunks(path, formats, 70_000)))
 
 
 @pytest.mark.slow
@@ -393,7 +393,7 @@ def test_a_draft_is_part_of_the_state() -> None:
     )
     drafted = draft_by_kind([path])
     assert_same(path, [drafted], feed(path, [drafted], every_line(path), resume=True))
-    assert_same(path, ["infer"], list(read_in_pieces(path, ["infer"], 100)))
+    assert_same(path, ["infer"], list(read_in_chunks(path, ["infer"], 100)))
 
 
 @pytest.mark.parametrize("closes", [False, True])
@@ -453,5 +453,5 @@ def test_errors_name_the_line_in_the_log() -> None:
 def test_what_cannot_be_read(contents: bytes, kind: ErrorKind) -> None:
     Path("some.log").write_bytes(contents)
     with pytest.raises(TracekitError) as error:
-        list(read_in_pieces(Path("some.log"), [], 40))
+        list(read_in_chunks(Path("some.log"), [], 40))
     assert error.value.kind is kind

@@ -12,8 +12,8 @@ import pytest
 from tests.analysis.parts.forcing import analyze, force_parts
 from tests.inputs.in_pieces import events
 from tests.mappings.test_systems import REAL, real
-from tracekit.inputs.in_pieces import kept_lines
-from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
+from tracekit.inputs.chunked import kept_lines
+from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.reading import read_traces
 from tracekit.trace.guesses import guesses_among
 

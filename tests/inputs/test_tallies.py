@@ -12,7 +12,7 @@ import pytest
 from tests.inputs.in_pieces import every_line, feed, random_cuts
 from tracekit.base.statements import Assumed, code_of
 from tracekit.formats import tallies
-from tracekit.inputs.in_pieces import LogReader
+from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.reading import read_traces
 from tracekit.trace.trace import Trace
 

@@ -11,7 +11,7 @@ from tests.analysis.parts.compare import compare, outcomes, random_rows
 from tests.laws.late_events import plant
 from tests.laws.late_raft import LATE, LongRun, with_late_events
 from tracekit.analysis.follow.sources import Tail
-from tracekit.analysis.parts.cuts.raft import elections, logs
+from tracekit.analysis.parts.splitters.raft import elections, logs
 from tracekit.inputs.reading import read_trace
 
 

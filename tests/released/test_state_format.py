@@ -1,7 +1,7 @@
 """The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by
 accident.
 
-You may add a class, a code, a cut or a setting to that file. To change or remove one, or to change
+You may add a class, a code, a splitter or a setting to that file. To change or remove one, or to change
 a class's fields, introduce a new format and convert the old one when it is loaded. The one
 exception is a field in ``ADDED_FIELDS``.
 """
@@ -15,16 +15,16 @@ from enum import Enum
 from pathlib import Path
 
 import pytest
-from tracekit.analysis.follow.checkpoint_log import StoredLog
 
 import tracekit
 from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.checker import Progress
 from tracekit.analysis.follow.checkpoint_encoding import ADDED_FIELDS, decode, encode, stored_fields
-from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_cut
+from tracekit.analysis.follow.checkpoint_log import StoredLog
+from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_splitter
 from tracekit.analysis.follow.logs import Log
-from tracekit.analysis.parts.cut import Cut
-from tracekit.analysis.parts.cuts import all_cuts
+from tracekit.analysis.parts.splitter import Splitter
+from tracekit.analysis.parts.splitters import all_splitters
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Code
 from tracekit.inputs.settings import Settings
@@ -49,13 +49,13 @@ def reachable(annotation, seen):
     if typing.get_origin(annotation) is not Callable:
         for argument in typing.get_args(annotation):
             reachable(argument, seen)
-    if not isinstance(annotation, type) or annotation in seen or issubclass(annotation, Cut):
+    if not isinstance(annotation, type) or annotation in seen or issubclass(annotation, Splitter):
         return seen
     if issubclass(annotation, Enum):
         seen.add(annotation)
     elif is_dataclass(annotation) and annotation.__module__.startswith("tracekit."):
         seen.add(annotation)
-        for name in stored_fields(annotation):
+        for name in stored_fields(annotation).values():
             owner = next(
                 base for base in annotation.__mro__ if name in vars(base).get("__annotations__", ())
             )
@@ -81,7 +81,7 @@ def test_added_fields_may_be_missing_and_no_others():
 
 
 def test_cuts_keep_their_names():
-    assert sorted(map(name_of_cut, all_cuts())) == PINNED["cuts"]
+    assert sorted(map(name_of_splitter, all_splitters())) == PINNED["cuts"]
     assert len(set(PINNED["cuts"])) == len(PINNED["cuts"])
 
 

@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 HORIZON = 5000
 """By default, a window can hand on this many recent events to the next, whether they are known to
 matter or not."""
-MIN_CUT = 50_000
-"""A run with fewer events is not worth cutting, whatever it is estimated to need."""
+MIN_SPLIT = 50_000
+"""A run with fewer events is not worth splitting, whatever it is estimated to need."""
 
 
 @immutable_value
@@ -265,7 +265,7 @@ class Analyst:
         if (
             self.for_report
             or "_large" in vars(self)
-            or any(len(trace) >= MIN_CUT for trace in traces)
+            or any(len(trace) >= MIN_SPLIT for trace in traces)
         ):
             return False
         return not any(own.monitor or names_file(str(own.model or "")) for own in settings)
@@ -282,9 +282,9 @@ class Analyst:
             if loaded:
                 return self.check(loaded, settings, options, progress)
             return _quoted(self._large.check(trace, settings, options), trace)
-        if len(trace) < MIN_CUT or analysis_bytes(trace) <= self._room:
+        if len(trace) < MIN_SPLIT or analysis_bytes(trace) <= self._room:
             result = check_whole(Execution(trace, options), settings, progress)
-            if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_CUT:
+            if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_SPLIT:
                 return result
             del result
             gc.collect()

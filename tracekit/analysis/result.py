@@ -67,14 +67,14 @@ class TraceSummary:
 
 
 @immutable_value
-class Cutting:
-    """How a large run was cut for some checks.
+class SplitSummary:
+    """How a large run was split for some checks.
 
     Attributes
     ----------
-    cut: such as ``by key``, ``in time`` or ``whole``.
+    cut: the name of the splitter, such as ``by key``, ``in time`` or ``whole``.
     parts, largest: how many parts there were, and the events in the largest one.
-    horizon: for a cut in time, how many recent events each part handed on to the next in any case.
+    horizon: for windows, how many recent events each part handed on to the next in any case.
     """
 
     cut: str
@@ -84,7 +84,7 @@ class Cutting:
     horizon: int | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """The cut's part of the JSON contract."""
+        """Its part of the JSON contract."""
         return vars(self) | {"checks": list(self.checks)}
 
 
@@ -109,11 +109,11 @@ class RunResult:
     notes: tuple[str, ...] = field(default=(), kw_only=True)
     """What was left out beside the run's files: skipped files, and settings whose paths match
     nothing."""
-    cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
-    """How the run was cut into parts. It is empty if the run was analyzed whole."""
+    cuts: tuple[SplitSummary, ...] = field(default=(), kw_only=True)
+    """How the run was split into parts. It is empty if the run was analyzed whole."""
     operation_count: OperationCount | None = field(default=None, kw_only=True)
     """How many operations there were, and how many succeeded. None if there are none, or the run
-    was cut into parts."""
+    was split into parts."""
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:
@@ -194,7 +194,7 @@ class RunResult:
             "rests_on_codes": codes_json(self.rests_on),
             "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],
             "notes": list(self.notes),
-            "cuts": [cut.to_json() for cut in self.cuts],
+            "cuts": [summary.to_json() for summary in self.cuts],
             "not_checked": list(self.not_checked),
             "broken_assumptions": list(self.broken_assumptions),
             "broken_assumption_codes": codes_json(self.broken_assumptions),

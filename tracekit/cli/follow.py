@@ -30,9 +30,9 @@ from tracekit.base.words import clean, count, listed
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
+from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
-from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.paths import expand_glob
 from tracekit.inputs.readers import is_function
 from tracekit.inputs.rotation import has_live_file, named_alike

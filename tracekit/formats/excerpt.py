@@ -1,5 +1,5 @@
 """What a reader needs to know if its text is only a stretch of a log
-(`tracekit.inputs.in_pieces`).
+(`tracekit.inputs.chunked`).
 """
 
 from __future__ import annotations

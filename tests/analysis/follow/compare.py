@@ -1,6 +1,6 @@
 """Compares following with the whole analysis.
 
-The logs arrive in pieces of random sizes, and some lag far behind.
+The logs arrive in chunks of random sizes, and some lag far behind.
 
 As a script: ``python -m tests.analysis.follow.compare [--seed N] [--horizon N] [--split] FILE...``.
 """
@@ -23,26 +23,26 @@ from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Chunk
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
+from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.config import Config
-from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.reading import read_trace
 from tracekit.results import Verdict
 
 
 class Script:
-    """A source that gives one of its pieces in each round."""
+    """A source that gives one of its chunks in each round."""
 
     exists = True
 
-    def __init__(self, pieces, closes=True):
-        self.pieces = list(pieces)
+    def __init__(self, chunks, closes=True):
+        self.chunks = list(chunks)
         self.closes = closes
 
     def checkpoint(self):
         return {}
 
     def read(self, size):
-        return Chunk(self.pieces.pop(0)) if self.pieces else Chunk(is_closed=self.closes)
+        return Chunk(self.chunks.pop(0)) if self.chunks else Chunk(is_closed=self.closes)
 
 
 @dataclass
@@ -80,7 +80,7 @@ def follow(scripts, horizon=5000, room=1 << 32, **settings):
     formats = formats_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
     inputs = [Input(Path(name), script, formats[name]) for name, script in scripts.items()]
     one = follower.Follower(inputs, judge, screen, None)
-    screen.after_round = lambda: any(script.pieces for script in scripts.values()) or one.stop()
+    screen.after_round = lambda: any(script.chunks for script in scripts.values()) or one.stop()
     with patch.multiple(follower, POLL_S=0, REST=0), patch.multiple(checker, REST=0):
         one.follow()
         screen.early = len(screen.violations)

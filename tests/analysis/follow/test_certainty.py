@@ -18,8 +18,8 @@ def culprits(screen):
 
 
 def in_rounds(last, step, stale=(), of=None):
-    pieces = [rounds(k, min(k + step, last), stale) for k in range(1, last, step)]
-    return [only(of, piece) for piece in pieces] if of else pieces
+    chunks = [rounds(k, min(k + step, last), stale) for k in range(1, last, step)]
+    return [only(of, chunk) for chunk in chunks] if of else chunks
 
 
 def test_the_last_line_of_a_log_that_goes_on_is_enough():
@@ -68,12 +68,12 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
 @pytest.mark.slow
 @pytest.mark.parametrize("horizon", [2, 5000])
 def test_a_write_may_come_later_by_the_skew(horizon):
-    pieces = [
-        piece
+    chunks = [
+        chunk
         for k in range(1, 16)
-        for piece in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))
+        for chunk in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))
     ]
-    result, screen = follow({"a": Script([*pieces, END])}, horizon, skew=10e-9)
+    result, screen = follow({"a": Script([*chunks, END])}, horizon, skew=10e-9)
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
@@ -115,14 +115,14 @@ def test_a_receive_waits_for_its_send():
 
 
 def test_a_later_write_explains_a_read_where_real_time_does_not_count():
-    pieces = [rounds(1, 3) + call("c2", "read", 7, 400), b"", call("c1", "write", 7, 500) + END]
-    result, screen = follow({"a": Script(pieces)}, expect="sequential")
+    chunks = [rounds(1, 3) + call("c2", "read", 7, 400), b"", call("c1", "write", 7, 500) + END]
+    result, screen = follow({"a": Script(chunks)}, expect="sequential")
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
 def test_a_check_without_a_cut_in_time_prints_what_new_values_cannot_explain():
-    pieces = [rounds(1, 40), call("c2", "read", 3, 5000), b"", END]
-    result, screen = follow({"a": Script(pieces)}, check=("consistency.causal",))
+    chunks = [rounds(1, 40), call("c2", "read", 3, 5000), b"", END]
+    result, screen = follow({"a": Script(chunks)}, check=("consistency.causal",))
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [1])
 
 
@@ -131,14 +131,14 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     Path("m.toml").write_text(TABLE)
     rows = [f"c{k % 2},write,{k % 3},{10 * k},{10 * k + 5}\n" for k in range(60)]
     start = "client,f,value,start,end\n" + "".join(rows)
-    pieces = [start + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
+    chunks = [start + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
     result, screen = follow(
-        {"a.csv": Script(piece.encode() for piece in pieces)}, from_=("m.toml",)
+        {"a.csv": Script(chunk.encode() for chunk in chunks)}, from_=("m.toml",)
     )
     assert result.verdict is Verdict.HOLDS and not screen.violations
-    pieces[-1] = "c0,write,8,690,800\n"
+    chunks[-1] = "c0,write,8,690,800\n"
     result, screen = follow(
-        {"a.csv": Script(piece.encode() for piece in [*pieces, ""])}, from_=("m.toml",)
+        {"a.csv": Script(chunk.encode() for chunk in [*chunks, ""])}, from_=("m.toml",)
     )
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [2])
 
@@ -171,9 +171,9 @@ def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, ver
     keys = [
         use(key, "write", 1, 10 * key) + use(key, "write", 2, 10 * key + 5) for key in range(100)
     ]
-    pieces = [b"".join(keys[k : k + 15]) for k in range(0, 100, 15)]
+    chunks = [b"".join(keys[k : k + 15]) for k in range(0, 100, 15)]
     last = use("named", "write", 1, 2000) + use(3, "read", read, 2010)
-    result, screen = follow({"a": Script([*pieces, last, b"", END])}, horizon=5)
+    result, screen = follow({"a": Script([*chunks, last, b"", END])}, horizon=5)
     assert result.verdict is verdict and result.cuts[0].largest < 80
     assert [violation.anomaly for violation in screen.violations] == (
         [] if verdict else ["unwritten-value"]
@@ -198,14 +198,14 @@ def test_a_check_beyond_the_cap_is_unknown_at_once():
         call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50)
         for k in range(100)
     ]
-    pieces = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
-    result, screen = follow({"a": Script([*pieces, END])}, horizon=5, room=100_000, model="queue")
+    chunks = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
+    result, screen = follow({"a": Script([*chunks, END])}, horizon=5, room=100_000, model="queue")
     assert has_code(result[LINEARIZABLE].reasons, Why.MEMORY) and result.verdict is Verdict.UNKNOWN
     assert len(screen.notes) == 1 and screen.notes[0].startswith(
         f"{LINEARIZABLE} will be UNKNOWN from here on"
     )
     assert (
-        follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
+        follow({"a": Script([*chunks, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
     )
 
 
@@ -228,10 +228,10 @@ def test_a_check_that_begins_late_does_not_pass_on_what_it_never_saw():
         line("n1", time=k, lamport=k) for k in range(90, 99)
     ]
     calls = rounds(1, 9)
-    pieces = [b"".join(ticks[:80]), b"".join(ticks[80:]) + calls, END]
-    result, _ = follow({"a": Script(pieces)}, horizon=5)
+    chunks = [b"".join(ticks[:80]), b"".join(ticks[80:]) + calls, END]
+    result, _ = follow({"a": Script(chunks)}, horizon=5)
     assert has_code(result["clock.lamport"].reasons, Why.OTHER_PART)
-    assert result[LINEARIZABLE].verdict is Verdict.HOLDS  # Its cut had no rows before.
+    assert result[LINEARIZABLE].verdict is Verdict.HOLDS  # Its splitter had no rows before.
 
 
 def test_logs_that_come_one_after_the_other_are_never_violated():

@@ -1,4 +1,4 @@
-"""Following logs that cannot be read in pieces: those of well-known servers, wrapped ones, and
+"""Following logs that cannot be read in chunks: those of well-known servers, wrapped ones, and
 grouped statements.
 """
 
@@ -49,7 +49,7 @@ def verdicts(result):
 
 def going_on(scripts):
     for script in scripts.values():
-        script.pieces = [*script.pieces, b"", b""]
+        script.chunks = [*script.chunks, b"", b""]
         script.closes = False
     return scripts
 

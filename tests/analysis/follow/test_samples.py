@@ -58,7 +58,7 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
 @pytest.mark.slow
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
-    pieces = [
+    chunks = [
         data[start : start + len(data) // 4 + 1]
         for start in range(0, len(data), len(data) // 4 + 1)
     ]
@@ -72,7 +72,7 @@ def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch
         self.logs = self.checker.progress.logs
 
     def outcome():
-        result, screen = follow({"run": Script(pieces)}, horizon=15)
+        result, screen = follow({"run": Script(chunks)}, horizon=15)
         assert result.cuts[0].parts > 2
         return (
             [check.to_json() | {"seconds": 0} for check in result.checks],

@@ -14,9 +14,9 @@ from fnmatch import fnmatchcase
 from tracekit.analysis.parts.analysis import analyze_in_parts
 from tracekit.analysis.parts.engines import Local, Workplace
 from tracekit.analysis.parts.large_run import LargeRun
+from tracekit.analysis.parts.scanning import log_in_memory
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
-from tracekit.analysis.parts.survey import log_in_memory
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.inputs.reading import read_traces
@@ -37,9 +37,9 @@ def whole(trace, **settings):
 
 
 def in_parts(trace, rows, horizon=5000, memory=1 << 34, **settings):
-    """Analyses a trace in parts and pieces of about this many rows.
+    """Analyses a trace in parts and chunks of about this many rows.
 
-    No check that has a cut may run whole.
+    No check that has a splitter may run whole.
     """
     log = log_in_memory(trace, rows)
     with scratch_folder(None) as scratch:

@@ -19,8 +19,8 @@ def force_parts(monkeypatch, rows, text_bytes=None):
     """
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
-    monkeypatch.setattr(large_input.LargeInput, "_piece_rows", lambda self, row_bytes: rows)
-    monkeypatch.setattr(large_input, "PIECE_BYTES", text_bytes or 100 * rows)
+    monkeypatch.setattr(large_input.LargeInput, "_chunk_rows", lambda self, row_bytes: rows)
+    monkeypatch.setattr(large_input, "CHUNK_BYTES", text_bytes or 100 * rows)
     monkeypatch.setattr(large_input, "Sizes", partial(Sizes, part=rows))
 
 

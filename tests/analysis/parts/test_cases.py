@@ -1,4 +1,4 @@
-"""Every regression case, read in pieces and checked in parts, gets its verdicts or UNKNOWN."""
+"""Every regression case, read in chunks and checked in parts, gets its verdicts or UNKNOWN."""
 
 import random
 
@@ -16,7 +16,7 @@ def test_a_case(case, monkeypatch, capsys):
     events = max((run["trace"]["events"] for run in whole), default=0)
     force_parts(monkeypatch, max(1, round(events / random.Random(case["name"]).uniform(1.5, 5))))
     code, merged, errors = analyze(capsys, *case["run"])
-    # A server's log cannot share a run with one in pieces.
+    # A server's log cannot share a run with one in chunks.
     if case["name"] == "history-joined-with-failover-log":
         assert code == 2 and "convert those to Parquet first" in errors
         return

@@ -1,4 +1,4 @@
-"""The cuts of clients' histories: by key, and registers in windows."""
+"""The splitters of clients' histories: by key, and registers in windows."""
 
 import random
 from collections import Counter
@@ -9,8 +9,8 @@ import pytest
 from tests.analysis.parts.compare import compare, in_parts, outcomes, random_rows, whole
 from tests.analysis.parts.histories import calls, history, trace_of
 from tracekit.analysis.parts import schedule
-from tracekit.analysis.parts.cut import ByColumn, Cut, InTime
-from tracekit.analysis.parts.cuts import cuts_of
+from tracekit.analysis.parts.splitter import Partitioner, Splitter, Windower
+from tracekit.analysis.parts.splitters import splitters_of
 from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Why, has_code
 from tracekit.results import Verdict
@@ -21,7 +21,9 @@ LINEARIZABLE = "consistency.linearizable"
 
 def use_only(monkeypatch, kind):
     monkeypatch.setattr(
-        schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) in (kind, Cut)]
+        schedule,
+        "splitters_of",
+        lambda name: [one for one in splitters_of(name) if type(one) in (kind, Splitter)],
     )
 
 
@@ -46,18 +48,18 @@ def busy(key, first, count):
     )
 
 
-@pytest.mark.parametrize("kind", [ByColumn, InTime])
+@pytest.mark.parametrize("kind", [Partitioner, Windower])
 def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     use_only(monkeypatch, kind)
     total = Counter()
     verdicts = Counter()
     for seed in search.trials(60):
-        trace = history(seed, 70, initial=None, **({"keys": 6} if kind is ByColumn else {}))
+        trace = history(seed, 70, initial=None, **({"keys": 6} if kind is Partitioner else {}))
         horizon = random.Random(seed).choice([0, 10, 40])
         pairs = compare(
             trace, random_rows(trace, seed, (2, 8)), horizon, check=(LINEARIZABLE,), budget=1
         )
-        assert pairs[0].cuts == ["by key" if kind is ByColumn else "by time"]
+        assert pairs[0].cuts == ["by key" if kind is Partitioner else "by time"]
         total += outcomes(pairs)
         verdicts[pairs[0].merged.verdict] += 1
     if search.is_full:
@@ -179,7 +181,7 @@ def test_messages_that_refute_one_clock_count_in_every_part():
 class TestWindows:
     @pytest.fixture(autouse=True)
     def in_time(self, monkeypatch):
-        use_only(monkeypatch, InTime)
+        use_only(monkeypatch, Windower)
 
     def verdicts(self, trace, horizon=2):
         return {

@@ -148,7 +148,11 @@ def test_no_rows_pass_through_the_client(cluster, history, local, monkeypatch, c
     def refuse(*arguments):
         raise AssertionError("the client reads rows")
 
-    for method in ("splits.RowGroups.pieces", "scratch.Scratch.read", "scratch.Scratch.write"):
+    for method in (
+        "chunk_readers.RowGroups.chunks",
+        "scratch.Scratch.read",
+        "scratch.Scratch.write",
+    ):
         monkeypatch.setattr(f"tracekit.analysis.parts.{method}", refuse)
     code, (run,), errors = analyze(capsys, history, *on(cluster))
     assert (code, findings(run)) == (1, local), errors

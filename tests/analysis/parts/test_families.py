@@ -1,4 +1,4 @@
-"""The cuts by a column.
+"""The partitioners.
 
 The written cases are runs in which a rule reads something outside its part.
 """
@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from tests.analysis.parts.compare import compare, outcomes, random_rows
-from tests.analysis.parts.verdicts import really_cut, verdicts, written
+from tests.analysis.parts.verdicts import really_split, verdicts, written
 from tests.checks.dht import runs as dht
 from tests.checks.partition import runs as partition
 from tests.checks.paxos.machine import trace_of
@@ -60,7 +60,7 @@ def test_every_mutant_and_sample():
     ]
     pairs = [pair for seed, trace in enumerate(traces) for pair in compared(trace, seed)]
     outcomes(pairs)
-    cut = really_cut(pairs)
+    cut = really_split(pairs)
     violated = [pair for pair in cut if pair.whole.violations]
     assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
     assert outcomes(cut)["equal"] >= 0.97 * len(cut) > 1000
@@ -95,7 +95,7 @@ def test_recordings_that_lack_events(name):
 def test_random_runs_with_mistakes(make):
     pairs = [pair for seed in range(12) for pair in compared(make(seed), seed)]
     outcomes(pairs)
-    cut = really_cut(pairs)
+    cut = really_split(pairs)
     assert outcomes(cut)["equal"] > 0.9 * len(cut) > 0
     assert any(pair.merged.violations for pair in cut)
 

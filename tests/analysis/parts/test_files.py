@@ -1,4 +1,4 @@
-"""Large files through the command line: what is read in pieces, what is reported, and what is left
+"""Large files through the command line: what is read in chunks, what is reported, and what is left
 behind.
 """
 
@@ -24,8 +24,8 @@ from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.platforms import needs_linux
 from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
-from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.estimate import FileBytes
+from tracekit.analysis.parts.splitter import Splitter
 from tracekit.base.words import parse_size, size
 from tracekit.cli.main import main
 from tracekit.trace import memory
@@ -204,9 +204,11 @@ def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, mo
 def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
     path = recordings("raft-small.parquet", 1)
     monkeypatch.setattr(
-        schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20
+        schedule.Schedule,
+        "_bytes",
+        lambda self, splitter: 1 << 50 if type(splitter) is Splitter else 1 << 20,
     )
-    monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, cut: 1 << 20)
+    monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, splitter: 1 << 20)
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
     result = tracekit.analyze(path)
@@ -302,9 +304,9 @@ def test_a_scratch_file_that_is_cut_off_is_an_error(recordings, monkeypatch, cap
     write = scratch.Scratch.write
 
     def write_less(self, rows, bounds=()):
-        blocks = write(self, rows, bounds)
-        Path(self.location, blocks[-1].file).write_bytes(b"")
-        return blocks
+        chunks = write(self, rows, bounds)
+        Path(self.location, chunks[-1].file).write_bytes(b"")
+        return chunks
 
     force_parts(monkeypatch, 7000)
     monkeypatch.setattr(scratch.Scratch, "write", write_less)

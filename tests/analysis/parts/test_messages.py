@@ -10,9 +10,9 @@ import pytest
 
 from benchmarks.recordings import record
 from tests.analysis.parts.compare import compare, in_parts, outcomes, random_rows
-from tests.analysis.parts.verdicts import both, really_cut, verdicts, written
+from tests.analysis.parts.verdicts import both, really_split, verdicts, written
 from tests.checks.snapshot import executions
-from tracekit.analysis.parts.cuts import messages
+from tracekit.analysis.parts.splitters import messages
 from tracekit.analysis.parts.traffic import NEW_IDS
 from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation, protocols
@@ -168,7 +168,9 @@ def test_a_wrong_clock_on_a_late_receive(check, monkeypatch):
     lines[-1] = f"{message(1)[1]} lamport=2 vclock=[0,2,0,0]"
     assert verdicts(written(lines, complete=True), check, 7) == "violated, violated"
     monkeypatch.setattr(messages, "in_flight", lambda window: window.recent)
-    monkeypatch.setattr("tracekit.analysis.parts.cuts.logical_clocks.in_flight", messages.in_flight)
+    monkeypatch.setattr(
+        "tracekit.analysis.parts.splitters.logical_clocks.in_flight", messages.in_flight
+    )
     lines.insert(3, "a internal lamport=4 vclock=[4,0,0,0]")
     assert verdicts(written(lines, complete=True), check, 7) == "violated, unknown"
 
@@ -353,5 +355,5 @@ def test_random_snapshots(kind):
         trace = executions.trace(*executions.execution(kind, seed))
         pairs += compare(trace, random_rows(trace, seed), seed % 2 * 50, check=("snapshot.*",))
     outcomes(pairs)
-    counts = outcomes(really_cut(pairs))
+    counts = outcomes(really_split(pairs))
     assert counts["equal"] > 4 * counts["unknown"]

@@ -1,4 +1,4 @@
-"""The cuts for Raft, against the whole analysis."""
+"""The splitters for Raft, against the whole analysis."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from tests.analysis.parts.compare import compare, in_parts, outcomes, random_row
 from tests.checks.raft.events import Events
 from tests.checks.raft.machine import play
 from tracekit.analysis.parts import schedule
-from tracekit.analysis.parts.cut import Cut
-from tracekit.analysis.parts.cuts import cuts_of
-from tracekit.analysis.parts.cuts.raft import elections, forgotten, logs
+from tracekit.analysis.parts.splitter import Splitter
+from tracekit.analysis.parts.splitters import splitters_of
+from tracekit.analysis.parts.splitters.raft import elections, forgotten, logs
 from tracekit.analysis.parts.windows import Windows
 from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation, protocols
@@ -376,7 +376,9 @@ def test_several_groups_are_judged_whole():
 @pytest.mark.parametrize("mutant", [None, "late-configuration", "change-in-any-term"])
 def test_the_cuts_without_parts_give_the_same_results(mutant, monkeypatch):
     monkeypatch.setattr(
-        schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) is Cut]
+        schedule,
+        "splitters_of",
+        lambda name: [one for one in splitters_of(name) if type(one) is Splitter],
     )
     trace = simulated(1, mutant)
     pairs = raft_pairs(trace, 5000, 0)

@@ -25,6 +25,6 @@ def verdicts(trace, check, rows, horizon=0, cut=""):
     return f"{pair.whole.verdict}, {pair.merged.verdict}"
 
 
-def really_cut(pairs):
+def really_split(pairs):
     """The pairs of the checks that did not run whole."""
     return [pair for pair in pairs if any(not name.startswith("whole") for name in pair.cuts)]

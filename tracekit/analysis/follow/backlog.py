@@ -13,10 +13,9 @@ import numpy as np
 
 from tracekit.analysis.follow.logs import Log, sample_of_run
 from tracekit.analysis.follow.state import Mode, Waiting
-from tracekit.analysis.parts.census import Census, by_row, largest
 from tracekit.analysis.parts.clocks import arrives_early
 from tracekit.analysis.parts.large_run import Numbering, has_moved_times, outline_of
-from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_piece
+from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_chunk
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.analysis.parts.rows import (
     LOST,
@@ -28,14 +27,15 @@ from tracekit.analysis.parts.rows import (
     without_columns,
 )
 from tracekit.analysis.parts.sample import WEIGHT
+from tracekit.analysis.parts.stats import ChunkStats, by_row, largest
 from tracekit.analysis.parts.traffic import without_send
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import client_rows
+from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
-from tracekit.inputs.in_pieces.dialect import doubt
 from tracekit.order.matching import Messages
 from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import compare_clocks
@@ -72,7 +72,7 @@ class Past:
     """
 
     sample: Trace | None = None
-    census: Census | None = None
+    stats: ChunkStats | None = None
     clock: str | None = None
     messages: Trace | None = None
     clocks_differ: bool = False
@@ -112,7 +112,7 @@ class Backlog:
         if past.sample is not None:
             sample = _doubt_earlier_links(sample, past.sample, meanings)
         self._own = [
-            conform(link_piece(self._named(log), meanings), sample, sample.columns)
+            conform(link_chunk(self._named(log), meanings), sample, sample.columns)
             for log in self._read
         ]
         rows = stack(self._own)
@@ -129,16 +129,16 @@ class Backlog:
             rows = rows.select(self._order)
             moment = moment[self._order]
         self._log = np.repeat(np.arange(len(self._own)), list(map(len, self._own)))[self._order]
-        censuses = [*([past.census] if past.census else []), Census.of(rows)]
-        self.numbering = Numbering(censuses)
+        chunk_stats = [*([past.stats] if past.stats else []), ChunkStats.of(rows)]
+        self.numbering = Numbering(chunk_stats)
         if self.numbering.positions:
             position = ProgramOrder.of(rows).index + by_row(
-                rows, censuses[-1].processes, self.numbering.positions[-1]
+                rows, chunk_stats[-1].processes, self.numbering.positions[-1]
             )
             rows = with_columns(rows, **{LOST: Column(rows.seq - position)})
         self.rows = rows
         self.moment = moment
-        overlap = largest([log.summary.census.overlap for log in logs if log.summary])
+        overlap = largest([log.summary.stats.overlap for log in logs if log.summary])
         outline = outline_of(sample, self.numbering, len(logs) > 1, overlap)
         self.outline = replace(outline, clocks_differ=clocks_differ, lost_send=past.lost_send)
 
@@ -213,16 +213,16 @@ class Backlog:
         ).bound_ns
 
     @cached_property
-    def frontiers(self) -> dict[str, int]:
+    def watermarks(self) -> dict[str, int]:
         """By log, the earliest time that its next lines may have."""
         read = zip(self._read, self._own, self._moments, strict=True)
-        own = {log.name: self._frontier(log, rows, moment) for log, rows, moment in read}
+        own = {log.name: self._watermark(log, rows, moment) for log, rows, moment in read}
         return {
             log.name: LATEST if log.state.has_ended else own.get(log.name, EARLIEST)
             for log in self.logs
         }
 
-    def _frontier(self, log: Log, rows: Trace, moment: Int64) -> int:
+    def _watermark(self, log: Log, rows: Trace, moment: Int64) -> int:
         if log.is_of_server:  # Its next line may change how earlier ones are read.
             return EARLIEST
         if self.clock is None:
@@ -248,10 +248,10 @@ class Backlog:
         count = len(self)
         numbers = {log.name: number for number, log in enumerate(self._read)}
         for name in logs:
-            frontier = self.frontiers[name]
-            if frontier == LATEST:
+            watermark = self.watermarks[name]
+            if watermark == LATEST:
                 continue
-            limit = max(EARLIEST, frontier - margin)
+            limit = max(EARLIEST, watermark - margin)
             first = int(self.moment.searchsorted(limit))
             last = int(self.moment.searchsorted(limit, "right"))
             # A coarse clock may give the log's next line the same time as a later event of another
@@ -260,7 +260,7 @@ class Backlog:
             count = min(
                 count,
                 0
-                if frontier == EARLIEST
+                if watermark == EARLIEST
                 else first + int(others.argmax())
                 if others.any()
                 else last,
@@ -279,7 +279,7 @@ class Backlog:
     def settled(self) -> int:
         """How many of the first rows no line that is still on its way can precede."""
         awaiting = np.flatnonzero(self._awaits_send)[:1]
-        return int(awaiting.min(initial=self._before(self.frontiers, self._margin)))
+        return int(awaiting.min(initial=self._before(self.watermarks, self._margin)))
 
     def settled_calls(self) -> int:
         """The same for clients' operations. They do not wait for the log of a server."""
@@ -293,7 +293,7 @@ class Backlog:
         numbers = {log.name: number for number, log in enumerate(self._read)}
         later = {
             name: self._log[self._before([name], 0) :] != numbers.get(name, -1)
-            for name in self.frontiers
+            for name in self.watermarks
         }
         return {
             name: count for name, rows in later.items() if (count := int(np.count_nonzero(rows)))
@@ -308,12 +308,12 @@ class Backlog:
         )
         counts = np.bincount(self._log[reached:], minlength=len(self._read))
         behind = min(
-            (self.frontiers[log.name] for log in self.logs if log.state.is_behind), default=LATEST
+            (self.watermarks[log.name] for log in self.logs if log.state.is_behind), default=LATEST
         )
         return {
             log.name
             for log, count in zip(self._read, counts, strict=True)
-            if count > 2 * self.horizon and self.frontiers[log.name] > behind
+            if count > 2 * self.horizon and self.watermarks[log.name] > behind
         }
 
     # Handing on
@@ -346,8 +346,8 @@ class Backlog:
         for log, own in zip(
             self._read, np.split(in_logs, np.cumsum(list(map(len, self._own)))[:-1]), strict=True
         ):
-            log.pieces = [compacted(where(log.rows(), ~own))]
-        past.census = Numbering([*([past.census] if past.census else []), Census.of(window)]).total
+            log.chunks = [compacted(where(log.rows(), ~own))]
+        past.stats = Numbering([*([past.stats] if past.stats else []), ChunkStats.of(window)]).total
         past.sample = self.outline.sample
         past.clock = self.clock
         past.clocks_differ = self.outline.clocks_differ

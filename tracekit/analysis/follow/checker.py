@@ -24,11 +24,12 @@ from tracekit.analysis.follow.groups import (
     Collected,
     Group,
     assign,
-    best_cut,
+    best_splitter,
     copy_of,
     look_ahead,
 )
 from tracekit.analysis.follow.inputs import Arrival
+from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.follow.logs import (
     Log,
     freeze,
@@ -37,7 +38,6 @@ from tracekit.analysis.follow.logs import (
     with_servers_joined,
     with_unknown_calls,
 )
-from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.follow.state import (
     CollectedChecks,
     Event,
@@ -46,11 +46,11 @@ from tracekit.analysis.follow.state import (
     WindowedChecks,
 )
 from tracekit.analysis.parts.analysis import comparable_models
-from tracekit.analysis.parts.cut import InTime
 from tracekit.analysis.parts.estimate import analysis_bytes
 from tracekit.analysis.parts.judging import Job, judge
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.ordering import EARLIEST, readings
+from tracekit.analysis.parts.splitter import Windower
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
 from tracekit.base.statements import Assumed, Statement, Why, has_code
@@ -175,7 +175,7 @@ class Checker:
         times = readings(rows, clock)
         for group, merged in violated:
             late = np.flatnonzero(
-                (times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows)
+                (times > EARLIEST) & (times < merged.moments[0]) & group.splitter.rows(rows)
             )
             if len(late):
                 why = (
@@ -264,7 +264,7 @@ class Checker:
         for group in running:
             # The horizon counts all events.
             if isinstance(group, WindowsByKey) and progress.past.sample is None:
-                share = backlog.weights[group.cut.rows(outline.sample)].sum() / max(
+                share = backlog.weights[group.splitter.rows(outline.sample)].sum() / max(
                     1, backlog.weights.sum()
                 )
                 group.horizon = min(
@@ -305,7 +305,7 @@ class Checker:
 
     def _leave_slow_logs_behind(self, backlog: Backlog) -> None:
         """Stops waiting for the slowest logs, until half of the backlog can make a window."""
-        for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
+        for log in sorted(backlog.logs, key=lambda log: backlog.watermarks[log.name]):
             is_enough = backlog.ready() >= (len(backlog) - self.horizon) // 2
             will_catch_up = log.state.is_behind and backlog.clock
             if is_enough or will_catch_up:
@@ -456,7 +456,7 @@ def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:
     hold.
     """
     models = comparable_models(backlog.outline, backlog.numbering.in_order, sample)
-    return LINEARIZABLE in models and isinstance(best_cut(LINEARIZABLE, sample), InTime)
+    return LINEARIZABLE in models and isinstance(best_splitter(LINEARIZABLE, sample), Windower)
 
 
 def _may_have_traitors(sample: Trace) -> bool:
@@ -546,7 +546,7 @@ def _proven(violations: Sequence[Violation], result: CheckResult, group: Group) 
     return [
         one
         for one in violations
-        if one.anomaly not in group.cut.contingent or _has_examined_enough(result)
+        if one.anomaly not in group.splitter.contingent or _has_examined_enough(result)
     ]
 
 

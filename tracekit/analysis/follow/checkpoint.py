@@ -89,13 +89,13 @@ class CheckpointFile:
         line, _, rest = data.partition(b"\n")
         head = self._read_head(line)
         try:
-            blocks, printed = _split(rest, head["sizes"], head["checksum"])
+            sections, printed = _split(rest, head["sizes"], head["checksum"])
         except UNUSABLE:
             raise self._refusal(
                 "the state file is damaged", "delete it to start from the beginning"
             ) from None
         try:
-            progress = _decode_progress(blocks)
+            progress = _decode_progress(sections)
         except UNUSABLE:
             hint = "resume with the version that saved it, or delete it to start from the beginning"
             raise self._refusal(
@@ -130,14 +130,14 @@ class CheckpointFile:
     def save(self, progress: Progress) -> None:
         """Replaces the file."""
         tables: list[pa.Buffer] = []
-        blocks = [json.dumps(encode(progress, tables)).encode(), *tables]
+        sections = [json.dumps(encode(progress, tables)).encode(), *tables]
         checksum = 0
-        for block in blocks:
-            checksum = zlib.crc32(block, checksum)
+        for section in sections:
+            checksum = zlib.crc32(section, checksum)
         head = json.dumps(
-            {**self.task[SCHEMA], "sizes": list(map(len, blocks)), "checksum": checksum}
+            {**self.task[SCHEMA], "sizes": list(map(len, sections)), "checksum": checksum}
         ).encode()
-        write_whole(self.path, lambda file: file.writelines([head, b"\n", *blocks]), "the state")
+        write_whole(self.path, lambda file: file.writelines([head, b"\n", *sections]), "the state")
 
     def note_printed(self, id: str, check: str) -> None:
         """Adds a violation to the file, which takes far less time than saving."""
@@ -165,20 +165,20 @@ class CheckpointFile:
 def _split(
     data: bytes, sizes: Sequence[int], checksum: int
 ) -> tuple[list[memoryview], dict[str, str]]:
-    """Returns the blocks that `CheckpointFile.save` wrote, and the violations that have been
+    """Returns the sections that `CheckpointFile.save` wrote, and the violations that have been
     printed since.
     """
     view = memoryview(data)
     ends = np.cumsum(sizes).tolist()
     if zlib.crc32(view[: ends[-1]]) != checksum:
         raise ValueError("wrong checksum")
-    blocks = [view[end - size : end] for size, end in zip(sizes, ends, strict=True)]
+    sections = [view[end - size : end] for size, end in zip(sizes, ends, strict=True)]
     lines = data[ends[-1] :].split(b"\n")[:-1]  # The last line may be torn.
-    return blocks, dict(map(json.loads, lines))
+    return sections, dict(map(json.loads, lines))
 
 
-def _decode_progress(blocks: Sequence[memoryview]) -> Progress:
-    text, *tables = blocks
+def _decode_progress(sections: Sequence[memoryview]) -> Progress:
+    text, *tables = sections
     progress = decode(json.loads(bytes(text)), tables)
     if not isinstance(progress, Progress):
         raise TypeError("no progress")

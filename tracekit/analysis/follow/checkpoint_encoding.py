@@ -16,14 +16,15 @@ import pyarrow as pa
 
 from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.checkpoint_names import (
+    FIELD_NAMES,
     class_named,
-    cut_named,
     name_of_class,
-    name_of_cut,
+    name_of_splitter,
+    splitter_named,
 )
 from tracekit.analysis.follow.logs import Log
-from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.scratch import from_tables, to_table
+from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
 from tracekit.results import CheckResult
@@ -42,10 +43,13 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""
 
 
-def stored_fields(kind: type[Any]) -> list[str]:
-    """Returns the fields of a dataclass that are stored as JSON."""
+def stored_fields(kind: type[Any]) -> dict[str, str]:
+    """Returns the fields of a dataclass that are stored as JSON, by their stored names."""
     names = [field.name for field in fields(kind)]
-    return [name for name in names if name not in ROW_FIELDS] if kind is Trace else names
+    if kind is Trace:
+        names = [name for name in names if name not in ROW_FIELDS]
+    stored_names = FIELD_NAMES.get(kind, {})
+    return {stored_names.get(name, name): name for name in names}
 
 
 def encode(value: Any, tables: list[pa.Buffer]) -> Any:
@@ -58,7 +62,8 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
         return [encode(one, tables) for one in values]
 
     def members() -> dict[str, Any]:
-        return {name: encode(getattr(value, name), tables) for name in stored_fields(type(value))}
+        names = stored_fields(type(value))
+        return {stored: encode(getattr(value, name), tables) for stored, name in names.items()}
 
     if value is None or type(value) in (str, int, bool, float):
         return value
@@ -77,8 +82,8 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
             return {"statement": each((value.code, str(value), value.facts))}
         case Enum():
             return {"enum": [name_of_class(type(value)), value.value]}
-        case Cut():
-            return {"cut": name_of_cut(value)}
+        case Splitter():
+            return {"cut": name_of_splitter(value)}
         case Log():
             return encode(StoredLog.of(value), tables)
         case Trace():
@@ -111,10 +116,11 @@ def decode(value: Any, tables: Sequence[memoryview]) -> Any:
         return [decode(one, tables) for one in values]
 
     def members(kind: type[Any], encoded: Mapping[str, Any]) -> dict[str, Any]:
+        names = stored_fields(kind)
         # A default in place of any other missing field could hide a violation.
-        if {*encoded, *ADDED_FIELDS.get(kind, ())} != set(stored_fields(kind)):
+        if {*encoded, *ADDED_FIELDS.get(kind, ())} != names.keys():
             raise ValueError(f"{kind.__name__} has other fields")
-        return dict(zip(encoded, each(encoded.values()), strict=True))
+        return {names[stored]: decode(member, tables) for stored, member in encoded.items()}
 
     match value:
         case list():
@@ -128,7 +134,7 @@ def decode(value: Any, tables: Sequence[memoryview]) -> Any:
         case {"enum": [name, member]}:
             return class_named(name)(member)
         case {"cut": name}:
-            return cut_named(name)
+            return splitter_named(name)
         case {"trace": [number, metadata]}:
             return _from_stream(tables[number], members(Trace, metadata))
         case {"array": [dtype, numbers]}:

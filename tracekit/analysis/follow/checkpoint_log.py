@@ -8,7 +8,7 @@ from typing import Any
 
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.state import LogState
-from tracekit.analysis.parts.census import Piece
+from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
@@ -25,8 +25,8 @@ class StoredLog:
     has_ended: bool
     logs_calls_at_end: bool
     events: int
-    pieces: list[Trace]
-    summary: Piece | None
+    chunks: list[Trace]
+    summary: ChunkSummary | None
     repeats: tuple[str, ...]
     lost: str
     maybe_lost: str

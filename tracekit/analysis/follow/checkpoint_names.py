@@ -1,4 +1,4 @@
-"""The names by which a saved checkpoint refers to classes and cuts.
+"""The names by which a saved checkpoint refers to classes and splitters.
 
 They never change, wherever the code moves.
 
@@ -16,12 +16,12 @@ from tracekit.analysis.follow.backlog import Past
 from tracekit.analysis.follow.checker import Progress
 from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.groups import Collected
-from tracekit.analysis.follow.shelf import WindowsByKey
-from tracekit.analysis.parts.census import Census, Piece
-from tracekit.analysis.parts.cut import Cut
-from tracekit.analysis.parts.cuts import all_cuts
+from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.parts.merging import Merged
-from tracekit.analysis.parts.scratch import Block
+from tracekit.analysis.parts.scratch import StoredChunk
+from tracekit.analysis.parts.splitter import Splitter
+from tracekit.analysis.parts.splitters import all_splitters
+from tracekit.analysis.parts.stats import ChunkStats, ChunkSummary
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Assumed, Link, Why
@@ -36,9 +36,9 @@ CLASSES: Mapping[str, type[Any]] = {
     "account": Account,
     "alternative": Alternative,
     "assumed": Assumed,
-    "block": Block,
+    "block": StoredChunk,
     "cause": Cause,
-    "census": Census,
+    "census": ChunkStats,
     "check-result": CheckResult,
     "chosen": Chosen,
     "collected": Collected,
@@ -47,7 +47,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "log": StoredLog,
     "merged": Merged,
     "past": Past,
-    "piece": Piece,
+    "piece": ChunkSummary,
     "progress": Progress,
     "run": Run,
     "sent-ids": SentIds,
@@ -62,6 +62,15 @@ CLASSES: Mapping[str, type[Any]] = {
     "windows-by-key": WindowsByKey,
     "witness-event": WitnessEvent,
 }
+FIELD_NAMES: Mapping[type[Any], Mapping[str, str]] = {
+    ChunkSummary: {"stats": "census"},
+    Collected: {"splitter": "cut", "chunks": "pieces"},
+    Past: {"stats": "census"},
+    StoredLog: {"chunks": "pieces"},
+    Windows: {"splitter": "cut"},
+    WindowsByKey: {"splitter": "cut", "idle": "shelf"},
+}
+"""The stored names of the fields that have another name in the code."""
 UNLISTED = "unlisted"
 """The name of any other class, such as a plugin's. Following goes on, but the checkpoint cannot be
 loaded."""
@@ -79,14 +88,14 @@ def class_named(name: str) -> type[Any]:
     return CLASSES[checkpoint_1.CLASS_NAMES.get(name, name)]
 
 
-def name_of_cut(cut: Cut) -> str:
-    """Returns the name under which a cut is stored.
+def name_of_splitter(splitter: Splitter) -> str:
+    """Returns the name under which a splitter is stored.
 
-    It has the words that JSON results use for the cut.
+    It has the words that JSON results use for the splitter.
     """
-    return f"{cut.name}: {', '.join(cut.checks)}"
+    return f"{splitter.name}: {', '.join(splitter.checks)}"
 
 
-def cut_named(name: str) -> Cut:
-    """Returns the cut with this name. Raises KeyError if there is none."""
-    return {name_of_cut(cut): cut for cut in all_cuts()}[name]
+def splitter_named(name: str) -> Splitter:
+    """Returns the splitter with this name. Raises KeyError if there is none."""
+    return {name_of_splitter(splitter): splitter for splitter in all_splitters()}[name]

@@ -1,4 +1,4 @@
-"""Gives each check of a growing run a cut.
+"""Gives each check of a growing run a splitter.
 
 The checks that share one are judged together, as a group.
 """
@@ -9,10 +9,7 @@ from collections.abc import Collection, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
 
-from tracekit.analysis.follow.shelf import WindowsByKey
-from tracekit.analysis.parts.cut import UNREAD, ByColumn, Cut, InTime
-from tracekit.analysis.parts.cuts import cuts_of
-from tracekit.analysis.parts.dealing import part_of
+from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.parts.estimate import analysis_bytes
 from tracekit.analysis.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.merging import Merged
@@ -25,6 +22,9 @@ from tracekit.analysis.parts.rows import (
     with_columns,
     without_columns,
 )
+from tracekit.analysis.parts.shuffling import part_of
+from tracekit.analysis.parts.splitter import UNREAD, Partitioner, Splitter, Windower
+from tracekit.analysis.parts.splitters import splitters_of
 from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import size
@@ -39,28 +39,28 @@ MORE_MEMORY = "raise --max-memory"
 
 @dataclass
 class Collected:
-    """Keeps all rows of checks that have no cut in time, as long as they fit.
+    """Keeps all rows of checks that have no windower, as long as they fit.
 
     It is used like `Windows`.
 
     max_bytes: the memory that the analysis of its rows may take.
     """
 
-    cut: Cut
+    splitter: Splitter
     names: Sequence[str]
     max_bytes: int = 0
     findings: Findings = field(default_factory=dict)
-    pieces: list[Trace] = field(default_factory=list)
+    chunks: list[Trace] = field(default_factory=list)
     needed_bytes: int = 0
     stopped: bool = False
     largest: int = 0
 
-    def feed(self, piece: Trace, job: Job, final: bool) -> list[Violation]:
+    def feed(self, chunk: Trace, job: Job, final: bool) -> list[Violation]:
         """Keeps the next rows of the run, and judges all of them at its end."""
         if self.stopped:
             return []
-        new = compacted(self._choose(piece, job))
-        self.pieces.append(new)
+        new = compacted(self._choose(chunk, job))
+        self.chunks.append(new)
         self.needed_bytes = self.needed_bytes + analysis_bytes(new)
         self.largest = self.largest + len(new)
         if self.needed_bytes > self.max_bytes:
@@ -70,23 +70,23 @@ class Collected:
             )
             self.stop(Statement(Why.MEMORY, why), MORE_MEMORY, AFTERWARDS)
         elif final:
-            part = self._part(self.pieces, job)
+            part = self._part(self.chunks, job)
             results = judge(Execution(part, job.options), job, self.names)
-            self.findings = findings_of(part, results, self.names, self.cut, job)
+            self.findings = findings_of(part, results, self.names, self.splitter, job)
         return []
 
     def stop(self, reason: Statement, *steps: str) -> None:
         """Gives up."""
         self.stopped = True
-        self.pieces = []
+        self.chunks = []
         for name in self.names:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
 
-    def look_ahead(self, piece: Trace, job: Job) -> dict[str, CheckResult]:
+    def look_ahead(self, chunk: Trace, job: Job) -> dict[str, CheckResult]:
         """Judges the rows so far and some more as a run that was stopped there, before anything had
         to be over.
         """
-        part = self._part([*self.pieces, self._choose(piece, job)], job)
+        part = self._part([*self.chunks, self._choose(chunk, job)], job)
         coverage = {
             name: {end: covered for end, covered in ends.items() if end != "end" or not covered}
             for name, ends in part.run.coverage.items()
@@ -100,37 +100,37 @@ class Collected:
         finally:
             collect_garbage(len(part))
 
-    def _choose(self, piece: Trace, job: Job) -> Trace:
-        chosen = self.cut.rows(piece)
-        if isinstance(self.cut, ByColumn):
+    def _choose(self, chunk: Trace, job: Job) -> Trace:
+        chosen = self.splitter.rows(chunk)
+        if isinstance(self.splitter, Partitioner):
             chosen = chosen & (
-                self.cut.label(replace(piece, outline=job.outline), False).values != UNREAD
+                self.splitter.label(replace(chunk, outline=job.outline), False).values != UNREAD
             )
         return where(
             without_columns(
-                piece, piece.columns.keys() - {LOST, *self.cut.columns(job.outline.sample)}
+                chunk, chunk.columns.keys() - {LOST, *self.splitter.columns(job.outline.sample)}
             ),
             chosen,
         )
 
-    def _part(self, pieces: Sequence[Trace], job: Job) -> Trace:
-        rows = stack(pieces)
+    def _part(self, chunks: Sequence[Trace], job: Job) -> Trace:
+        rows = stack(chunks)
         conformed = conform(
-            rows, job.outline.sample, [name for name in pieces[-1].columns if name != LOST]
+            rows, job.outline.sample, [name for name in chunks[-1].columns if name != LOST]
         )
         lost = {LOST: rows.columns[LOST]} if LOST in rows else {}
-        return part_of(with_columns(conformed, **lost), self.cut, job)
+        return part_of(with_columns(conformed, **lost), self.splitter, job)
 
 
 Group = Windows | Collected
 
 
-def look_ahead(group: Group, piece: Trace, job: Job) -> dict[str, CheckResult]:
+def look_ahead(group: Group, chunk: Trace, job: Job) -> dict[str, CheckResult]:
     """Returns what some more rows would add to a group's results, and leaves the group as it is."""
     if isinstance(group, Collected):
-        return group.look_ahead(piece, job)
+        return group.look_ahead(chunk, job)
     trial = copy_of(group)
-    fresh = trial.feed(piece, job, False)
+    fresh = trial.feed(chunk, job, False)
     return {
         name: replace(
             merged.sums,
@@ -142,34 +142,35 @@ def look_ahead(group: Group, piece: Trace, job: Job) -> dict[str, CheckResult]:
 
 def copy_of(windows: Windows) -> Windows:
     """Returns windows that can be fed without changing these. What is immutable is shared."""
-    shelf = windows.shelf if isinstance(windows, WindowsByKey) else ()
+    idle = windows.idle if isinstance(windows, WindowsByKey) else ()
     shared = (
-        windows.cut,
+        windows.splitter,
         windows.kept,
-        *shelf,
+        *idle,
         *(merged.sums for merged in windows.findings.values()),
     )
     return deepcopy(windows, {id(value): value for value in shared})
 
 
-def best_cut(name: str, sample: Execution) -> Cut:
-    """A cut in time, or else the first cut that can show that the check holds."""
-    cuts = sorted(
-        (cut for cut in cuts_of(name) if cut.proves), key=lambda cut: not isinstance(cut, InTime)
+def best_splitter(name: str, sample: Execution) -> Splitter:
+    """A windower, or else the first splitter that can show that the check holds."""
+    splitters = sorted(
+        (splitter for splitter in splitters_of(name) if splitter.proves),
+        key=lambda splitter: not isinstance(splitter, Windower),
     )
-    return next(cut for cut in cuts if cut.fits(sample))
+    return next(splitter for splitter in splitters if splitter.fits(sample))
 
 
 def assign(
     groups: list[Group], names: Collection[str], sample: Execution, seen: Trace | None, horizon: int
 ) -> None:
-    """Adds the checks that are in no group yet, and stops the groups whose cut does not fit the run
-    after all.
+    """Adds the checks that are in no group yet, and stops the groups whose splitter does not fit
+    the run after all.
 
     seen: the sample of the rows that the groups have been fed, if any.
     """
     for group in groups:
-        if not group.stopped and not group.cut.fits(sample):
+        if not group.stopped and not group.splitter.fits(sample):
             why = Statement(
                 Why.OTHER_PART,
                 "later events show that the run cannot be split in the way that its start "
@@ -183,15 +184,17 @@ def assign(
         "this check may depend on events that were discarded before its own events began",
     )
     for name in sorted(set(names).difference(*(group.names for group in groups))):
-        cut = best_cut(name, sample)
-        has_missed = seen is not None and bool(cut.rows(seen).any())
-        own = next((group for group in groups if group.cut is cut and not group.stopped), None)
+        splitter = best_splitter(name, sample)
+        has_missed = seen is not None and bool(splitter.rows(seen).any())
+        own = next(
+            (group for group in groups if group.splitter is splitter and not group.stopped), None
+        )
         if own is None:
             windows = WindowsByKey if name == LINEARIZABLE else Windows
             groups.append(
-                windows(cut, [name], horizon, 0)
-                if isinstance(cut, InTime)
-                else Collected(cut, [name])
+                windows(splitter, [name], horizon, 0)
+                if isinstance(splitter, Windower)
+                else Collected(splitter, [name])
             )
             if has_missed:
                 groups[-1].stop(late, AFTERWARDS)

@@ -15,11 +15,11 @@ from typing import Any
 from tracekit.analysis.follow.rereading import Rereader
 from tracekit.analysis.follow.sources import Chunk, Feed, Tail
 from tracekit.analysis.follow.state import Activity, Event, InputState, event_after_read
-from tracekit.analysis.parts.census import Piece
+from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.text import UTF_16_MARKS, head_of, is_binary
-from tracekit.inputs.in_pieces import LogReader
+from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.recognition import recognise
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
@@ -47,7 +47,7 @@ class Arrival:
 
     size: int
     rows: Trace | None
-    summary: Piece | None
+    summary: ChunkSummary | None
     position: Mapping[str, Any] | None
     outcome: Event
     lost: str
@@ -61,7 +61,7 @@ class Input:
 
     Attributes
     ----------
-    max_text: how many bytes may be kept of a log that cannot be read in pieces.
+    max_text: how many bytes may be kept of a log that cannot be read in chunks.
     heard: when it last grew, by `time.monotonic`.
     """
 
@@ -206,7 +206,7 @@ class Input:
         return Arrival(
             size=len(chunk.data),
             rows=rows,
-            summary=None if rows is None else Piece.of(replace(rows, fragment=None)),
+            summary=None if rows is None else ChunkSummary.of(replace(rows, fragment=None)),
             position=position,
             outcome=event_after_read(chunk.has_more, chunk.is_closed or is_marked),
             lost=lost,

@@ -8,10 +8,10 @@ from typing import Any
 
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.follow.state import Event, LogState, Loss, Mode
-from tracekit.analysis.parts.census import Piece, sample_of_log
 from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_open_links
 from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
+from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
 from tracekit.base.statements import facts_of
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.inputs.config import Config
@@ -38,9 +38,9 @@ class Log:
     name: as the user gave it.
     position, logs_calls_at_end: as in its latest `Arrival`.
     events: how many it has had.
-    pieces: the rows that have not been handed to the windows.
+    chunks: the rows that have not been handed to the windows.
     summary: has the log's sample with its latest metadata, and its clients' overlap so far.
-    repeats: the guess that no line was shipped twice, if two pieces have given cause for one.
+    repeats: the guess that no line was shipped twice, if two chunks have given cause for one.
     """
 
     name: str
@@ -48,8 +48,8 @@ class Log:
     position: Mapping[str, Any] | None = None
     logs_calls_at_end: bool = False
     events: int = 0
-    pieces: list[Trace] = field(default_factory=list)
-    summary: Piece | None = None
+    chunks: list[Trace] = field(default_factory=list)
+    summary: ChunkSummary | None = None
     repeats: tuple[str, ...] = ()
 
     @property
@@ -61,7 +61,7 @@ class Log:
     @property
     def waiting(self) -> int:
         """How many rows have not been handed to the windows."""
-        return sum(map(len, self.pieces))
+        return sum(map(len, self.chunks))
 
     @property
     def has_calls(self) -> bool:
@@ -102,23 +102,23 @@ class Log:
             self.state.handle(Event.REREAD)
             self.summary = arrival.summary
             self.events = len(arrival.rows)
-            self.pieces = [arrival.rows]
+            self.chunks = [arrival.rows]
         self.logs_calls_at_end = self.has_calls
 
-    def _add_rows(self, rows: Trace, piece: Piece) -> None:
+    def _add_rows(self, rows: Trace, summary: ChunkSummary) -> None:
         if len(rows):
             self.state.handle(Event.GOT_ROWS)
             if Loss.SUSPECTED in self.state:
                 is_seamless = self._goes_on_with(rows)
                 self.state.handle(Event.SEQ_CONTINUED if is_seamless else Event.GAP_POSSIBLE)
         self.events += len(rows)
-        self.pieces.append(rows)
+        self.chunks.append(rows)
         if self.summary is not None:
-            sample, overlap = sample_of_log([self.summary, piece])
-            self.repeats = self.repeats or sample.inferred[len(piece.sample.inferred) :]
-            sample = replace(sample_of(sample, SPREAD), inferred=piece.sample.inferred)
-            piece = replace(piece, sample=sample, census=replace(piece.census, overlap=overlap))
-        self.summary = piece
+            sample, overlap = sample_of_log([self.summary, summary])
+            self.repeats = self.repeats or sample.inferred[len(summary.sample.inferred) :]
+            sample = replace(sample_of(sample, SPREAD), inferred=summary.sample.inferred)
+            summary = replace(summary, sample=sample, stats=replace(summary.stats, overlap=overlap))
+        self.summary = summary
 
     def _goes_on_with(self, rows: Trace) -> bool:
         """Whether the log has one process, whose recorded `seq` continues in these rows."""
@@ -133,8 +133,8 @@ class Log:
 
     def rows(self) -> Trace:
         """The rows that have not been handed to the windows. It must have a summary."""
-        self.pieces = [stack(self.pieces)]
-        return self.pieces[0]
+        self.chunks = [stack(self.chunks)]
+        return self.chunks[0]
 
 
 def while_growing(log: Log) -> Log:
@@ -145,7 +145,7 @@ def while_growing(log: Log) -> Log:
     if Mode.REREAD not in log.state or not is_unlinked(log.sample):
         return log
     rows = in_every_reading(without_open_links, log.rows())
-    return replace(log, pieces=[rows], summary=Piece.of(rows))
+    return replace(log, chunks=[rows], summary=ChunkSummary.of(rows))
 
 
 def require_templates(logs: Sequence[Log], config: Config) -> None:
@@ -178,8 +178,8 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
     joined = replace(
         servers[0],
         events=len(rows),
-        pieces=[rows],
-        summary=Piece.of(rows),
+        chunks=[rows],
+        summary=ChunkSummary.of(rows),
         state=LogState.joined([log.state for log in servers]),
     )
     return [joined, *(log for log in logs if all(log is not server for server in servers))]
@@ -191,7 +191,7 @@ def freeze(logs: Sequence[Log]) -> None:
     for log in filter(lambda log: Mode.REREAD in log.state, logs):
         own = joined.get(log.name, Log(log.name))
         log.events = own.events
-        log.pieces = own.pieces
+        log.chunks = own.chunks
         log.summary = own.summary
         why = f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
         log.state.handle(Event.OUTGREW_MEMORY, why)

@@ -1,4 +1,4 @@
-"""Follows a log that cannot be read in pieces: it keeps the lines, and reads them all again when
+"""Follows a log that cannot be read in chunks: it keeps the lines, and reads them all again when
 there are more.
 """
 
@@ -13,8 +13,8 @@ from tracekit.errors import TracekitError
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import as_utf8
-from tracekit.inputs.in_pieces.kept_lines import KeptLines
-from tracekit.inputs.in_pieces.reader import is_too_early
+from tracekit.inputs.chunked.kept_lines import KeptLines
+from tracekit.inputs.chunked.reader import is_too_early
 from tracekit.trace.trace import Trace
 
 REST = 2
@@ -22,7 +22,7 @@ REST = 2
 
 
 class Rereader:
-    """Is used like a `LogReader`, but each of its pieces is the whole log so far.
+    """Is used like a `LogReader`, but each of its chunks is the whole log so far.
 
     Attributes
     ----------

@@ -16,15 +16,15 @@ from tracekit.analysis.follow.checker import (
     with_open_ends,
 )
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
+from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.follow.logs import Log, require_templates, whole_run
-from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
-from tracekit.analysis.result import Cutting, RunResult, TraceSummary
+from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
 from tracekit.analysis.weighing import weigh
 from tracekit.analysis.whole import conclude, describe_unchecked
 from tracekit.base.statements import Statement, Why, has_code
@@ -150,7 +150,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     result = conclude(request, sample, request.label(results, required, sample), not_checked, "")
     events = sum(log.events for log in logs)
     return replace(
-        result, trace=replace(result.trace, events=events), cuts=tuple(map(_cutting, groups))
+        result,
+        trace=replace(result.trace, events=events),
+        cuts=tuple(map(_summarize_split, groups)),
     )
 
 
@@ -183,10 +185,12 @@ def _weigh_again(results: Mapping[str, CheckResult], sample: Execution) -> dict[
     }
 
 
-def _cutting(group: Group) -> Cutting:
+def _summarize_split(group: Group) -> SplitSummary:
     parts = max((merged.parts for merged in group.findings.values()), default=0)
     horizon = group.horizon if isinstance(group, Windows) else None
-    return Cutting(group.cut.name, tuple(sorted(group.names)), parts, group.largest, horizon)
+    return SplitSummary(
+        group.splitter.name, tuple(sorted(group.names)), parts, group.largest, horizon
+    )
 
 
 def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> CheckResult:

@@ -1,4 +1,4 @@
-"""From a surveyed run to its result."""
+"""From a scanned run to its result."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import time
 from collections.abc import Mapping
 from dataclasses import replace
 
-from tracekit.analysis.parts.census import NO_OVERLAP
 from tracekit.analysis.parts.clocks import clocks_may_differ
 from tracekit.analysis.parts.engines import Workplace
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.large_run import LargeRun
 from tracekit.analysis.parts.schedule import Schedule, Sizes
+from tracekit.analysis.parts.stats import NO_OVERLAP
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import conclude, describe_unchecked
@@ -71,7 +71,7 @@ def analyze_in_parts(
     )
     result = conclude(request, sample, results, not_checked, digest.result())
     result = replace(
-        result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.cuts)
+        result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.summaries)
     )
     result = _with_part_to_draw(result, schedule) if place.for_report else result
     return replace(result, seconds=time.perf_counter() - started)
@@ -96,18 +96,18 @@ def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:
 
 
 def _with_part_to_draw(result: RunResult, schedule: Schedule) -> RunResult:
-    """Gives the result the part with the first violation, or else the first piece of the run."""
+    """Gives the result the part with the first violation, or else the first chunk of the run."""
     outline = schedule.job.outline
-    blocks = [
+    chunks = [
         schedule.shown[check.check]
         for check in result.required
         if check.violations and check.check in schedule.shown
     ]
-    if blocks:
-        part = schedule.place.scratch.read(blocks[:1], outline.sample)
+    if chunks:
+        part = schedule.place.scratch.read(chunks[:1], outline.sample)
         which = "the part of the run that has the first violation"
     else:
-        part = next(schedule.run.sources[0].pieces(outline, outline.sample.columns))
+        part = next(schedule.run.sources[0].chunks(outline, outline.sample.columns))
         which = "the start of the run"
     note = f"the report shows only {which} ({len(part):,} of {result.trace.events:,} events)"
     return replace(

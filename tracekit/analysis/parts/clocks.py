@@ -10,23 +10,23 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import ByColumn, Labels, labels_of
-from tracekit.analysis.parts.dealing import load_part
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.schedule import Schedule
-from tracekit.analysis.parts.scratch import Block
+from tracekit.analysis.parts.scratch import StoredChunk
+from tracekit.analysis.parts.shuffling import load_part
+from tracekit.analysis.parts.splitter import Labels, Partitioner, labels_of
 from tracekit.execution import Execution
 from tracekit.order.matching import Messages
 from tracekit.order.real_time import Basis, compare_clocks
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
-BY_MESSAGE = ByColumn(
+BY_MESSAGE = Partitioner(
     "by message, to compare clocks",
     (),
-    rows=lambda piece: piece.is_kind(Kind.SEND, Kind.RECEIVE),
+    rows=lambda chunk: chunk.is_kind(Kind.SEND, Kind.RECEIVE),
     columns=lambda sample: ("message", "time_ns"),
-    label=lambda piece, final: Labels(labels_of(piece, "message")),
+    label=lambda chunk, final: Labels(labels_of(chunk, "message")),
 )
 
 
@@ -46,18 +46,18 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     # Only all events together show which ones vector clocks or channels link.
     if "message" not in trace:
         return "vclock" in trace or bool(trace.run.channels)
-    deal, parts = schedule.deal(BY_MESSAGE)
-    tasks = [(blocks, schedule.job) for blocks in parts]
+    shuffle, parts = schedule.shuffle(BY_MESSAGE)
+    tasks = [(chunks, schedule.job) for chunks in parts]
     early = any(list(schedule.place.tasks("comparing clocks", _arrives_early_in, tasks)))
-    schedule.place.scratch.remove(deal.blocks)
+    schedule.place.scratch.remove(shuffle.chunks)
     return early
 
 
-def _arrives_early_in(blocks: Sequence[Block], job: Job) -> bool:
+def _arrives_early_in(chunks: Sequence[StoredChunk], job: Job) -> bool:
     """A task: examines a part of `BY_MESSAGE`."""
-    execution = Execution(load_part(blocks, BY_MESSAGE, job))
+    execution = Execution(load_part(chunks, BY_MESSAGE, job))
     time = execution.trace.get("time_ns")
-    assert time is not None, "the cut has this column"
+    assert time is not None, "the splitter has this column"
     return arrives_early(execution.messages, time)
 
 

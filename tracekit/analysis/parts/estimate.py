@@ -31,7 +31,7 @@ PER_ABSENT_VALUE = 2
 COMPRESSION = 15
 TEXT_EXTRA = 5
 TEXT_FACTOR = 25
-"""A piece of text needs room for this many times its size, until it has been checked."""
+"""A chunk of text needs room for this many times its size, until it has been checked."""
 TINY = 2000
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.parts.cut import hash_strings
+from tracekit.analysis.parts.splitter import hash_strings
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.trace.columns import Column
 

@@ -6,11 +6,11 @@ import gc
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
-from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.merging import Merged
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.sample import CLOCKS
-from tracekit.analysis.parts.scratch import Block, Scratch
+from tracekit.analysis.parts.scratch import Scratch, StoredChunk
+from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.weighing import weigh
 from tracekit.analysis.whole import frozen, run_checks
 from tracekit.base.immutable import immutable
@@ -82,13 +82,17 @@ def _find_checks(names: Sequence[str], options: Options) -> dict[str, Check]:
 
 
 def findings_of(
-    part: Trace, results: Mapping[str, CheckResult], names: Sequence[str], cut: Cut, job: Job
+    part: Trace,
+    results: Mapping[str, CheckResult],
+    names: Sequence[str],
+    splitter: Splitter,
+    job: Job,
 ) -> Findings:
     """Prepares the results of a part for merging."""
     findings = {name: Merged(skipped=True) for name in names}
     for name, result in results.items():
         moments = [_moment(part, violation) for violation in result.violations]
-        findings[name] = Merged.of(result, moments, cut.agree, cut.contingent)
+        findings[name] = Merged.of(result, moments, splitter.agree, splitter.contingent)
     violated = [name for name, result in results.items() if result.violations and result.required]
     shown = _store(part, job) if violated else None
     for name in violated:
@@ -107,7 +111,7 @@ def _moment(part: Trace, violation: Violation) -> int:
     )
 
 
-def _store(part: Trace, job: Job) -> Block | None:
+def _store(part: Trace, job: Job) -> StoredChunk | None:
     if not job.for_report or job.scratch is None or part.kept is None:
         return None
     return job.scratch.write(replace(without_columns(part, [RUN_SEQ]), seq=part.run_seq))[0]

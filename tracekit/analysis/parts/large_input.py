@@ -1,6 +1,6 @@
 """Finds the runs in files that do not fit in memory, or that a cluster is to check.
 
-Each log is surveyed, and its sample stands in for it. `read_runs` then groups and joins the
+Each log is scanned, and its sample stands in for it. `read_runs` then groups and joins the
 samples, and applies what the user declares, exactly as it would with the logs themselves.
 """
 
@@ -18,16 +18,16 @@ import numpy as np
 
 from tracekit.analysis import whole
 from tracekit.analysis.parts.analysis import analyze_in_parts
+from tracekit.analysis.parts.chunk_readers import files_of, parquet_readers
 from tracekit.analysis.parts.engines import Engine, Local, Progress, Workplace
 from tracekit.analysis.parts.estimate import TEXT_FACTOR, analysis_bytes, file_bytes
 from tracekit.analysis.parts.large_run import LOG, LargeRun, has_moved_times
 from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
+from tracekit.analysis.parts.scanning import Log, log_in_memory, log_of, scan_chunks, scan_text
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
-from tracekit.analysis.parts.splits import files_of, parquet_splits
-from tracekit.analysis.parts.survey import Log, log_in_memory, log_of, survey_split, survey_text
 from tracekit.analysis.result import RunResult
 from tracekit.base.line_options import lines_of_format
 from tracekit.base.usercode import names_file
@@ -35,9 +35,9 @@ from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.formats.text import head_of
+from tracekit.inputs.chunked.choice import formats_by_file
+from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
-from tracekit.inputs.in_pieces.choice import formats_by_file
-from tracekit.inputs.in_pieces.kept_lines import read_sifted
 from tracekit.inputs.paths import Files
 from tracekit.inputs.readers import file_names_of, is_mapping, with_file_names
 from tracekit.inputs.reading import Reader, existing
@@ -53,11 +53,11 @@ from tracekit.trace.memory import BASE, too_large
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 
-# The largest piece of a table, and of a text. Larger ones are no faster.
-PIECE_ROWS = 1 << 19
-PIECE_BYTES = 1 << 25
-PIECES_IN_MEMORY = 8
-"""A task must have room for the analysis of this many pieces."""
+# The largest chunk of a table, and of a text. Larger ones are no faster.
+CHUNK_ROWS = 1 << 19
+CHUNK_BYTES = 1 << 25
+CHUNKS_IN_MEMORY = 8
+"""A task must have room for the analysis of this many chunks."""
 
 Task = tuple[Callable[..., Any], tuple[Any, ...]]
 Key = tuple[str, tuple[str, ...], tuple[str | None, ...]]
@@ -90,7 +90,7 @@ def large_input(
 
 @dataclass
 class LargeInput:
-    """The logs that have been surveyed, and what is needed to check their runs."""
+    """The logs that have been scanned, and what is needed to check their runs."""
 
     place: Workplace
     horizon: int
@@ -104,18 +104,18 @@ class LargeInput:
 
     def read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         """Does what `read_runs` does, but returns samples in place of the runs that can be read in
-        pieces.
+        chunks.
         """
         self._files = files
         self._config = config
         formats = formats_by_file(files.paths, config)
-        self._survey([(file, _stated(formats[name])) for name, file in files.paths.items()])
+        self._scan([(file, _stated(formats[name])) for name, file in files.paths.items()])
         inputs = read_runs(files, config, partial(self._read_sample, read), **more)
         self._origins = inputs.runs
         return inputs
 
-    def _survey(self, files: Sequence[tuple[Path, Sequence[str]]]) -> None:
-        """Surveys all files at once, so that workers can share them."""
+    def _scan(self, files: Sequence[tuple[Path, Sequence[str]]]) -> None:
+        """Scans all files at once, so that workers can share them."""
         plans: dict[Key, tuple[Path, list[Task]]] = {}
         for file, formats in files:
             try:
@@ -130,7 +130,7 @@ class LargeInput:
         for key, (file, some) in plans.items():
             own = list(islice(outcomes, len(some)))
             failure = next((outcome for outcome in own if isinstance(outcome, TracekitError)), None)
-            log = failure or log_of([surveyed for outcome in own for surveyed in outcome], file)
+            log = failure or log_of([scanned for outcome in own for scanned in outcome], file)
             self._outcomes[key] = (
                 replace(log, sample=replace(log.sample, path=str(file)))
                 if isinstance(log, Log)
@@ -144,12 +144,12 @@ class LargeInput:
         parts = files_of(file)
         if parts and not head_of(parts[0]).startswith(MAGIC):
             progress = None if self.place.engine.workers else self._progress_in(file)
-            return [(survey_text, (file, formats, self._piece_bytes, self.place.scratch, progress))]
+            return [(scan_text, (file, formats, self._chunk_bytes, self.place.scratch, progress))]
         if parts and set(formats) <= {NATIVE} and is_trace(parts[0]):
             estimate = file_bytes(parts[0], 0)
-            rows = self._piece_rows((estimate.loaded + estimate.extra) / max(1, estimate.rows))
-            if splits := parquet_splits(file, rows):
-                return [(survey_split, (split,)) for split in splits]
+            rows = self._chunk_rows((estimate.loaded + estimate.extra) / max(1, estimate.rows))
+            if readers := parquet_readers(file, rows):
+                return [(scan_chunks, (reader,)) for reader in readers]
         raise TracekitError(
             "TK114",
             "this input cannot be read in pieces",
@@ -162,23 +162,23 @@ class LargeInput:
         return partial(self.place.progress, f"reading {file.name}")
 
     @property
-    def _piece_bytes(self) -> int:
-        return min(PIECE_BYTES, self.place.engine.memory // TEXT_FACTOR)
+    def _chunk_bytes(self) -> int:
+        return min(CHUNK_BYTES, self.place.engine.memory // TEXT_FACTOR)
 
-    def _piece_rows(self, row_bytes: float) -> int:
+    def _chunk_rows(self, row_bytes: float) -> int:
         return max(
             1000,
-            min(PIECE_ROWS, int(self.place.engine.memory / PIECES_IN_MEMORY / max(1.0, row_bytes))),
+            min(CHUNK_ROWS, int(self.place.engine.memory / CHUNKS_IN_MEMORY / max(1.0, row_bytes))),
         )
 
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
         """A `Reader`.
 
-        A file that cannot be read in pieces is read whole, if the lines that matter fit.
+        A file that cannot be read in chunks is read whole, if the lines that matter fit.
         """
         key = _key(file, formats)
         if key not in self._outcomes or isinstance(file, JoinedPath):
-            self._survey([(file, formats)])
+            self._scan([(file, formats)])
         log = self._outcomes[key]
         if isinstance(log, Log) and not log.events and is_unlinked(log.sample):
             return [without_columns(log.sample, [WEIGHT])]
@@ -196,7 +196,7 @@ class LargeInput:
         memory = self.place.engine.memory
         with suppress(MemoryError):
             if file.is_file() and (
-                traces := read_sifted(file, formats, self._piece_bytes, self._progress_in(file))
+                traces := read_sifted(file, formats, self._chunk_bytes, self._progress_in(file))
             ):
                 return traces
             if needed <= memory:
@@ -255,7 +255,7 @@ class LargeInput:
         _refuse_moved_times(sample, logs)
         _refuse_shared_processes(sample, logs)
         run = LargeRun.of(sample, logs)
-        rows = self._piece_rows(
+        rows = self._chunk_rows(
             analysis_bytes(run.outline.sample, run.weights) / max(1, run.events)
         )
         return analyze_in_parts(run, settings, options, Sizes(rows, self.horizon), self.place)
@@ -263,7 +263,7 @@ class LargeInput:
     def check_loaded(self, trace: Trace, settings: Settings, options: Options) -> RunResult:
         """Checks a run that is in memory, and takes half of it."""
         place = replace(self.place, engine=Local(self.place.engine.memory // 2))
-        rows = self._piece_rows(2 * analysis_bytes(trace) / len(trace))
+        rows = self._chunk_rows(2 * analysis_bytes(trace) / len(trace))
         log = log_in_memory(trace, rows)
         return analyze_in_parts(
             LargeRun.of(log.sample, [log]), settings, options, Sizes(rows, self.horizon), place

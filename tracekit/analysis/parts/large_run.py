@@ -1,4 +1,4 @@
-"""A run that is read piece by piece, and what is decided once for all its parts."""
+"""A run that is read chunk by chunk, and what is decided once for all its parts."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.analysis.parts.census import Census, by_row, largest, untriable
-from tracekit.analysis.parts.linking import Meanings, find_meanings, link_piece
+from tracekit.analysis.parts.linking import Meanings, find_meanings, link_chunk
 from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
-from tracekit.analysis.parts.survey import Log, Stretch
+from tracekit.analysis.parts.scanning import Log, Scan
+from tracekit.analysis.parts.stats import ChunkStats, by_row, largest, untriable
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
@@ -31,60 +31,58 @@ LOG = "tracekit.log"
 
 @immutable
 class Source:
-    """A stretch of a log as a stretch of its run.
+    """A scanned range of a log, as a range of its run.
 
     Attributes
     ----------
     first_row: the number of the log's first row in the run.
-    positions: for each piece, how many events of each process come before it. None if `seq` says
+    positions: for each chunk, how many events of each process come before it. None if `seq` says
         that.
     shared_name: the log's path, if another log has the same file name.
     """
 
-    stretch: Stretch
+    scan: Scan
     first_row: int
     positions: Sequence[Int64] | None
     shared_name: str | None
     meanings: Meanings
 
-    def pieces(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
-        """Yields the pieces with the run's processes, types and numbers."""
-        stretch = self.stretch
+    def chunks(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
+        """Yields the chunks with the run's processes, types and numbers."""
+        scan = self.scan
         names = [name for name in outline.sample.columns if name in columns]
-        for number, piece in enumerate(
-            stretch.split.pieces(None if stretch.has_repeats else names)
-        ):
-            assert piece.kept is not None, "splits number their rows"
+        for number, chunk in enumerate(scan.reader.chunks(None if scan.has_repeats else names)):
+            assert chunk.kept is not None, "readers number their rows"
             if (
-                number >= len(stretch.censuses)
-                or len(piece) != stretch.censuses[number].events.sum()
+                number >= len(scan.chunk_stats)
+                or len(chunk) != scan.chunk_stats[number].events.sum()
             ):
-                at = piece.path or outline.sample.path
+                at = chunk.path or outline.sample.path
                 hint = "analyze a copy of it, or use --follow"
                 raise TracekitError(
                     "TK101", "the file changed while it was being read", at=at, help=hint
                 )
-            processes = stretch.censuses[number].processes
-            piece = replace(piece, kept=piece.kept + self.first_row) if self.first_row else piece
-            if stretch.offsets is not None:
-                piece = replace(
-                    piece, seq=piece.seq + by_row(piece, processes, stretch.offsets[number])
+            processes = scan.chunk_stats[number].processes
+            chunk = replace(chunk, kept=chunk.kept + self.first_row) if self.first_row else chunk
+            if scan.offsets is not None:
+                chunk = replace(
+                    chunk, seq=chunk.seq + by_row(chunk, processes, scan.offsets[number])
                 )
-            piece = in_folder(replace(piece, path=self.shared_name)) if self.shared_name else piece
-            piece = replace(
-                conform(link_piece(piece, self.meanings), outline.sample, names), outline=outline
+            chunk = in_folder(replace(chunk, path=self.shared_name)) if self.shared_name else chunk
+            chunk = replace(
+                conform(link_chunk(chunk, self.meanings), outline.sample, names), outline=outline
             )
             if self.positions is not None:
-                position = ProgramOrder.of(piece).index + by_row(
-                    piece, processes, self.positions[number]
+                position = ProgramOrder.of(chunk).index + by_row(
+                    chunk, processes, self.positions[number]
                 )
-                piece = with_columns(piece, **{LOST: Column(piece.seq - position)})
-            yield piece
+                chunk = with_columns(chunk, **{LOST: Column(chunk.seq - position)})
+            yield chunk
 
 
 @immutable
 class LargeRun:
-    """A run that has been surveyed.
+    """A run that has been scanned.
 
     Attributes
     ----------
@@ -109,13 +107,13 @@ class LargeRun:
     @classmethod
     def of(cls, sample: Trace, logs: Sequence[Log]) -> LargeRun:
         """sample: the samples of the logs, joined, and with all that is declared about the run."""
-        stretches = [stretch for log in logs for stretch in log.stretches]
-        censuses = [census for stretch in stretches for census in stretch.censuses]
-        numbering = Numbering(censuses)
+        scans = [scan for log in logs for scan in log.scans]
+        chunk_stats = [stats for scan in scans for stats in scan.chunk_stats]
+        numbering = Numbering(chunk_stats)
         weights = sample.columns[WEIGHT]
         assert isinstance(weights, Column)
         sample = without_columns(sample, [WEIGHT, LOG])
-        turns = sum(census.turns for census in censuses)
+        turns = sum(stats.turns for stats in chunk_stats)
         concatenated = len(logs) > 1 or (
             len(numbering.events) > 1 and turns < len(numbering.events)
         )
@@ -128,10 +126,10 @@ class LargeRun:
         first_row = 0
         positions = iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
-            for stretch in log.stretches:
-                own = [next(positions) for _ in stretch.censuses] if numbering.positions else None
+            for scan in log.scans:
+                own = [next(positions) for _ in scan.chunk_stats] if numbering.positions else None
                 shared_name = log.sample.path if names.count(name) > 1 else None
-                sources.append(Source(stretch, first_row, own, shared_name, meanings))
+                sources.append(Source(scan, first_row, own, shared_name, meanings))
             first_row += 0 if log.sample.kept is None else int(log.sample.kept.max(initial=-1)) + 1
         return cls(outline, weights.values, sources, numbering.in_order)
 
@@ -160,33 +158,32 @@ def outline_of(
 
 
 class Numbering:
-    """What the pieces say about each process's `seq`.
+    """What the chunks say about each process's `seq`.
 
     Attributes
     ----------
     events: by process, how many there are.
     missing: see `Outline`.
-    in_order: whether the pieces list each process's events in program order.
+    in_order: whether the chunks list each process's events in program order.
     is_known: whether each event's position among those of its process is known.
-    total: one census that can take the place of all, apart from its `turns` and `overlap`.
+    total: stats that can take the place of all, apart from `turns` and `overlap`.
     positions: see `Source`. It is empty if every position equals its `seq`, or if they are not
         known.
     """
 
-    def __init__(self, censuses: Sequence[Census]) -> None:
+    def __init__(self, chunk_stats: Sequence[ChunkStats]) -> None:
         self.events = Counter[str]()
         squares = Counter[str]()
         first: dict[str, int] = {}
         last: dict[str, int] = {}
-        self.in_order = all(census.in_order for census in censuses)
+        self.in_order = all(stats.in_order for stats in chunk_stats)
         positions = []
-        for census in censuses:
-            positions.append(np.array([self.events[name] for name in census.processes], np.int64))
+        for stats in chunk_stats:
+            positions.append(np.array([self.events[name] for name in stats.processes], np.int64))
             numbers = (
-                array.tolist()
-                for array in (census.events, census.first, census.last, census.checksum)
+                array.tolist() for array in (stats.events, stats.first, stats.last, stats.checksum)
             )
-            for name, events, low, high, checksum in zip(census.processes, *numbers, strict=True):
+            for name, events, low, high, checksum in zip(stats.processes, *numbers, strict=True):
                 self.in_order &= low > last.get(name, -1) or name == NEMESIS
                 self.events[name] += events
                 first[name] = min(low, first.get(name, low))
@@ -210,7 +207,9 @@ class Numbering:
         events, low, high, checksum = (
             np.array(list(numbers.values()), np.int64) for numbers in sums
         )
-        self.total = Census(tuple(self.events), events, low, high, checksum, self.in_order, 0, {})
+        self.total = ChunkStats(
+            tuple(self.events), events, low, high, checksum, self.in_order, 0, {}
+        )
         self.is_known = is_counted or self.in_order
         self.positions = positions if self.in_order and not is_counted else []
 

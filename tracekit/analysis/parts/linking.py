@@ -1,7 +1,7 @@
-"""Links the pieces of logs that templates describe.
+"""Links the chunks of logs that templates describe.
 
 Only the run's sample goes through `tracekit.mappings.lines.linking`. It has every name that the
-logs use, so it shows which process each name in a piece means.
+logs use, so it shows which process each name in a chunk means.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def is_unlinked(log: Trace) -> bool:
 
 
 def as_one_log(rows: Trace) -> Trace:
-    """Removes from the stacked pieces of a log what they had only in case the whole log would need
+    """Removes from the stacked chunks of a log what they had only in case the whole log would need
     it.
     """
     if not is_unlinked(rows):
@@ -56,18 +56,18 @@ def find_meanings(samples: Sequence[Trace], linked: Trace) -> Meanings:
     return meanings
 
 
-def link_piece(piece: Trace, meanings: Meanings) -> Trace:
-    """Gives a piece the names that its run uses."""
+def link_chunk(chunk: Trace, meanings: Meanings) -> Trace:
+    """Gives a chunk the names that its run uses."""
     if not meanings:
-        return piece
+        return chunk
     for column, meaning in meanings.items():
-        if column in piece and any(name != process for name, process in meaning.items()):
-            names = _strings(piece, column).dictionary_encode()
+        if column in chunk and any(name != process for name, process in meaning.items()):
+            names = _strings(chunk, column).dictionary_encode()
             processes = pa.array(
                 [meaning.get(name, name) for name in names.dictionary.to_pylist()], pa.string()
             )
-            piece = with_columns(piece, **{column: from_arrow(processes.take(names.indices))})
-    return piece if "vclock" in piece else _without_idle_processes(piece)
+            chunk = with_columns(chunk, **{column: from_arrow(processes.take(names.indices))})
+    return chunk if "vclock" in chunk else _without_idle_processes(chunk)
 
 
 def has_changed(earlier: Trace, later: Trace, meanings: Meanings) -> bool:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from operator import itemgetter
 
 from tracekit.analysis.excuses import is_excusable, make_inexcusable
-from tracekit.analysis.parts.scratch import Block
+from tracekit.analysis.parts.scratch import StoredChunk
 from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
 from tracekit.base.words import listed
 from tracekit.checks.consistency.tally import add_tallies, has_tally
@@ -50,7 +50,7 @@ class Merged:
     assumed: dict[str, list[tuple[str, ...]]] = field(default_factory=dict)
     skipped: bool = False
     parts: int = 0
-    shown: Block | None = None
+    shown: StoredChunk | None = None
     stands: bool = False
 
     @classmethod
@@ -61,7 +61,7 @@ class Merged:
         agree: Collection[Assumed],
         contingent: Collection[str] = (),
     ) -> Merged:
-        """The findings of one part. For the last parameters, see `Cut`."""
+        """The findings of one part. For the last parameters, see `Splitter`."""
         held = result.verdict is Verdict.HOLDS
         # Where violations depend on a choice, assuming nothing is one too: the textbook's.
         counts = (held or bool(result.violations)) if contingent else held and bool(result.rests_on)

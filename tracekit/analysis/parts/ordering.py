@@ -10,12 +10,12 @@ from collections.abc import Collection, Iterator
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Labels
-from tracekit.analysis.parts.dealing import Deal, deal_out
 from tracekit.analysis.parts.large_run import LargeRun
 from tracekit.analysis.parts.rows import compacted, stack, where, with_columns, without_columns
 from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch
+from tracekit.analysis.parts.shuffling import Shuffle, write_buckets
+from tracekit.analysis.parts.splitter import Labels
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, isin, order_by
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
@@ -79,7 +79,7 @@ def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
 def in_time(
     run: LargeRun, columns: Collection[str], rows: int, horizon: int, scratch: Scratch
 ) -> Iterator[Trace]:
-    """Yields the run piece by piece.
+    """Yields the run chunk by chunk.
 
     Unless it is nearly in the order of time, it is first sorted through scratch.
     """
@@ -87,7 +87,7 @@ def in_time(
     clock = best_clock(run.outline.sample)
     if clock is None or (run.in_program_order and _is_nearly_sorted(run, clock, horizon)):
         yield from (
-            piece for source in run.sources for piece in source.pieces(run.outline, columns)
+            chunk for source in run.sources for chunk in source.chunks(run.outline, columns)
         )
         return
     times = readings(sample, clock)
@@ -95,21 +95,23 @@ def in_time(
     bounds = times[order][
         np.searchsorted(np.cumsum(run.weights[order]), np.arange(rows, run.events, rows))
     ]
-    deal = Deal()
+    shuffle = Shuffle()
     highest = np.full(len(sample.processes), EARLIEST)
-    for piece in (
-        piece for source in run.sources for piece in source.pieces(run.outline, [*columns, clock])
+    for chunk in (
+        chunk for source in run.sources for chunk in source.chunks(run.outline, [*columns, clock])
     ):
-        moment = readings(piece, clock)
-        moment = moments(piece, moment, highest) if run.in_program_order else moment
-        piece = with_columns(piece, **{MOMENT: Column(moment)})
-        deal.add(deal_out(piece, Labels(np.searchsorted(bounds, moment)), len(bounds) + 1, scratch))
-    for bucket in sorted(deal.buckets):
-        piece = scratch.read(deal.buckets[bucket], sample)
-        moment = moments(piece, readings(piece, MOMENT), np.full(len(sample.processes), EARLIEST))
-        order = order_by(moment) if run.in_program_order else order_by(moment, piece.seq)
-        yield without_columns(piece, {MOMENT, clock}.difference(columns)).select(order)
-    scratch.remove(deal.blocks)
+        moment = readings(chunk, clock)
+        moment = moments(chunk, moment, highest) if run.in_program_order else moment
+        chunk = with_columns(chunk, **{MOMENT: Column(moment)})
+        shuffle.add(
+            write_buckets(chunk, Labels(np.searchsorted(bounds, moment)), len(bounds) + 1, scratch)
+        )
+    for bucket in sorted(shuffle.buckets):
+        chunk = scratch.read(shuffle.buckets[bucket], sample)
+        moment = moments(chunk, readings(chunk, MOMENT), np.full(len(sample.processes), EARLIEST))
+        order = order_by(moment) if run.in_program_order else order_by(moment, chunk.seq)
+        yield without_columns(chunk, {MOMENT, clock}.difference(columns)).select(order)
+    scratch.remove(shuffle.chunks)
 
 
 def _is_nearly_sorted(run: LargeRun, clock: str, horizon: int) -> bool:
@@ -127,24 +129,24 @@ def _is_nearly_sorted(run: LargeRun, clock: str, horizon: int) -> bool:
     )
 
 
-def consistent_pieces(pieces: Iterator[Trace], horizon: int) -> Iterator[tuple[Trace, bool]]:
-    """Yields the pieces, and whether each is the last.
+def consistent_chunks(chunks: Iterator[Trace], horizon: int) -> Iterator[tuple[Trace, bool]]:
+    """Yields the chunks, and whether each is the last.
 
     A receive waits for its send if that is about to come.
     """
     held: list[Trace] = []
-    pieces = (piece for piece in pieces if len(piece))
-    following = next(pieces, None)
+    chunks = (chunk for chunk in chunks if len(chunk))
+    following = next(chunks, None)
     while following is not None:
-        piece = stack([*held, following])
-        following = next(pieces, None)
+        chunk = stack([*held, following])
+        following = next(chunks, None)
         waits = (
-            np.zeros(len(piece), np.bool_)
+            np.zeros(len(chunk), np.bool_)
             if following is None
-            else must_wait(piece, following, horizon)
+            else must_wait(chunk, following, horizon)
         )
-        held = [compacted(where(piece, waits))] if waits.any() else []
-        yield where(piece, ~waits), following is None
+        held = [compacted(where(chunk, waits))] if waits.any() else []
+        yield where(chunk, ~waits), following is None
 
 
 def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:

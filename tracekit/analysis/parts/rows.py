@@ -1,6 +1,6 @@
 """Puts rows of one run together.
 
-Pieces that were read apart may differ in their processes, columns and types.
+Chunks that were read apart may differ in their processes, columns and types.
 """
 
 from __future__ import annotations
@@ -90,20 +90,20 @@ def stack(traces: Sequence[Trace]) -> Trace:
     )
 
 
-def conform(piece: Trace, sample: Trace, names: Collection[str]) -> Trace:
-    """Returns a piece with the processes and metadata of its run's sample, and with these columns
+def conform(chunk: Trace, sample: Trace, names: Collection[str]) -> Trace:
+    """Returns a chunk with the processes and metadata of its run's sample, and with these columns
     in their types.
     """
-    piece = _with_processes(piece, sample.processes, sample.components)
+    chunk = _with_processes(chunk, sample.processes, sample.components)
     columns = {
-        name: _like(sample.columns[name], piece.columns.get(name), len(piece)) for name in names
+        name: _like(sample.columns[name], chunk.columns.get(name), len(chunk)) for name in names
     }
     return replace(
         sample,
-        process=piece.process,
-        seq=piece.seq,
-        kind=piece.kind,
-        kept=piece.kept,
+        process=chunk.process,
+        seq=chunk.seq,
+        kind=chunk.kind,
+        kept=chunk.kept,
         columns=columns,
     )
 
@@ -151,7 +151,7 @@ def _type_of(column: AnyColumn) -> list[str]:
 def compacted(trace: Trace) -> Trace:
     """Drops the strings that no row uses.
 
-    A few rows would otherwise keep a large piece's dictionaries alive.
+    A few rows would otherwise keep a large chunk's dictionaries alive.
     """
     return replace(
         trace, columns={name: _compact(column) for name, column in trace.columns.items()}
@@ -183,7 +183,7 @@ def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:
     """Returns rows of a run as a small run of their own. Events keep their names.
 
     close_gaps: number the events again, so that `seq` shows only the gaps of the recording, and
-        none of the cut.
+        none of the splitter.
     """
     part = replace(without_columns(rows, [LOST]), outline=outline)
     if not (close_gaps and outline.closes_gaps):

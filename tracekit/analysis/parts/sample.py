@@ -2,7 +2,7 @@
 selection.
 
 The examples answer what a run is about, which checks apply, and who records what. The selection
-estimates how many rows a cut chooses, and how they are spread over time.
+estimates how many rows a splitter chooses, and how they are spread over time.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.analysis.parts.cut import first_of_each, last_of_each
 from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
+from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
 from tracekit.mappings.lines.names import NAMES

@@ -1,7 +1,7 @@
-"""Chooses the cuts for each check, and has an engine work through their parts.
+"""Chooses the splitters for each check, and has an engine work through their parts.
 
-A check tries its cuts one after another until one decides it. Checks with the same cut share a pass
-over the run, and so do all cuts in time.
+A check tries its splitters one after another until one decides it. Checks with the same splitter
+share a pass over the run, and so do all windowers.
 """
 
 from __future__ import annotations
@@ -12,26 +12,26 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from math import ceil
 
-from tracekit.analysis.parts.cut import LATER, ByColumn, Cut, InTime
-from tracekit.analysis.parts.cuts import WHOLE, cuts_of
-from tracekit.analysis.parts.dealing import (
-    Deal,
-    deal_later,
-    deal_source,
-    judge_blocks,
-    pack_buckets,
-    rows_in,
-)
 from tracekit.analysis.parts.engines import Progress, Workplace
 from tracekit.analysis.parts.estimate import analysis_bytes, ran_out_of_memory
 from tracekit.analysis.parts.judging import Findings, Job, add_findings, judge
 from tracekit.analysis.parts.large_run import LargeRun
 from tracekit.analysis.parts.merging import Merged
-from tracekit.analysis.parts.ordering import consistent_pieces, in_time
-from tracekit.analysis.parts.scratch import Block, Scratch
+from tracekit.analysis.parts.ordering import consistent_chunks, in_time
+from tracekit.analysis.parts.scratch import Scratch, StoredChunk
+from tracekit.analysis.parts.shuffling import (
+    Shuffle,
+    judge_stored,
+    pack_buckets,
+    rows_in,
+    shuffle_later,
+    shuffle_source,
+)
+from tracekit.analysis.parts.splitter import LATER, Partitioner, Splitter, Windower
+from tracekit.analysis.parts.splitters import WHOLE, splitters_of
 from tracekit.analysis.parts.traffic import BY_ID, Traffic, traffic_of
 from tracekit.analysis.parts.windows import Windows
-from tracekit.analysis.result import Cutting
+from tracekit.analysis.result import SplitSummary
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why, code_of, has_code
 from tracekit.base.words import size
@@ -41,7 +41,7 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.memory import BASE
 
-# Larger parts are no faster, unless there would be more than a few. Every piece writes a block for
+# Larger parts are no faster, unless there would be more than a few. Every chunk writes a chunk for
 # every bucket.
 PART_ROWS = 1 << 20
 FEW_PARTS = 24
@@ -58,12 +58,12 @@ class Sizes:
 
     Attributes
     ----------
-    piece: what is read at once, and the new events of a window.
+    chunk: what is read at once, and the new events of a window.
     horizon: how many recent events a window can hand on, whether they are known to matter or not.
-    part: cut into parts of about this size even where one would do. With 0, memory decides.
+    part: split into parts of about this size even where one would do. With 0, memory decides.
     """
 
-    piece: int
+    chunk: int
     horizon: int
     part: int = 0
 
@@ -77,7 +77,7 @@ class Schedule:
     models: those of the ladder whose implications are valid for the run.
     results: the best result of each check so far.
     skipped: by optional check, why it was left out.
-    cuts: what has been done.
+    summaries: what has been done.
     shown: by check, the stored part with its first violation.
     """
 
@@ -88,8 +88,8 @@ class Schedule:
     models: frozenset[str]
     results: dict[str, CheckResult] = field(default_factory=dict)
     skipped: dict[str, Why] = field(default_factory=dict)
-    cuts: list[Cutting] = field(default_factory=list)
-    shown: dict[str, Block] = field(default_factory=dict)
+    summaries: list[SplitSummary] = field(default_factory=list)
+    shown: dict[str, StoredChunk] = field(default_factory=dict)
 
     def work(self, names: Sequence[str], sample: Execution) -> None:
         """Judges the checks. After Ctrl-C, those that are not decided yet are unknown."""
@@ -97,29 +97,31 @@ class Schedule:
         untried = {name: self._choose(name, sample) for name in turn}
         try:
             while untried := self._undecided(untried):
-                done = self._try_next_cut(untried)
+                done = self._try_next_splitter(untried)
                 untried |= {name: self._after(name, untried[name], sample) for name in done}
         except KeyboardInterrupt:
             interrupted = [name for name in untried if not self._is_decided(name)]
             self.results |= dict.fromkeys(interrupted, CheckResult(reasons=(INTERRUPTED,)))
         self._undecided({name: [] for name in turn})
 
-    def _try_next_cut(self, untried: Mapping[str, list[Cut]]) -> list[str]:
-        """Works through the next cut of the first check, and returns the checks that have shared
-        that work.
+    def _try_next_splitter(self, untried: Mapping[str, list[Splitter]]) -> list[str]:
+        """Works through the next splitter of the first check, and returns the checks that have
+        shared that work.
         """
         first = next(iter(untried.values()))[0]
-        together: dict[Cut, list[str]] = {}
-        for name, cuts in untried.items():
-            if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
-                together.setdefault(cuts[0], []).append(name)
+        together: dict[Splitter, list[str]] = {}
+        for name, splitters in untried.items():
+            if splitters[0] is first or (
+                isinstance(first, Windower) and isinstance(splitters[0], Windower)
+            ):
+                together.setdefault(splitters[0], []).append(name)
         names = [name for some in together.values() for name in some]
         is_optional = self.job.required.isdisjoint(names) and not self.job.everything
-        if is_optional and type(first) is Cut and self._rows(first) > MAX_OPTIONAL_ROWS:
+        if is_optional and type(first) is Splitter and self._rows(first) > MAX_OPTIONAL_ROWS:
             self.skipped |= dict.fromkeys(names, Why.BUDGET)
             return names
         try:
-            self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(
+            self._in_windows(together) if isinstance(first, Windower) else self._in_partitions(
                 first, together[first]
             )
             self._allow_for_lost_sends(together)
@@ -139,8 +141,8 @@ class Schedule:
 
     # Choosing
 
-    def _choose(self, name: str, sample: Execution) -> list[Cut]:
-        """The cuts to try.
+    def _choose(self, name: str, sample: Execution) -> list[Splitter]:
+        """The splitters to try.
 
         One part is best if it fits, unless there are workers to share the work.
         """
@@ -152,34 +154,48 @@ class Schedule:
         needed = self._bytes(whole)
         if needed <= memory:
             shared = [
-                cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)
+                splitter
+                for splitter in divided
+                if self.place.engine.workers and isinstance(splitter, Partitioner)
             ]
             return [*shared, WHOLE if self._bytes(WHOLE) <= memory else whole]
-        if not any(cut.proves for cut in divided):
+        if not any(splitter.proves for splitter in divided):
             self._note(
                 name, _too_large("this check cannot be split into parts, and", needed, memory)
             )
         return divided
 
-    def _after(self, name: str, cuts: list[Cut], sample: Execution) -> list[Cut]:
-        """The cuts that are left after the first.
+    def _after(self, name: str, splitters: list[Splitter], sample: Execution) -> list[Splitter]:
+        """The splitters that are left after the first.
 
         If one part took more memory than was estimated, several may not.
         """
         was_underestimated = (
-            type(cuts[0]) is Cut and name in self.results and ran_out_of_memory(self.results[name])
+            type(splitters[0]) is Splitter
+            and name in self.results
+            and ran_out_of_memory(self.results[name])
         )
-        return self._divided(name, sample) if was_underestimated else cuts[1:]
+        return self._divided(name, sample) if was_underestimated else splitters[1:]
 
-    def _divided(self, name: str, sample: Execution) -> list[Cut]:
-        return [cut for cut in cuts_of(name) if type(cut) is not Cut and cut.fits(sample)]
+    def _divided(self, name: str, sample: Execution) -> list[Splitter]:
+        return [
+            splitter
+            for splitter in splitters_of(name)
+            if type(splitter) is not Splitter and splitter.fits(sample)
+        ]
 
-    def _whole(self, name: str, sample: Execution) -> Cut:
+    def _whole(self, name: str, sample: Execution) -> Splitter:
         """The rows and columns that a check needs if it runs in one part."""
-        return next(cut for cut in cuts_of(name) if type(cut) is Cut and cut.fits(sample))
+        return next(
+            splitter
+            for splitter in splitters_of(name)
+            if type(splitter) is Splitter and splitter.fits(sample)
+        )
 
-    def _undecided(self, untried: Mapping[str, list[Cut]]) -> dict[str, list[Cut]]:
-        """Draws what follows from the ladder, and returns the checks that are worth another cut."""
+    def _undecided(self, untried: Mapping[str, list[Splitter]]) -> dict[str, list[Splitter]]:
+        """Draws what follows from the ladder, and returns the checks that are worth another
+        splitter.
+        """
         decided = {name: result for name, result in self.results.items() if self._is_decided(name)}
         for name in untried.keys() - decided.keys():
             answer = ladder.follows(name, decided, self.models)
@@ -187,7 +203,9 @@ class Schedule:
                 self.results[name] = answer
                 self.skipped.pop(name, None)
         return {
-            name: cuts for name, cuts in untried.items() if cuts and self._is_worth_trying(name)
+            name: splitters
+            for name, splitters in untried.items()
+            if splitters and self._is_worth_trying(name)
         }
 
     def _is_decided(self, name: str) -> bool:
@@ -199,88 +217,96 @@ class Schedule:
             is_optional and (name in self.results or name in self.skipped)
         )
 
-    def _bytes(self, cut: Cut) -> int:
+    def _bytes(self, splitter: Splitter) -> int:
         sample = self.run.outline.sample
-        return analysis_bytes(sample, self.run.weights * cut.rows(sample), cut.columns(sample))
+        return analysis_bytes(
+            sample, self.run.weights * splitter.rows(sample), splitter.columns(sample)
+        )
 
-    def _rows(self, cut: Cut) -> int:
-        return self.run.estimate(cut.rows(self.run.outline.sample))
+    def _rows(self, splitter: Splitter) -> int:
+        return self.run.estimate(splitter.rows(self.run.outline.sample))
 
-    def _row_bytes(self, cut: Cut) -> float:
+    def _row_bytes(self, splitter: Splitter) -> float:
         sample = self.run.outline.sample
-        rows = self._rows(cut)
-        return self._bytes(cut) / rows if rows else analysis_bytes(sample) / max(1, len(sample))
+        rows = self._rows(splitter)
+        return (
+            self._bytes(splitter) / rows if rows else analysis_bytes(sample) / max(1, len(sample))
+        )
 
-    def _capacity(self, cut: Cut) -> int:
-        """How many of a cut's rows fit in a task."""
-        return int(self.place.engine.memory / max(1.0, self._row_bytes(cut)))
+    def _capacity(self, splitter: Splitter) -> int:
+        """How many of a splitter's rows fit in a task."""
+        return int(self.place.engine.memory / max(1.0, self._row_bytes(splitter)))
 
     # Working
 
-    def deal(self, cut: Cut) -> tuple[Deal, list[list[Block]]]:
-        """Deals out the rows of a cut, and returns the blocks of each part too."""
+    def shuffle(self, splitter: Splitter) -> tuple[Shuffle, list[list[StoredChunk]]]:
+        """Shuffles the rows of a splitter, and returns the chunks of each part too."""
         rows = self.sizes.part or min(
-            max(PART_ROWS, self._rows(cut) // FEW_PARTS), self._capacity(cut) // 2
+            max(PART_ROWS, self._rows(splitter) // FEW_PARTS), self._capacity(splitter) // 2
         )
         if self.place.engine.workers and not self.sizes.part:
-            rows = min(rows, ceil(self._rows(cut) / (2 * self.place.engine.workers)))
+            rows = min(rows, ceil(self._rows(splitter) / (2 * self.place.engine.workers)))
         buckets = (
-            BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows)))
-            if isinstance(cut, ByColumn)
+            BUCKETS_PER_PART * max(1, ceil(self._rows(splitter) / max(1, rows)))
+            if isinstance(splitter, Partitioner)
             else 1
         )
-        deal = Deal()
-        common = (self.job.outline, cut, buckets, self.place.scratch)
+        shuffle = Shuffle()
+        common = (self.job.outline, splitter, buckets, self.place.scratch)
         for some in self.place.tasks(
-            f"splitting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]
+            f"splitting {splitter.name}",
+            shuffle_source,
+            [(source, *common) for source in self.run.sources],
         ):
-            deal.add(some)
-        if LATER in deal.buckets:
-            deal.add(next(self.place.engine.starmap(deal_later, [(deal.buckets[LATER], *common)])))
-        return deal, pack_buckets(deal, rows)
+            shuffle.add(some)
+        if LATER in shuffle.buckets:
+            shuffle.add(
+                next(self.place.engine.starmap(shuffle_later, [(shuffle.buckets[LATER], *common)]))
+            )
+        return shuffle, pack_buckets(shuffle, rows)
 
-    def _in_buckets(self, cut: Cut, names: Sequence[str]) -> None:
-        deal, parts = self.deal(cut)
+    def _in_partitions(self, splitter: Splitter, names: Sequence[str]) -> None:
+        shuffle, parts = self.shuffle(splitter)
         findings: Findings = {name: Merged() for name in names}
         largest = max(map(rows_in, parts), default=0)
-        capacity = self._capacity(cut)
+        capacity = self._capacity(splitter)
         # One part was estimated to fit when it was chosen.
-        is_chosen = self.sizes.part or type(cut) is Cut
+        is_chosen = self.sizes.part or type(splitter) is Splitter
         tasks = [
-            (blocks, cut, names, self.job)
-            for blocks in parts
-            if is_chosen or rows_in(blocks) <= capacity
+            (chunks, splitter, names, self.job)
+            for chunks in parts
+            if is_chosen or rows_in(chunks) <= capacity
         ]
-        doubts = [CheckResult(reasons=deal.doubts)]
+        doubts = [CheckResult(reasons=shuffle.doubts)]
         if len(tasks) < len(parts):
             what = f"the largest part has {largest:,} events, and"
-            needed = round(largest * self._row_bytes(cut))
+            needed = round(largest * self._row_bytes(splitter))
             doubts.append(_too_large(what, needed, self.place.engine.memory))
         try:
-            for more in self.place.tasks(f"checking {cut.name}", _judge_or_refuse, tasks):
+            for more in self.place.tasks(f"checking {splitter.name}", _judge_or_refuse, tasks):
                 add_findings(findings, more, self.job)
                 _pass_on_interruption(more)
         except KeyboardInterrupt:  # The violations so far are worth showing.
             doubts.append(CheckResult(reasons=(INTERRUPTED,)))
         for merged in findings.values():
-            for reason in (*deal.doubts, *deal.excuses):
+            for reason in (*shuffle.doubts, *shuffle.excuses):
                 merged.excuse(reason)
             for why, steps in ((why, doubt.tried) for doubt in doubts for why in doubt.reasons):
                 merged.doubt(why, *steps)
-        self._record(cut, findings, len(parts), largest)
+        self._record(splitter, findings, len(parts), largest)
         _pass_on_interruption(findings)
-        self.place.scratch.remove(deal.blocks)
+        self.place.scratch.remove(shuffle.chunks)
 
-    def _in_windows(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
+    def _in_windows(self, splitters: Mapping[Splitter, Sequence[str]]) -> None:
         windows = [
             Windows(
-                cut,
+                splitter,
                 names,
                 self.sizes.horizon,
-                max(self._capacity(cut) // (4 * len(cuts)), self.sizes.part),
+                max(self._capacity(splitter) // (4 * len(splitters)), self.sizes.part),
             )
-            for cut, names in cuts.items()
-            if isinstance(cut, InTime)
+            for splitter, names in splitters.items()
+            if isinstance(splitter, Windower)
         ]
         progress = None if self.place.engine.workers else self.place.progress
         self.place.progress("checking time windows", 0, self.run.events)
@@ -289,55 +315,55 @@ class Schedule:
         for one in windows:
             if one.ids.may_repeat and not one.stopped:
                 one.confirm_ids(self._traffic.ids)
-        for cut, one in zip(cuts, windows, strict=True):
+        for splitter, one in zip(splitters, windows, strict=True):
             findings = {name: one.findings.get(name, Merged()) for name in one.names}
             self._record(
-                cut, findings, max(merged.parts for merged in findings.values()), one.largest
+                splitter, findings, max(merged.parts for merged in findings.values()), one.largest
             )
         for one in windows:
             _pass_on_interruption(one.findings)
 
     @cached_property
     def _traffic(self) -> Traffic:
-        deal, parts = self.deal(BY_ID)
+        shuffle, parts = self.shuffle(BY_ID)
         traffic = sum(
             self.place.tasks("comparing ids", traffic_of, [(one, self.job) for one in parts]),
             Traffic(),
         )
-        self.place.scratch.remove(deal.blocks)
+        self.place.scratch.remove(shuffle.chunks)
         return traffic
 
-    def _allow_for_lost_sends(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
+    def _allow_for_lost_sends(self, splitters: Mapping[Splitter, Sequence[str]]) -> None:
         """Judges violated checks again if messages in other parts show that the recording lacks
         events.
         """
         before = self.job.outline
-        for cut, names in cuts.items():
+        for splitter, names in splitters.items():
             violated = [
                 name for name in names if name in self.results and self.results[name].violations
             ]
-            if not (violated and cut.needs_all_sends and "message" in before.sample):
+            if not (violated and splitter.needs_all_sends and "message" in before.sample):
                 continue
-            is_cut = self._traffic.received_early and not before.sample.complete
+            may_be_cut_off = self._traffic.received_early and not before.sample.complete
             if (self._traffic.lost_send and not before.lost_send) or (
-                is_cut and not before.concatenated
+                may_be_cut_off and not before.concatenated
             ):
                 outline = replace(
                     before,
                     lost_send=self._traffic.lost_send,
-                    concatenated=before.concatenated or is_cut,
+                    concatenated=before.concatenated or may_be_cut_off,
                 )
                 self.job = replace(self.job, outline=outline)
-                done = len(self.cuts)
+                done = len(self.summaries)
                 for name in violated:
                     del self.results[name]
                     self.shown.pop(name, None)
-                self._in_windows({cut: violated}) if isinstance(cut, InTime) else self._in_buckets(
-                    cut, violated
-                )
-                del self.cuts[done:]
+                self._in_windows({splitter: violated}) if isinstance(
+                    splitter, Windower
+                ) else self._in_partitions(splitter, violated)
+                del self.summaries[done:]
 
-    def _record(self, cut: Cut, findings: Findings, parts: int, largest: int) -> None:
+    def _record(self, splitter: Splitter, findings: Findings, parts: int, largest: int) -> None:
         judged = []
         for name, merged in findings.items():
             result = (
@@ -345,16 +371,18 @@ class Schedule:
             )
             if merged.skipped and not result.violations:
                 self.skipped[name] = Why.BUDGET
-            elif cut.proves or result.violations:
+            elif splitter.proves or result.violations:
                 judged.append(name)
                 self._note(name, result)
                 self.shown |= {name: merged.shown} if merged.shown else {}
         if judged:
-            horizon = self.sizes.horizon if isinstance(cut, InTime) else None
-            self.cuts.append(Cutting(cut.name, tuple(sorted(judged)), parts, largest, horizon))
+            horizon = self.sizes.horizon if isinstance(splitter, Windower) else None
+            self.summaries.append(
+                SplitSummary(splitter.name, tuple(sorted(judged)), parts, largest, horizon)
+            )
 
     def _without_rows(self, name: str) -> CheckResult:
-        """The result of a check whose cut chooses no rows.
+        """The result of a check whose splitter chooses no rows.
 
         That may be because a field is missing.
         """
@@ -405,15 +433,17 @@ def _pass_on_interruption(findings: Findings) -> None:
         raise KeyboardInterrupt
 
 
-def _judge_or_refuse(blocks: Sequence[Block], cut: Cut, names: Sequence[str], job: Job) -> Findings:
+def _judge_or_refuse(
+    chunks: Sequence[StoredChunk], splitter: Splitter, names: Sequence[str], job: Job
+) -> Findings:
     """A task.
 
     If one part takes more memory than was estimated, the others may still show a violation.
     """
     try:
-        return judge_blocks(blocks, cut, names, job)
+        return judge_stored(chunks, splitter, names, job)
     except MemoryError:
-        return {name: Merged(_ran_out(f"a part of {rows_in(blocks):,} events")) for name in names}
+        return {name: Merged(_ran_out(f"a part of {rows_in(chunks):,} events")) for name in names}
 
 
 def _judge_in_time(
@@ -424,22 +454,22 @@ def _judge_in_time(
     scratch: Scratch,
     progress: Progress | None,
 ) -> list[Windows]:
-    """A task: makes one pass over the run for all cuts in time."""
+    """A task: makes one pass over the run for all windowers."""
     run = replace(run, outline=job.outline)
     done = 0
-    columns = {name for one in windows for name in one.cut.columns(job.outline.sample)}
+    columns = {name for one in windows for name in one.splitter.columns(job.outline.sample)}
     gc.freeze()  # The collection after each window then looks only at what is new.
     try:
-        for piece, final in consistent_pieces(
-            in_time(run, columns, sizes.piece, sizes.horizon, scratch), sizes.horizon
+        for chunk, final in consistent_chunks(
+            in_time(run, columns, sizes.chunk, sizes.horizon, scratch), sizes.horizon
         ):
             for one in windows:
-                one.feed(piece, job, final)
+                one.feed(chunk, job, final)
                 _pass_on_interruption(one.findings)
             if all(one.stopped for one in windows):
                 break
             if progress:
-                progress("checking time windows", done := done + len(piece), run.events)
+                progress("checking time windows", done := done + len(chunk), run.events)
     except (KeyboardInterrupt, MemoryError) as error:
         end = (
             _ran_out("a window")

@@ -32,7 +32,7 @@ OWN_COLUMNS = ("process", "seq", "kind", ROW)
 
 
 @immutable_value
-class Block:
+class StoredChunk:
     """Some rows in a scratch file."""
 
     file: str
@@ -50,8 +50,8 @@ class Scratch:
 
     location: str
 
-    def write(self, rows: Trace, bounds: Sequence[int] | Int64 = ()) -> list[Block]:
-        """Writes rows to a new file, with a block between each two bounds, or else as one block.
+    def write(self, rows: Trace, bounds: Sequence[int] | Int64 = ()) -> list[StoredChunk]:
+        """Writes rows to a new file, with a chunk between each two bounds, or else as one chunk.
 
         Raises TracekitError TK109 if the file cannot be written.
         """
@@ -59,7 +59,7 @@ class Scratch:
         # A repeated task gets a new name.
         table = to_table(rows)
         name = f"{os.urandom(12).hex()}.arrows"
-        blocks = []
+        chunks = []
         try:
             with files.open_output_stream(f"{folder}/{name}", buffer_size=1 << 20) as file:
                 for start, end in pairwise(map(int, bounds if len(bounds) else (0, len(rows)))):
@@ -67,13 +67,13 @@ class Scratch:
                     if end > start or not len(bounds):
                         with pa.ipc.new_stream(file, table.schema) as stream:
                             stream.write_table(table.slice(start, end - start))
-                    blocks.append(Block(name, offset, file.tell() - offset, end - start))
+                    chunks.append(StoredChunk(name, offset, file.tell() - offset, end - start))
         except OSError as error:
             raise _unusable(self.location, "written", error) from None
-        return blocks
+        return chunks
 
-    def read(self, blocks: Sequence[Block], like: Trace) -> Trace:
-        """Reads blocks, at least one, that have the same columns. like: a trace with their
+    def read(self, chunks: Sequence[StoredChunk], like: Trace) -> Trace:
+        """Reads chunks, at least one, that have the same columns. like: a trace with their
         processes and metadata.
 
         Raises TracekitError TK109 if a file is gone or damaged.
@@ -81,20 +81,20 @@ class Scratch:
         files, folder = file_system(self.location)
         tables = []
         try:
-            for block in blocks:
-                with files.open_input_file(f"{folder}/{block.file}") as file:
-                    stream = pa.ipc.open_stream(file.get_stream(block.offset, block.length))
+            for chunk in chunks:
+                with files.open_input_file(f"{folder}/{chunk.file}") as file:
+                    stream = pa.ipc.open_stream(file.get_stream(chunk.offset, chunk.length))
                     tables.append(stream.read_all())
-                if len(tables[-1]) != block.rows:
-                    raise OSError(f"{block.file} is cut off")
+                if len(tables[-1]) != chunk.rows:
+                    raise OSError(f"{chunk.file} is cut off")
         except (OSError, pa.ArrowInvalid) as error:
             raise _unusable(self.location, "read", error) from None
         return from_tables(tables, like)
 
-    def remove(self, blocks: Sequence[Block]) -> None:
-        """Frees the space of the files that hold these blocks."""
+    def remove(self, chunks: Sequence[StoredChunk]) -> None:
+        """Frees the space of the files that hold these chunks."""
         files, folder = file_system(self.location)
-        for name in {block.file for block in blocks}:
+        for name in {chunk.file for chunk in chunks}:
             with suppress(OSError):  # The folder is removed in the end.
                 files.delete_file(f"{folder}/{name}")
 
@@ -164,7 +164,7 @@ def to_table(rows: Trace) -> pa.Table:
 
 
 def _to_array(column: AnyColumn) -> pa.Array:
-    """Every block repeats its dictionaries, so large ones are spelled out."""
+    """Every chunk repeats its dictionaries, so large ones are spelled out."""
     is_large = (
         isinstance(column, Column) and column.texts is not None and len(column.texts) > FEW_STRINGS
     )
@@ -176,21 +176,21 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
 
     It empties the list.
     """
-    chunks = {
-        name: [chunk for table in tables for chunk in table[name].chunks]
+    arrays = {
+        name: [array for table in tables for array in table[name].chunks]
         for name in tables[0].column_names
     }
-    kinds = dict(zip(chunks, tables[0].schema.types, strict=True))
+    kinds = dict(zip(arrays, tables[0].schema.types, strict=True))
     tables.clear()  # Each column's memory is freed as soon as it is converted.
 
     def numbers(name: str, kind: type[Any]) -> Any:
-        return np.concatenate([np.empty(0, kind), *map(numbers_of, chunks.pop(name))])
+        return np.concatenate([np.empty(0, kind), *map(numbers_of, arrays.pop(name))])
 
     process, seq, kind, row = map(numbers, OWN_COLUMNS, (np.int32, np.int64, np.int8, np.int64))
     order = None if (row[1:] > row[:-1]).all() else np.argsort(row, kind="stable")
     columns = {}
-    for name in list(chunks):
-        column = _from_chunks(chunks.pop(name), kinds[name], narrow=name == "vclock")
+    for name in list(arrays):
+        column = _from_arrays(arrays.pop(name), kinds[name], narrow=name == "vclock")
         column = column if order is None else column.take(order)
         columns[name] = (
             pack(column, narrow=False) if len(row) >= MIN_PACKED and len(kinds) > WIDE else column
@@ -203,7 +203,7 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
     return replace(like, process=process, seq=seq, kind=kind, kept=row, columns=columns)
 
 
-def _from_chunks(chunks: list[pa.Array], kind: pa.DataType, narrow: bool) -> AnyColumn:
-    if any(chunk.type == pa.string() for chunk in chunks):
-        return from_arrow(pa.concat_arrays([chunk.cast(pa.large_string()) for chunk in chunks]))
-    return from_arrow(pa.chunked_array(chunks, kind), narrow)
+def _from_arrays(arrays: list[pa.Array], kind: pa.DataType, narrow: bool) -> AnyColumn:
+    if any(array.type == pa.string() for array in arrays):
+        return from_arrow(pa.concat_arrays([array.cast(pa.large_string()) for array in arrays]))
+    return from_arrow(pa.chunked_array(arrays, kind), narrow)

@@ -1,6 +1,6 @@
 """What is true of all messages of a large run, which neither a window nor a part can see.
 
-Windows forget messages, so they cannot tell that an id is used again. A part of a cut by a column
+Windows forget messages, so they cannot tell that an id is used again. A part of a partitioner
 has only its own messages, so it cannot tell that other sends are missing from the recording. A pass
 by message id settles both. It is made only if a verdict depends on it. A live run allows no second
 pass, so its windows remember the ids.
@@ -13,11 +13,11 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import ByColumn, Labels, Window, labels_of
-from tracekit.analysis.parts.dealing import load_part
 from tracekit.analysis.parts.id_ranges import add_to_ranges, are_in_ranges, number_ids
 from tracekit.analysis.parts.judging import Job
-from tracekit.analysis.parts.scratch import Block
+from tracekit.analysis.parts.scratch import StoredChunk
+from tracekit.analysis.parts.shuffling import load_part
+from tracekit.analysis.parts.splitter import Labels, Partitioner, Window, labels_of
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
@@ -31,12 +31,12 @@ REUSED_IDS = Statement(Why.OTHER_PART, "a message id is reused in a later part o
 MAX_RANGES = 100_000
 """How many ranges of ids the windows of a live run remember. Later ids are assumed to be new."""
 
-BY_ID = ByColumn(
+BY_ID = Partitioner(
     "by message, to compare ids",
     (),
-    rows=lambda piece: piece.is_kind(Kind.SEND, Kind.RECEIVE),
+    rows=lambda chunk: chunk.is_kind(Kind.SEND, Kind.RECEIVE),
     columns=lambda sample: ("message", "peer", "name"),
-    label=lambda piece, final: Labels(labels_of(piece, "message")),
+    label=lambda chunk, final: Labels(labels_of(chunk, "message")),
 )
 
 
@@ -144,9 +144,9 @@ def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
     ]
 
 
-def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
+def traffic_of(chunks: Sequence[StoredChunk], job: Job) -> Traffic:
     """A task: examines a part of `BY_ID`."""
-    part = load_part(blocks, BY_ID, job)
+    part = load_part(chunks, BY_ID, job)
     messages = Execution(part).messages
     orphans = without_send(part, messages, job.outline.sample)
     lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()

@@ -1,4 +1,5 @@
-"""Cuts in time. Each window is the rows that the last one handed on, followed by the next events.
+"""Splits a run into windows. Each window is the rows that the last one handed on, followed by the
+next events.
 
 The kept rows are no whole run, so they may seem to break rules, and they have been examined before.
 Whatever they show on their own is therefore subtracted from what the window shows.
@@ -12,7 +13,6 @@ from fnmatch import fnmatchcase
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, Forgotten, InTime, Window
 from tracekit.analysis.parts.judging import (
     Findings,
     Job,
@@ -33,6 +33,7 @@ from tracekit.analysis.parts.rows import (
     with_columns,
     without_columns,
 )
+from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Statement, Why, facts_of
@@ -64,7 +65,7 @@ class Windows:
     ids: what is known of the message ids that have been forgotten.
     """
 
-    cut: InTime
+    splitter: Windower
     names: Sequence[str]
     horizon: int
     max_kept: int
@@ -76,16 +77,18 @@ class Windows:
     last_seq: dict[str, int] = field(default_factory=dict)
     ids: SentIds = field(default_factory=SentIds)
 
-    def feed(self, piece: Trace, job: Job, final: bool) -> list[Violation]:
+    def feed(self, chunk: Trace, job: Job, final: bool) -> list[Violation]:
         """Judges the next rows of the run, and returns the violations that are new.
 
-        piece: has the processes and columns of the job's sample, which may grow from one call to
+        chunk: has the processes and columns of the job's sample, which may grow from one call to
             the next.
         """
         if self.stopped:
             return []
-        columns = {LOST, *self.cut.columns(job.outline.sample)}
-        new = where(without_columns(piece, piece.columns.keys() - columns), self.cut.rows(piece))
+        columns = {LOST, *self.splitter.columns(job.outline.sample)}
+        new = where(
+            without_columns(chunk, chunk.columns.keys() - columns), self.splitter.rows(chunk)
+        )
         if not self._follows(new) or (not len(new) and (self.kept is None or not final)):
             return []
         new = with_columns(new, **{STATE: Column(np.full(len(new), NEW))})
@@ -167,15 +170,15 @@ class Windows:
             self.horizon,
             not job.events,
         )
-        carry = self.cut.carry(window)
-        if self.cut.forgets_messages and self.ids.note(window, carry.keep):
+        carry = self.splitter.carry(window)
+        if self.splitter.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
-        # A cut need not doubt anything in a window that is the whole run, so nothing may be left to
-        # earlier ones.
+        # A splitter need not doubt anything in a window that is the whole run, so nothing may be
+        # left to earlier ones.
         deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
-        if self.cut.keeps_whole_run:
+        if self.splitter.keeps_whole_run:
             results = {
                 name: _postpone(result, execution.trace, still_open)
                 for name, result in results.items()
@@ -193,7 +196,7 @@ class Windows:
                 if fnmatchcase(name, glob):
                     results[name] = replace(results[name], reasons=(*results[name].reasons, why))
         self._retract(carry, execution.trace)
-        findings = findings_of(execution.trace, results, self.names, self.cut, job)
+        findings = findings_of(execution.trace, results, self.names, self.splitter, job)
         self._hand_on(rows, carry, still_open)
         return findings
 
@@ -215,7 +218,7 @@ class Windows:
 
     def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
         """Only the last window may be quiescent."""
-        part = as_part(without_columns(rows, [STATE]), job.outline, self.cut.closes_gaps)
+        part = as_part(without_columns(rows, [STATE]), job.outline, self.splitter.closes_gaps)
         part = (
             part
             if final or not part.run.quiescent
@@ -277,8 +280,8 @@ class Windows:
 
     def _judge_kept(self, kept: Trace, job: Job) -> dict[str, CheckResult]:
         execution = self._execution(kept, job, False)
-        if self.cut.count:
-            return dict.fromkeys(self.names, CheckResult(examined=self.cut.count(execution)))
+        if self.splitter.count:
+            return dict.fromkeys(self.names, CheckResult(examined=self.splitter.count(execution)))
         execution.deferred = np.ones(len(execution.trace), np.bool_)
         return judge(execution, job, self.names)
 
@@ -298,7 +301,10 @@ class Windows:
             return result
         reported = self.findings[name].sums.violations if name in self.findings else ()
         known = set(
-            map(identity, reported if self.cut.keeps_whole_run else (*before.violations, *reported))
+            map(
+                identity,
+                reported if self.splitter.keeps_whole_run else (*before.violations, *reported),
+            )
         )
         fresh = [violation for violation in result.violations if identity(violation) not in known]
         # If only old rows show a violation now, and did not before, forgotten rows may be what is
@@ -306,7 +312,9 @@ class Windows:
         old = [
             v
             for v in fresh
-            if not self.cut.keeps_whole_run and (rows := _rows_of(v, part)) and settled[rows].all()
+            if not self.splitter.keeps_whole_run
+            and (rows := _rows_of(v, part))
+            and settled[rows].all()
         ]
         certain = tuple(violation for violation in fresh if violation not in old)
         unlisted = result.violations_total - len(result.violations)

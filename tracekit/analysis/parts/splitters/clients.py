@@ -1,0 +1,201 @@
+"""Splitters for the checks of clients' operations.
+
+Linearizability is local: a history is linearizable if that of each object is (Herlihy & Wing,
+1990). The weaker models and the isolation levels have one order across all keys, so they stay in
+one part, unless the ladder decides them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.analysis.parts.splitter import (
+    LATER,
+    SHARED,
+    Labels,
+    Partitioner,
+    Splitter,
+    Windower,
+    first_of_each,
+    labels_of,
+    last_of_each,
+)
+from tracekit.analysis.parts.splitters.registers import carry_registers
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.consistency.history import history_of, transactional
+from tracekit.checks.consistency.ladder import LINEARIZABLE
+from tracekit.execution import Execution
+from tracekit.history.operations import client_rows, pair_calls
+from tracekit.order.program import ProgramOrder
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+NO_KEY = 0
+"""The label of the operations on the one object that has no key."""
+
+
+def calls_and_faults(chunk: Trace) -> Bool:
+    """The rows that the checks of operations read."""
+    return ~chunk.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
+
+
+def history_columns(sample: Trace) -> Collection[str]:
+    """The columns that have a value in those rows, apart from logical clocks."""
+    rows = calls_and_faults(sample)
+    recorded = {name for name, column in sample.columns.items() if column.present[rows].any()}
+    return (recorded - {"lamport", "vclock", "message"}) | (sample.columns.keys() & {"value"})
+
+
+def _ignores_messages(sample: Execution) -> bool:
+    """Messages between clients may order their operations: if the user says so, or if their clocks
+    do not.
+    """
+    return (
+        sample.options.causality == "sessions" and sample.operations.real_time.skew_ns is not None
+    )
+
+
+def has_separate_objects(sample: Execution) -> bool:
+    """Whether each operation is about the one object that its key names, and all are ordered by the
+    same clock.
+    """
+    history = sample.derive(history_of)
+    trace = sample.trace
+    calls = client_rows(trace)
+    clock = trace.get(sample.operations.real_time.column or "")
+    is_timed = all(
+        (column is clock and column.present[calls].all()) or not column.present[calls].any()
+        for name in ("index", "true_time_ns")
+        if (column := trace.get(name)) is not None
+        and (clock is not trace.get("index") or name == "index")
+    )
+    return (
+        history.choice is not None
+        and (history.model.make is None or history.model.keyed)
+        and not history.model.by_answer
+        and not transactional(sample)
+        and bool(trace.is_kind(Kind.INVOKE).any())
+        and is_timed
+        and _keeps_program_order(sample)
+    )
+
+
+def _keeps_program_order(sample: Execution) -> bool:
+    """Whether no client's clock goes back between two calls.
+
+    That shows only if all its keys are seen together.
+    """
+    outline = sample.trace.outline
+    real_time = sample.operations.real_time
+    return outline is None or outline.overlap.get(real_time.column or "", 0) <= (
+        real_time.skew_ns or 0
+    )
+
+
+def _has_keys(sample: Execution) -> bool:
+    key = sample.trace.get("key")
+    return (
+        key is not None
+        and len(unique(key.values[key.present])) > 1
+        and has_separate_objects(sample)
+    )
+
+
+def _has_registers(sample: Execution) -> bool:
+    history = sample.derive(history_of)
+    return has_separate_objects(sample) and history.model.make is None and history.skew is not None
+
+
+def _label_by_key(chunk: Trace, final: bool) -> Labels:
+    """Gives both rows of an operation the label of its key.
+
+    A response may lack the key, or name a wrong one.
+
+    Calls that may belong to another chunk wait, and with them each client's first one, which shows
+    how they fit.
+    """
+    calls = client_rows(chunk)
+    labels = labels_of(chunk, "key", absent=SHARED)
+    first = first_of_each(calls, chunk.process)
+    last = last_of_each(calls, chunk.process)
+    continues = first & (chunk.kind != Kind.INVOKE) & (not final)
+    paired = replace(chunk, kind=np.where(continues, np.int8(Kind.INTERNAL), chunk.kind))
+    invoke, completion, doubtful, _ = pair_calls(paired, ProgramOrder.of(chunk))
+    start = np.where(invoke >= 0, invoke, completion)
+    end = np.where(completion >= 0, completion, invoke)
+    key = np.where(labels[start] >= 0, labels[start], labels[end])
+    op = chunk.get("op")
+    numbered = np.zeros(len(start), np.bool_) if op is None else op.has(start)
+    headless = invoke < 0
+    unanswered = completion < 0
+    waits = first_of_each(np.ones(len(start), np.bool_), chunk.process[start])
+    waits = (waits | (headless & numbered) | (unanswered & (numbered | last[start]))) & (not final)
+    values = np.where(continues, LATER, SHARED)
+    values[start] = values[end] = np.where(waits, LATER, np.maximum(key, NO_KEY))
+    unclear = doubtful | (headless & ~numbered & (not final)) | ((key < 0) & ~waits)
+    return Labels(
+        values,
+        doubts=_about(
+            chunk, start[unclear], Why.AMBIGUOUS, "the key or the response of {} is unclear"
+        ),
+        excuses=_about(
+            chunk,
+            start[headless & ~waits],
+            Why.EVENTS_MISSING,
+            "the invocation of {} is not recorded",
+        ),
+    )
+
+
+def _about(chunk: Trace, rows: Int64, code: Why, sentence: str) -> tuple[Statement, ...]:
+    return tuple(Statement(code, sentence.format(chunk.event(int(row)))) for row in rows[:1])
+
+
+def _count(kept: Execution) -> dict[str, int]:
+    return (
+        {"operations": len(kept.operations), "keys": len(kept.operations.keys[1])}
+        if len(kept.operations)
+        else {}
+    )
+
+
+AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)
+
+SPLITTERS = (
+    Partitioner(
+        "by key",
+        (
+            LINEARIZABLE,
+            "consistency.eventual",
+            "consistency.durability",
+            "consistency.bounded-staleness",
+        ),
+        calls_and_faults,
+        history_columns,
+        _has_keys,
+        agree=AGREED,
+        label=_label_by_key,
+    ),
+    Windower(
+        "by time",
+        (LINEARIZABLE,),
+        client_rows,
+        history_columns,
+        _has_registers,
+        agree=AGREED,
+        carry=carry_registers,
+        keeps_whole_run=True,
+        count=_count,
+    ),
+    Splitter(
+        "in one part, using only the clients' events",
+        ("consistency.[!s]*", "consistency.sequential", "session.*", "isolation.*"),
+        calls_and_faults,
+        history_columns,
+        _ignores_messages,
+    ),
+)

@@ -1,0 +1,186 @@
+"""What the history of a register may forget, so that one busy key or a growing log can be judged in
+windows.
+
+A *fence* is a write that has finished before anything that is still open or yet to come. It hides
+the past::
+
+    w(1) ----  r(1) ----            fence w(3) ----              r(?) ----
+         w(2) ------                                  r(3) ----
+
+With distinct values, a value is forgotten once all its operations ended before the fence began
+(Gibbons & Korach, 1997, compare values pair by pair, and whatever conflicts with it later also
+conflicts with the fence). With repeated values or compare-and-set, the fence must overlap no other
+operation, and everything before it is forgotten.
+
+An update whose outcome is unknown may take effect at any later time, but only once. It stays as it
+is if nothing that is forgotten can have needed it, and is *spare* if something may have.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, last_of_each
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.history import History, history_of
+from tracekit.history.models import ANY, COMPUTED, Actions
+from tracekit.history.operations import BEGINNING, NEVER, Outcome, client_rows
+
+NO_FENCE = BEGINNING
+AFTER_UNKNOWN = 8
+"""An update whose outcome is unknown usually takes effect soon. So many operations lie between it
+and a fence."""
+OPERATIONS = Forgotten("the operations that overlap it")
+
+
+def carry_registers(window: Window) -> Carry:
+    """Keeps the operations that no fence hides. O(m log m)."""
+    history = window.execution.derive(history_of)
+    trace = window.execution.trace
+    operations = history.operations
+    calls = client_rows(trace)
+    if (
+        not len(operations)
+        or history.choice is None
+        or history.skew is None
+        or history.actions.calls is not None
+    ):
+        return Carry(calls)
+    clock = trace.get(operations.real_time.column or "")
+    time = np.arange(len(trace)) if clock is None else clock.values
+    horizon = max(1, int(np.count_nonzero(window.recent)))
+    recent = np.arange(len(trace)) >= len(trace) - horizon
+    pending = operations.completion < 0
+    abandoned = pending & ~window.new[operations.row] & ~recent[operations.row]
+    # A write that is yet to be listed may explain a response, if clocks differ or the rows are only
+    # nearly in order.
+    is_fresh = (time > time.max() - history.skew) | (recent & (not window.is_live))
+    unsettled = (pending & ~abandoned) | (~pending & is_fresh[operations.completion])
+    key = history.keys[0]
+    limit = np.full(len(history.keys[1]), time[recent].min())
+    np.minimum.at(limit, key[unsettled], operations.start[unsettled])
+    past = _past(history, limit)
+    of_action = history.actions.operation
+    is_old = operations.start < past.fence[key]
+    keep = ~is_old
+    keep[of_action] = ~past.forgotten
+    keep[np.append(history.actions.malformed, history.actions.lost)] = True
+    spare = abandoned & is_old
+    spare[of_action[past.maybe_needed]] = True
+    keep |= pending | operations.doubtful | recent[operations.row] | recent[operations.completion]
+
+    def rows_of(chosen: Bool) -> Bool:
+        rows = np.zeros(len(trace) + 1, np.bool_)
+        rows[operations.invoke[chosen]] = rows[operations.completion[chosen]] = True
+        return rows[:-1]
+
+    # A call that is listed long after its time may lie before a fence, and may explain an earlier
+    # violation.
+    old = time[~window.new]
+    late = window.new[operations.row] & (
+        time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING)
+    )
+    return Carry(
+        rows_of(keep) | recent,
+        is_fresh,
+        {OPERATIONS: rows_of(late) | _answers_given_up(window)},
+        rows_of(spare),
+        retract={"*": None} if late.any() else {},
+    )
+
+
+def _answers_given_up(window: Window) -> Bool:
+    """The new responses to calls that an earlier window has taken for unanswered."""
+    operations = window.execution.operations
+    answers = np.zeros(len(window.new), np.bool_)
+    late = (
+        (operations.invoke >= 0)
+        & window.spare[operations.invoke]
+        & (operations.outcome != Outcome.INFO)
+    )
+    answers[operations.completion[late]] = True
+    return answers & window.new
+
+
+@immutable
+class _Past:
+    """What the fences hide.
+
+    Attributes
+    ----------
+    fence: shape (keys,): when each key's fence began, or `NO_FENCE`.
+    forgotten, maybe_needed: for each of the actions, whether it is dropped, and whether it is
+        spare.
+    """
+
+    fence: Int64
+    forgotten: Bool
+    maybe_needed: Bool
+
+
+def _past(history: History, limit: Int64) -> _Past:
+    """limit: shape (keys,): a fence must have ended before this time."""
+    a = history.actions
+    skew = history.skew or 0
+    keys = len(limit)
+    key = history.keys[0][a.operation]
+    known = a.end != NEVER
+    end = np.where(known, a.end + skew * known, NEVER)
+    values, code = factorize(combine_codes(np.tile(key, 2), np.append(a.effect, a.equals)))
+    stored, expected = np.split(code, 2)
+    updates = a.effect != ANY
+    blind = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
+    writers = np.bincount(stored[updates], minlength=len(values))
+    is_only_writer = (writers[stored] == 1) & (a.effect != a.initial)
+    is_plain = np.where(updates, blind & is_only_writer, (a.differs == ANY) & (a.or_equals == ANY))
+    distinct = (np.bincount(key[~is_plain], minlength=keys) == 0)[key]
+    can_fence = blind & (history.operations.outcome[a.operation] == Outcome.OK) & (end < limit[key])
+    can_fence &= distinct if distinct.all() else distinct | _overlaps_nothing(history, key, end)
+    fence = np.full(keys, NO_FENCE)
+    np.maximum.at(fence, key[can_fence], a.start[can_fence])
+
+    value = np.where(updates, stored, expected)
+    last_use = np.full(len(values), NO_FENCE)
+    np.maximum.at(last_use, value[known], end[known])
+    forgotten = known & (np.where(distinct, last_use[value], end) < fence[key])
+    unknown = ~known & (a.start < fence[key])
+    was_seen = isin(stored, expected[forgotten & (a.equals != ANY)])
+    took_effect = unknown & was_seen & is_only_writer & blind
+    return _Past(
+        fence,
+        forgotten | took_effect,
+        unknown & ~took_effect & _may_be_needed(a, key, stored, expected, forgotten, unknown),
+    )
+
+
+def _may_be_needed(
+    a: Actions, key: Int64, stored: Int64, expected: Int64, forgotten: Bool, unknown: Bool
+) -> Bool:
+    """Which updates may explain a forgotten operation, directly or through another whose outcome is
+    unknown.
+    """
+    is_vague = (a.differs != ANY) | (a.or_equals != ANY) | (a.effect == COMPUTED)
+    vague_keys = key[(forgotten | unknown) & is_vague]
+    return isin(stored, expected[(forgotten | unknown) & (a.equals != ANY)]) | isin(key, vague_keys)
+
+
+def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
+    """Which actions are concurrent with no other of their key, apart from unknown updates that
+    began long before.
+    """
+    a = history.actions
+    order = order_by(key, a.start)
+    key = key[order]
+    start = a.start[order]
+    end = end[order]
+    position = np.arange(len(order))
+    last = np.flatnonzero(last_of_each(np.ones(len(order), np.bool_), key))[factorize(key)[1]]
+    end = np.where(end == NEVER, start[np.minimum(position + AFTER_UNKNOWN, last)], end)
+    times, rank = np.unique(np.append(start, end), return_inverse=True)
+    begins, ends = np.split(np.tile(key, 2) * len(times) + rank, 2)
+    alone = np.empty(len(order), np.bool_)
+    alone[order] = (np.append(-1, np.maximum.accumulate(ends)[:-1]) < begins) & (
+        ends < np.append(begins[1:], NEVER)
+    )
+    return alone

@@ -1,0 +1,155 @@
+"""Chooses the format of a log from its start, as `read_traces` would, and finds the adapter for
+it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tracekit.formats.compression import compression_of
+from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.text import UTF_16_MARKS, head_of
+from tracekit.inputs.chunked.adapter import Adapter
+from tracekit.inputs.chunked.jepsen import Lines, Maps
+from tracekit.inputs.chunked.native import Csv, JsonLines
+from tracekit.inputs.config import Config
+from tracekit.inputs.containers import TAR, ZIP
+from tracekit.inputs.memory_files import MemoryPath
+from tracekit.inputs.readers import (
+    choose_reader,
+    file_names_of,
+    has_lines,
+    is_mapping,
+    mapping_in,
+    with_file_names,
+)
+from tracekit.inputs.reading import read_with_best_format, validate_format
+from tracekit.inputs.recognition import NATIVE
+from tracekit.inputs.wrappers import is_wrapped
+from tracekit.trace.parquet import MAGIC
+
+if TYPE_CHECKING:
+    from tracekit.mappings.mapping import MappingFile
+
+
+def formats_by_file(
+    files: Mapping[str, Path], config: Config, *, join: bool = False
+) -> dict[str, Sequence[str]]:
+    """Returns the formats of each file.
+
+    Those with templates carry the files' names as processes.
+    """
+    formats: dict[str, Sequence[str]] = {name: config.settings(name).from_ for name in files}
+    for shared in set(formats.values()):
+        if not any(map(has_lines, shared)):
+            continue
+        from tracekit.inputs.described_files import name_files
+
+        alike = {name: file for name, file in files.items() if formats[name] == shared}
+        names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
+        named = [
+            with_file_names(format, names) if has_lines(format) else format for format in shared
+        ]
+        formats |= dict.fromkeys(alike, named)
+    return formats
+
+
+def choose_format(
+    path: Path, formats: Sequence[str], start: bytes, *, can_open: bool
+) -> dict[str, str]:
+    """Returns the `name` of the format, or the text of a `draft`, and the `process` that the file
+    has been named.
+
+    start: the first lines of the log. can_open: whether the rest can be searched through `path`.
+
+    Raises
+    ------
+    TracekitError: TK114 if the file is not a plain log, and otherwise like `read_traces`.
+    """
+    for name in formats:
+        validate_format(name)
+    _require_plain_text(path, formats, start)
+    sample = MemoryPath.of_file(path, start)
+    head = head_of(sample)
+    format = formats[0] if formats else None
+    if len(formats) > 1:
+        format, _ = read_with_best_format(sample, formats, None)
+    _refuse_wrapper(path, head, format)
+    choice = choose_reader(path if can_open else sample, head, format, sample=sample)
+    if choice.draft:
+        return {"name": "", "draft": choice.draft}
+    if process := file_names_of(choice.name).get(str(path)):
+        return {"name": choice.name, "process": process}
+    return {"name": choice.name}
+
+
+def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:
+    if start.startswith(UTF_16_MARKS):
+        raise not_in_pieces(str(path), "text in UTF-16", "convert it to UTF-8")
+    if (
+        compression_of(start)
+        or re.match(TAR, start)
+        or (re.match(ZIP, start) and path.suffix == ".zip")
+    ):
+        raise not_in_pieces(
+            str(path), "an archive, or compressed data that is still growing", "unpack it"
+        )
+    if start.startswith(MAGIC) or list(formats) == [NATIVE]:
+        raise not_in_pieces(str(path), "a Parquet file that is not a tracekit trace")
+    if b"\n" not in start and b"\r" in start.rstrip():
+        raise not_in_pieces(
+            str(path), "lines that end in a carriage return alone", "convert them to line feeds"
+        )
+
+
+def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
+    mapping = mapping_in(format) if format and is_mapping(format) else None
+    if is_wrapped(head) and not (
+        mapping and (mapping.unwrap is False or mapping.layout.keep_colours)
+    ):
+        step = (
+            "if a mapping reads the lines as they are, add unwrap = false to it; "
+            "otherwise remove the wrapper"
+        )
+        what = "lines in a wrapper such as Docker's or syslog's, or with colors or no-break spaces"
+        raise not_in_pieces(str(path), what, step)
+
+
+def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
+    """Returns the adapter for what `choose_format` has returned.
+
+    Raises TracekitError TK114 if there is none.
+    """
+    name = choice["name"]
+    own = {
+        "tracekit-jsonl": JsonLines(),
+        "tracekit-csv": Csv(),
+        "jepsen-edn": Maps(path),
+        "jepsen-log": Lines(path),
+    }
+    if name in own:
+        return own[name]
+    from tracekit.inputs.chunked.mapped import Mapped
+    from tracekit.mappings.mapping import UNSAVED, parse_mapping
+
+    if "process" in choice:
+        name = with_file_names(name, {str(path): choice["process"]})
+    mapping = mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED)
+    if mapping is None:
+        raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")
+    if not mapping.lines:
+        return Mapped(mapping, str(path))
+    from tracekit.inputs.chunked.described import Described
+
+    return Described(mapping, str(path))
+
+
+def mapping_of(name: str) -> MappingFile | None:
+    """Loads the user's mapping or the shipped one with this name, if there is one."""
+    from tracekit.mappings.mapping import LIBRARY
+
+    file = name if is_mapping(name) else str(LIBRARY / f"{name}.toml")
+    return mapping_in(file) if is_mapping(name) or Path(file).is_file() else None

@@ -1,0 +1,159 @@
+"""Logs whose lines are described by templates, in chunks.
+
+The chunks are unlinked, like the whole log.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, inverse_permutation, isin
+from tracekit.base.statements import facts_of
+from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.text import MAX_TITLE_LINES, head_of, split_lines, strip_colours, valid_utf8
+from tracekit.inputs.chunked.adapter import Reading, event_lines
+from tracekit.inputs.chunked.mapped import Mapped
+from tracekit.inputs.chunked.raw import RawChunk
+from tracekit.inputs.recognition import recognise
+from tracekit.mappings.building import OP_NAME
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.verbs import NEW_RUN
+from tracekit.mappings.lines.reader import read_described
+from tracekit.mappings.lines.times import SAMPLE, SPELLINGS, at_start
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.join import without_line_order
+from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import VECTORS
+
+
+class Described(Mapped):
+    """The logs of a mapping with [lines]. Raises TracekitError TK114 if they are needed whole."""
+
+    def _targets(self) -> set[str]:
+        """Returns the verbs and the columns that the templates give."""
+        description = Description(self.mapping.lines)
+        targets = {term for event in description.events for term in description.evidence_of(*event)}
+        return targets | {"end"} if "time_ns" in targets else targets
+
+    def _obstacle(self) -> str | None:
+        description = Description(self.mapping.lines)
+        targets = self._targets()
+        names = [clause.verb.constants.get("name", "") for _, clause in description.events]
+        others = [
+            description.evidence_of(*event)
+            for event in description.events
+            if event[1].name != "send"
+        ]
+        obstacles = {
+            "divides the log into runs (new-run)": description.has(NEW_RUN),
+            r"has a template that spans lines (\n)": any(
+                line.height > 1 for line in description.lines
+            ),
+            "has vector clocks, whose components depend on all logs": not targets.isdisjoint(
+                VECTORS
+            ),
+            "numbers the markers of snapshots": any(name.startswith("snapshot.") for name in names),
+            "lets each sender count its own messages (if their ids are unique, leave out the receiver's `peer`)": any(
+                own >= {"peer", "message"} for own in others
+            ),
+            "has both requests and calls with a duration": self.has_intervals
+            and bool(targets & {"call", "op"}),
+        }
+        return next(
+            (obstacle for obstacle, applies in obstacles.items() if applies), super()._obstacle()
+        )
+
+    def _apply(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Trace:
+        (trace,) = read_described(file, self.mapping, self._plain_text(raw), excerpt)
+        _refuse_other_format(file, trace, excerpt)
+        examples = (raw.line_at(use.place) for use in trace.accounts[0].templates)
+        excerpt.keep += [
+            *filter(None, examples),
+            *_framing_lines(raw, excerpt),
+            *_signs_of_order(trace),
+        ]
+        if self.has_intervals:  # The names of such calls are only their numbers in the raw chunk.
+            return replace(
+                trace, columns={name: own for name, own in trace.columns.items() if name != OP_NAME}
+            )
+        return trace
+
+    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+        """Gives every chunk an `index`, because only the last can say whether the order of the
+        lines counts.
+        """
+        reading = super().read(file, raw, excerpt)
+        if self.mapping.one_recorder:
+            return reading
+        statements = tuple(
+            phrase for phrase in reading.trace.inferred if facts_of(phrase).get("about") == "index"
+        )
+        return reading._replace(
+            trace=without_line_order(reading.trace), finish=partial(_with_index, statements)
+        )
+
+    def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
+        """Also notes what ``{#}`` was in the lines that are repeated."""
+        super().remember(reading, excerpt, context)
+        excerpt.memory["counters"] = {
+            name: numbers[isin(lines, context)].tolist()
+            for name, (lines, numbers) in excerpt.counters.items()
+        }
+
+
+def _with_index(statements: tuple[str, ...], chunk: Trace) -> Trace:
+    assert chunk.kept is not None, "the stream numbers the rows"
+    columns = {**chunk.columns, "index": Column(chunk.kept)}
+    return replace(chunk, columns=columns, inferred=(*chunk.inferred, *statements))
+
+
+def _refuse_other_format(file: Path, trace: Trace, excerpt: Excerpt) -> None:
+    """A file that no template matches is read in its own format, if it has one.
+
+    It may be the clients' history.
+    """
+    memory = excerpt.memory
+    memory["has_matched"] = memory.get("has_matched") or any(
+        use.count for use in trace.accounts[0].templates
+    )
+    if memory["has_matched"]:
+        return
+    if "format" not in memory and (known := recognise(file, head_of(file))):
+        memory["format"] = known.name
+    if "format" in memory and (excerpt.own.start == 1 or excerpt.is_last):
+        what = f"a log in the format {memory['format']} that no template has matched"
+        raise not_in_pieces(excerpt.at, what, f"add --from {memory['format']}")
+
+
+def _framing_lines(raw: RawChunk, excerpt: Excerpt) -> list[int]:
+    """Returns the first lines, which may be a table's header, and the last with a time, which later
+    ones inherit.
+    """
+    numbers, texts = split_lines(strip_colours(valid_utf8(raw.text)))
+    texts = texts[: int(np.searchsorted(numbers, excerpt.own.stop))]
+    lines: list[int] = numbers[: MAX_TITLE_LINES + 1].tolist()
+    expressions = [at_start(spelling).replace("?P<time>", "?:") for spelling in SPELLINGS]
+    for start in (max(0, len(texts) - SAMPLE), 0):
+        timed = start + np.flatnonzero(matching(texts[start:], "|".join(expressions)))[-SAMPLE:]
+        if len(timed):
+            break
+    for expression in expressions if len(timed) else ():
+        lines += numbers[timed[matching(texts.take(timed), expression)]][-1:].tolist()
+    return lines
+
+
+def _signs_of_order(trace: Trace) -> list[int]:
+    """Returns pairs of lines that show whether the order of lines breaks ties between times."""
+    time = trace.get("time_ns")
+    if time is None:
+        return []
+    lines = event_lines(trace)
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process]
+    is_tie = np.diff(time.values) == 0
+    signs = (is_tie & (np.diff(rank) < 0), is_tie & (np.diff(rank) > 0), np.diff(lines) < 0)
+    firsts = [first for sign in signs for first in np.flatnonzero(sign)[:1]]
+    return [int(lines[row]) for first in firsts for row in (first, first + 1)]

@@ -1,0 +1,237 @@
+"""Collects the lines of a log that can only be read as a whole, and leaves out those that cannot
+matter.
+
+A server writes a few lines about elections among millions of others. Its mapping ignores the rest,
+except that their times, captions and headings show where one log ends and another was pasted in
+(`tracekit.mappings.servers`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.words import count
+from tracekit.errors import TracekitError
+from tracekit.formats import authors
+from tracekit.formats.captures import bytes_of
+from tracekit.formats.losses import LOSS
+from tracekit.formats.pieces import after_last_line
+from tracekit.formats.stamps import find_stamps
+from tracekit.formats.text import all_lines, split_lines, strip_colours, valid_utf8
+from tracekit.inputs.chunked.choice import choose_format, mapping_of
+from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
+from tracekit.inputs.memory_files import MemoryPath, Origin
+from tracekit.inputs.reading import read_traces
+from tracekit.inputs.rotation import JoinedPath
+from tracekit.mappings.mapping import MappingFile
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.parquet import Progress
+from tracekit.trace.trace import IGNORED, SetAsides, Trace
+
+MIN_SIFTED = 1 << 20
+"""Lines are sifted once they have this many bytes."""
+TICK_NS = authors.SECOND // 2
+"""The first and the last line of each tick are kept, so no step back in time of a second is lost or
+made up."""
+
+
+@dataclass
+class KeptLines:
+    """The text of one log, which may be spread over several files.
+
+    Attributes
+    ----------
+    formats: as for `read_traces`.
+    sieve: the mapping by which lines are dropped. It is empty if there is none, and None until that
+        is known.
+    sifted: how many bytes at the start of the text have passed the sieve.
+    numbers: the numbers of their lines in the whole log, from 0, as int64.
+    dropped: how many lines have not passed it. ignored: those of them that are not empty.
+    files: the name of each file, and how many lines precede it.
+    """
+
+    path: Path
+    formats: Sequence[str]
+    sieve: str | None = None
+    text: bytearray = field(default_factory=bytearray)
+    sifted: int = 0
+    numbers: bytearray = field(default_factory=bytearray)
+    dropped: int = 0
+    ignored: int = 0
+    files: list[tuple[str, int]] = field(default_factory=list)
+
+    def checkpoint(self) -> dict[str, Any]:
+        """Returns plain JSON for `restored`."""
+        checkpoint = {
+            name: getattr(self, name) for name in ("sieve", "sifted", "dropped", "ignored")
+        }
+        return checkpoint | {
+            "text": self.text.decode("latin-1"),
+            "numbers": self.numbers.hex(),
+            "files": list(self.files),
+        }
+
+    @classmethod
+    def restored(
+        cls, path: Path, formats: Sequence[str], checkpoint: Mapping[str, Any]
+    ) -> KeptLines:
+        """Does the opposite of `checkpoint`."""
+        buffers = {
+            "text": bytearray(checkpoint["text"], "latin-1"),
+            "numbers": bytearray.fromhex(checkpoint["numbers"]),
+        }
+        return cls(path, formats, **{**checkpoint, **buffers})
+
+    @property
+    def unfinished(self) -> bytes:
+        """The bytes after the last line feed."""
+        return bytes(self.text[self.text.rfind(b"\n") + 1 :])
+
+    def drop_unfinished(self) -> None:
+        """Forgets the bytes after the last line feed."""
+        del self.text[self.text.rfind(b"\n") + 1 :]
+
+    def start_file(self, name: str) -> None:
+        """Says that the next bytes are the start of a file."""
+        self.text += b"\n" if self.unfinished else b""
+        lines = self.text.count(b"\n") + self.dropped
+        self.files = [*(file for file in self.files if file[1] < lines), (name, lines)]
+
+    def add(self, data: bytes, *, can_open: bool = False) -> None:
+        """Takes the next bytes.
+
+        can_open: see `choose_format`.
+        """
+        self.text += data
+        if len(self.text) - self.sifted < MIN_SIFTED:
+            return
+        if self.sieve is None:
+            self.sieve = _choose_sieve(self.path, self.formats, bytes(self.text[:SAMPLE]), can_open)
+        if self._mapping:
+            self._sift(bytes(self.text[self.sifted : self.text.rfind(b"\n") + 1]), self._mapping)
+
+    @cached_property
+    def _mapping(self) -> MappingFile | None:
+        return mapping_of(self.sieve) if self.sieve else None
+
+    def _sift(self, raw: bytes, mapping: MappingFile) -> None:
+        filled, texts = split_lines(strip_colours(valid_utf8(raw)))
+        kept = filled[_may_matter(texts, mapping)] - 1
+        text, bounds = bytes_of(all_lines(raw).take(kept))
+        self.text[self.sifted : self.sifted + len(raw)] = text[: bounds[-1]].tobytes()
+        self.numbers += (len(self.numbers) // 8 + self.dropped + kept).astype(np.int64).tobytes()
+        self.sifted += int(bounds[-1])
+        self.dropped += raw.count(b"\n") - len(kept)
+        self.ignored += len(filled) - len(kept)
+
+    def read(self, *, is_last: bool = True) -> list[Trace]:
+        """Reads the log so far, like `read_traces`.
+
+        Only the last reading includes a line without a line feed.
+        """
+        text = bytes(memoryview(self.text)[: None if is_last else self.text.rfind(b"\n") + 1])
+        traces = read_traces(
+            MemoryPath.of_file(self.path, text, self._origin(text)), self.sieve or self.formats
+        )
+        return [
+            in_every_reading(partial(_with_dropped, self.dropped, self.ignored), trace)
+            for trace in traces
+        ]
+
+    def _origin(self, text: bytes) -> Origin | None:
+        if not self.dropped and len(self.files) < 2:
+            return None
+        sifted = np.frombuffer(bytes(self.numbers), np.int64)
+        numbers = np.append(
+            sifted, len(sifted) + self.dropped + np.arange(text.count(b"\n", self.sifted) + 1)
+        )
+        names, starts = zip(*self.files or [(self.path.name, 0)], strict=True)
+        files = np.searchsorted(starts, numbers, "right") - 1
+        title = (
+            f"{self.path.name} ({count(len(names), 'file')})" if len(names) > 1 else self.path.name
+        )
+        return Origin(title, names, files, numbers - np.array(starts)[files] + 1)
+
+
+def read_sifted(
+    path: Path, formats: Sequence[str], size: int, progress: Progress | None = None
+) -> list[Trace] | None:
+    """Reads a plain or compressed log `size` bytes at a time.
+
+    Returns None if none of its lines can be left out.
+    """
+    files = path.files if isinstance(path, JoinedPath) else [path]
+    lines = KeptLines(path.live if isinstance(path, JoinedPath) else path, formats)
+    for file in files:
+        lines.start_file(file.name)
+        for data, _ in bytes_in_chunks(file, size, progress):
+            lines.add(data, can_open=len(files) == 1)
+            if lines.sieve == "":
+                return None
+    return lines.read() if lines.sieve else None
+
+
+def _choose_sieve(path: Path, formats: Sequence[str], start: bytes, can_open: bool) -> str:
+    try:
+        name = choose_format(path, formats, start[: after_last_line(start)], can_open=can_open)[
+            "name"
+        ]
+    except TracekitError:  # Reading will report it, unless it only needs the whole log.
+        return ""
+    mapping = mapping_of(name)
+    return name if mapping and mapping.servers and not mapping.layout.encoding else ""
+
+
+def _with_dropped(dropped: int, ignored: int, trace: Trace) -> Trace:
+    if not dropped:
+        return trace
+    first, *others = trace.accounts
+    first = replace(first, total=first.total + dropped, ignored=first.ignored + dropped)
+    return replace(
+        trace, accounts=(first, *others), set_aside=trace.set_aside + SetAsides({IGNORED: ignored})
+    )
+
+
+def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
+    """The lines that the mapping does not ignore, and those that show how they are arranged."""
+    assert mapping.servers is not None, "other mappings read a log in pieces"
+    keep = np.ones(len(texts), np.bool_)
+    for rule in mapping.layout.filters:
+        if rule.expression is not None:
+            keep &= rule.expression.found_in(texts) == rule.keep
+    is_own = (
+        mapping.servers.own.found_in(texts)
+        if mapping.servers.own
+        else np.zeros(len(texts), np.bool_)
+    )
+    own = np.flatnonzero(is_own)
+    others = np.flatnonzero(~is_own)
+    stamps = find_stamps(texts.take(own))
+    # Whether the newest line comes first is decided by counting them all.
+    if np.sign(np.diff(stamps.ns)).sum() < 0:
+        keep[own] = True
+    keep[_borders(own[stamps.present], stamps.ns[stamps.present], np.cumsum(keep))] = True
+    keep[others[list(authors.captions_in(texts.take(others)))]] = True
+    keep[
+        others[numbers_of(pc.match_substring_regex(texts.take(others), f"{authors.BREAK}|{LOSS}"))]
+    ] = True
+    return keep
+
+
+def _borders(lines: Int64, time: Int64, kept_so_far: Int64) -> Int64:
+    """The first and the last of each run of lines that are in one tick and have no kept line among
+    them.
+    """
+    is_border = np.ones(len(lines) + 1, np.bool_)
+    is_border[1:-1] = (np.diff(time // TICK_NS) != 0) | (np.diff(kept_so_far[lines]) != 0)
+    return lines[is_border[:-1] | is_border[1:]]

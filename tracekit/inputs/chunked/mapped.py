@@ -1,0 +1,257 @@
+"""Logs that are read with a mapping, in chunks."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.statements import Assumed
+from tracekit.formats.accounting import sample
+from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.leftovers import MAX_MODELS, mask
+from tracekit.formats.pieces import after_last_line
+from tracekit.formats.tables.csv_rows import Header, between_rows
+from tracekit.formats.text import DELIMITERS, HEAD, slices
+from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt, event_lines
+from tracekit.inputs.chunked.context import first_and_last
+from tracekit.inputs.chunked.raw import RawChunk
+from tracekit.inputs.chunked.totals import SO_FAR
+from tracekit.mappings.building import OP_NAME
+from tracekit.mappings.channels import SENDER
+from tracekit.mappings.mapped import read_with
+from tracekit.mappings.mapping import MappingFile
+from tracekit.trace.columns import Column, numbers_of
+from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+MAX_LOOKAHEAD = 1 << 18
+MAX_SHAPE = 500
+"""A line's shape is that of this many bytes."""
+# How many names of finished operations, and of open ones, keep their numbers.
+RECENT_OPS = 1000
+MAX_OPEN_OPS = 100_000
+
+
+class Mapped(Adapter):
+    """The logs of one mapping. Raises TracekitError TK114 if it needs a whole log."""
+
+    processes = 1000
+
+    def __init__(self, mapping: MappingFile, at: str) -> None:
+        self.mapping = mapping
+        self.kind = mapping.layout.kind
+        self.is_table = self.kind == "csv"
+        targets = self._targets()
+        self.has_intervals = bool(targets & {"start", "duration"})
+        self.computes_ends = targets >= {"start", "duration"} and "end" not in targets
+        if obstacle := self._obstacle():
+            raise not_in_pieces(at, f"{mapping.title} {obstacle}")
+
+    def _targets(self) -> set[str]:
+        """Returns the columns that a line with a whole call gives."""
+        return {source.target for source in self.mapping.operation}
+
+    def _obstacle(self) -> str | None:
+        mapping = self.mapping
+        sources = self.mapping.sources
+        targets = {s.target for s in sources}
+        of_events = {s.target for table in mapping.events for s in table}
+        obstacles = {
+            "reads spans, which may be in any order": self.kind == "spans",
+            "needs the whole log to find out which server wrote each line": mapping.servers
+            is not None,
+            "groups statements into transactions": any(
+                s.target == "transaction" for s in mapping.operation
+            ),
+            "counts equal values (`per`)": any(source.per for source in sources),
+            "collects the messages in the channels of a snapshot": {"name", SENDER} <= targets,
+            "carries a state forward, which depends on later lines": any(
+                s.carry and "." in s.target for s in sources
+            ),
+            "has both an `op` and an [operation] table": self.has_intervals and "op" in of_events,
+            "has an encoding with wide characters": "\n".encode(mapping.layout.encoding or "ascii")[
+                -2:
+            ]
+            not in (b"\n", b"\xbf\n"),
+        }
+        return next((obstacle for obstacle, applies in obstacles.items() if applies), None)
+
+    def chunk_end(self, data: bytes, context: bytes) -> int:
+        """Splits a table outside quotes."""
+        if not self.is_table:
+            return after_last_line(data)
+        delimiter = self.mapping.layout.delimiter or max(
+            DELIMITERS, key=(context or data)[:HEAD].decode("latin-1").count
+        )
+        return between_rows(Header(0, delimiter if delimiter.isascii() else ",", [], padded=True))(
+            data
+        )
+
+    def lookahead(self, size: int) -> int:
+        """A call's computed end is moved if the next call of its process seems to start before
+        it.
+        """
+        is_needed = self.computes_ends and self.mapping.sequential is not False and size >= HEAD
+        return min(size // 4, MAX_LOOKAHEAD) if is_needed else 0
+
+    def is_inert(self, line: bytes) -> bool:
+        """Lines of text stand alone."""
+        return self.kind == "text" or super().is_inert(line)
+
+    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+        """Also keeps a line of each shape, with which the lines that are not understood will be
+        compared.
+        """
+        trace = self._apply(file, raw, excerpt)
+        lines = event_lines(trace)
+        excerpt.keep += _of_each_shape(raw, lines[lines < excerpt.own.stop], excerpt).tolist()
+        excerpt.keep = [line for line in excerpt.keep if self.is_record(raw.bytes_of(line))]
+        guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(excerpt.missing)]
+        ends = excerpt.memory.get("ends", {})
+        earlier = np.flatnonzero(lines < excerpt.own.start)
+        if ends and any(
+            ends.get(name, time) != time for name, time in _last_times(trace, earlier).items()
+        ):
+            evidence = (
+                "a call at the end of a piece overlaps its process's next call, "
+                "but only within the rounding of its times"
+            )
+            guesses.append(doubt(evidence, "the two calls follow each other", reverses=(PASS,)))
+        if self.has_intervals:
+            made_up = {"op", "time_ns"}
+        elif OP_NAME in trace:
+            made_up = {"op"}
+        else:
+            made_up = set()
+        return Reading(
+            replace(trace, inferred=(*trace.inferred, *guesses)), lines, frozenset(made_up)
+        )
+
+    def _apply(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Trace:
+        return read_with(file, self.mapping, self._plain_text(raw), excerpt)
+
+    def _plain_text(self, raw: RawChunk) -> bytes | None:
+        """Returns the text of a raw chunk, unless it has to be decoded."""
+        return raw.text if not self.mapping.layout.encoding and raw.text.isascii() else None
+
+    def number(self, chunk: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
+        """Continues the numbers of operations."""
+        columns = dict(chunk.columns)
+        op = chunk.get("op")
+        names = chunk.get(OP_NAME)
+        if names is not None:
+            del columns[OP_NAME]
+            columns["op"] = _number_names(names, chunk, excerpt)
+        elif (
+            self.has_intervals
+            and op is not None
+            and op.present.any()
+            and (all_ops := reading.trace.get("op"))
+        ):
+            earlier = all_ops.values[all_ops.present & (reading.lines < excerpt.own.start)]
+            numbers = op.values + (
+                excerpt.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1
+            )
+            columns["op"] = Column(numbers, op.valid)
+            excerpt.memory["next_op"] = int(numbers[op.present].max()) + 1
+        return replace(chunk, columns=columns)
+
+    def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
+        """Notes how the times of the lines were moved, and when each recent process's last call
+        ended.
+        """
+        shifts = np.zeros(len(context), np.int64)
+        if excerpt.shifts is not None:
+            lines, moves = excerpt.shifts
+            shifts = moves[np.minimum(np.searchsorted(lines, context), len(lines) - 1)]
+        excerpt.memory["shifts"] = shifts.tolist()
+        if self.has_intervals:
+            rows = np.flatnonzero(reading.lines < excerpt.own.stop)
+            lasts = rows[first_and_last(reading.trace.process[rows])[1]]
+            excerpt.memory["ends"] = _last_times(
+                reading.trace, lasts[isin(reading.lines[lasts], context)]
+            )
+
+
+def _of_each_shape(raw: RawChunk, lines: Int64, excerpt: Excerpt) -> Int64:
+    """Returns a line of each shape among the earlier lines and a sample of the new ones."""
+    lines = unique(
+        np.append(lines[lines < excerpt.own.start], sample(lines[lines >= excerpt.own.start]))
+    )
+    written = slices(raw.text, raw.starts).view(pa.large_binary()).take(lines - 1).to_pylist()
+    shapes = mask(pa.array([text[:MAX_SHAPE].decode("latin-1") for text in written], pa.string()))
+    return lines[first_and_last(shapes.codes)[0][:MAX_MODELS]]
+
+
+def _guess_column(name: str, mapping: MappingFile) -> Guess:
+    declare = f"in {mapping.title}, write optional = true where `{name}` is used"
+    other = Alternative(
+        "its name is misspelled",
+        "no line has had it so far",
+        f"in {mapping.title}, correct `{name}`",
+    )
+    return Guess(
+        Assumed.READER,
+        f"the column `{name}` appears later in the log",
+        "assumed",
+        declare,
+        [other],
+        **{SO_FAR: True},
+    )
+
+
+def _last_times(trace: Trace, rows: Int64) -> dict[str, int]:
+    """Returns the time of each process's last event among some rows."""
+    time = trace.get("time_ns")
+    if time is None:
+        return {}
+    names = (trace.processes[code] for code in trace.process[rows].tolist())
+    return dict(zip(names, np.where(time.present, time.values, 0)[rows].tolist(), strict=True))
+
+
+def _number_names(names: Column, chunk: Trace, excerpt: Excerpt) -> Column:
+    """Numbers the names of operations in order of appearance.
+
+    One that returns long after its end gets a new number.
+    """
+    assert names.texts is not None, "names are text"
+    memory = excerpt.memory
+    texts = names.texts
+    known = memory.get("ops", {})  # by name, the number and how many calls are open
+    places = numbers_of(
+        pc.index_in(texts, value_set=pa.array(list(known), pa.string())).fill_null(-1)
+    )
+    numbers, calls = np.array([*known.values(), (-1, 0)], np.int64)[places].T
+    codes = names.values[names.present]
+    firsts, lasts = first_and_last(codes)
+    new = codes[firsts][numbers[codes[firsts]] < 0]
+    numbers[new] = memory.get("next_op", 0) + np.arange(len(new))
+    memory["next_op"] = memory.get("next_op", 0) + len(new)
+    steps = chunk.is_kind(Kind.INVOKE).astype(np.int64) - chunk.is_kind(
+        Kind.OK, Kind.FAIL, Kind.INFO
+    )
+    np.add.at(calls, codes, steps[names.present])
+    used = codes[lasts]
+    seen = set(places[used].tolist())
+    known = {name: entry for place, (name, entry) in enumerate(known.items()) if place not in seen}
+    kept = used[(calls[used] > 0) | (np.arange(len(used)) >= len(used) - RECENT_OPS)]
+    known |= zip(
+        texts.take(kept).to_pylist(),
+        np.stack([numbers, calls.clip(0)], axis=1)[kept].tolist(),
+        strict=True,
+    )
+    entries = [
+        entry
+        for place, entry in enumerate(known.items())
+        if entry[1][1] or place >= len(known) - RECENT_OPS
+    ]
+    if len(entries) > MAX_OPEN_OPS:
+        excerpt.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
+    memory["ops"] = dict(entries[-MAX_OPEN_OPS:])
+    return Column(np.append(numbers, 0)[names.values], names.valid)

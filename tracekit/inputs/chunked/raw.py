@@ -1,0 +1,122 @@
+"""The text that a reader is given: some earlier lines of a log, and then new ones."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from tracekit.formats.text import constant, offsets_of
+from tracekit.trace.accounts import Account
+from tracekit.trace.columns import Column
+from tracekit.trace.guesses import with_evidence
+from tracekit.trace.run import SAMPLED
+from tracekit.trace.trace import SetAsides, Trace
+
+
+class Line(NamedTuple):
+    """A line of a log.
+
+    text: its bytes as Latin-1, so that JSON can hold them.
+    """
+
+    file: str
+    number: int
+    text: str
+
+
+class RawChunk:
+    """Earlier lines and new ones.
+
+    Lines count from 1 in the raw chunk, and the methods find them in the log's files.
+
+    Parameters
+    ----------
+    name: what the reader calls the text.
+    file, before: the file that the new lines are in, and how many lines precede them there.
+    mark: the byte-order mark of that file, if any.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        context: Sequence[Line],
+        new: bytes | memoryview,
+        file: str,
+        before: int,
+        mark: bytes,
+    ) -> None:
+        self.name = name
+        self.context = context
+        self.file = file
+        self.text = b"".join([mark, *(line.text.encode("latin-1") for line in context), new])
+        self.starts = np.append(len(mark), offsets_of(b"\n", self.text) + 1)
+        self.shift = before - len(context)
+
+    @property
+    def lines(self) -> int:
+        """How many lines it has. The last may lack its line feed."""
+        return len(self.starts) - int(self.starts[-1] == len(self.text))
+
+    def bytes_of(self, line: int) -> bytes:
+        """Returns a line with its line feed."""
+        data = self.text[
+            self.starts[line - 1] : self.starts[line] if line < len(self.starts) else None
+        ]
+        return data if data.endswith(b"\n") else data + b"\n"
+
+    def line(self, line: int) -> Line:
+        """Returns a line with its place in the log."""
+        return Line(*self._place(line), self.bytes_of(line).decode("latin-1"))
+
+    def line_at(self, place: str) -> int:
+        """Returns the line that a reader's ``file:line`` names, or 0 if it names another file."""
+        name, _, number = place.rpartition(":")
+        return int(number) if name == self.name and number.isdecimal() else 0
+
+    def _place(self, line: int) -> tuple[str, int]:
+        return (
+            self.context[line - 1][:2]
+            if 0 < line <= len(self.context)
+            else (self.file, line + self.shift)
+        )
+
+    def relocate_text(self, text: str) -> str:
+        """Makes the places in a reader's sentence point at the log."""
+        text = re.sub(
+            r"(?<=\bline )\d{1,18}", lambda match: str(self._place(int(match[0]))[1]), text
+        )
+        place = rf"(?<!\S){re.escape(self.name)}:(\d{{1,18}})"
+        return re.sub(place, lambda match: "{}:{}".format(*self._place(int(match[1]))), text)
+
+    def _relocate_account(self, account: Account) -> Account:
+        shapes = tuple(
+            replace(shape, place=self.relocate_text(shape.place)) for shape in account.shapes
+        )
+        uses = tuple(replace(use, place=self.relocate_text(use.place)) for use in account.templates)
+        return replace(account, source=self.file, shapes=shapes, templates=uses)
+
+    def relocate(self, trace: Trace, *, has_own_lines: bool) -> Trace:
+        """Makes the events of the new lines, and the metadata, point at the log."""
+        columns = dict(trace.columns)
+        moved = self.relocate_text
+        if not has_own_lines and (line := trace.get("line")) is not None:
+            columns["line"] = Column(line.values.astype(np.int64) + self.shift)
+            columns["source"] = constant(self.file, len(trace))
+        accounts = tuple(map(self._relocate_account, trace.accounts))
+        skipped = tuple(replace(entry, place=moved(entry.place)) for entry in trace.set_aside.first)
+        other = {
+            key: moved(value) if key == SAMPLED and isinstance(value, str) else value
+            for key, value in trace.run.other.items()
+        }
+        return replace(
+            trace,
+            columns=columns,
+            accounts=accounts,
+            set_aside=SetAsides(trace.set_aside.counts, skipped),
+            run=replace(trace.run, other=other),
+            inferred=with_evidence(trace.inferred, moved),
+        )

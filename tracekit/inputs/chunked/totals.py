@@ -1,0 +1,314 @@
+"""Adds up the metadata of a log's chunks: accounts, skipped input and guesses.
+
+The sum has a bounded size.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import asdict, replace
+from typing import Any
+
+from tracekit.base.statements import Assumed, Statement, facts_of
+from tracekit.formats.accounting import MAX_SHAPES
+from tracekit.formats.tallies import CARRIED, Tally, tally_of
+from tracekit.trace.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
+from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess
+from tracekit.trace.run import SAMPLED
+from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
+
+SO_FAR = "so_far"
+"""The fact of a guess that later lines may settle, so that it is not handed on."""
+LIKE_LATER_EVENTS = "the line looks like events that come later in the log"
+MAX_ACCOUNTS = 100
+MAX_GUESSES = 200
+OLD_CARRIED_KEY = " is carried over from an earlier line in \0row\0"
+"""What follows the field's name in a count that version 0.1.0 has saved. It is a stored format: do
+not reword it."""
+
+
+class Totals:
+    """The metadata of a log so far.
+
+    Attributes
+    ----------
+    guesses: those of the readers. A guess about one chunk is a guess about the log.
+    tallies: the number of rows for each thing that the reader counts.
+    unmatched: the notes about values in a mapping that no chunk has had, or None before the first
+        chunk.
+    harmless: the shapes whose lines do not count as unreadable.
+    """
+
+    def __init__(self, checkpoint: Mapping[str, Any]) -> None:
+        skipped = checkpoint.get("set_aside", {"counts": {}, "first": ()})
+        self.set_aside = SetAsides(
+            dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"])
+        )
+        self.accounts = [_account_from(entry) for entry in checkpoint.get("accounts", ())]
+        self.guesses = {
+            _subject(guess): guess for guess in map(_guess_from, checkpoint.get("guesses", ()))
+        }
+        self.tallies = _tallies_from(checkpoint)
+        notes = checkpoint.get("unmatched")
+        self.unmatched: list[str] | None = (
+            None if notes is None else list(map(statement_from, notes))
+        )
+        self.harmless: set[str] = set(checkpoint.get("harmless", ()))
+        self.sampled: Any = checkpoint.get("sampled")
+
+    def checkpoint(self) -> dict[str, Any]:
+        """Returns what the constructor takes."""
+        return {
+            "set_aside": {
+                "counts": dict(self.set_aside.counts),
+                "first": list(map(asdict, self.set_aside.first)),
+            },
+            "accounts": list(map(asdict, self.accounts)),
+            "guesses": list(map(statement_to_json, self.guesses.values())),
+            "tallies": [[*tally, rows] for tally, rows in self.tallies.items()],
+            "unmatched": None
+            if self.unmatched is None
+            else list(map(statement_to_json, self.unmatched)),
+            "harmless": sorted(self.harmless),
+            "sampled": self.sampled,
+        }
+
+    def add(self, chunk: Trace, used_before: Collection[str]) -> Trace:
+        """Adds a chunk, and returns it with the metadata of the log so far.
+
+        used_before: the places of shapes whose first line gave an event in an earlier chunk.
+        """
+        (account,) = chunk.accounts
+        self.set_aside += chunk.set_aside
+        self._add_account(account, chunk, used_before)
+        unmatched = [note for note in account.notes if UNMATCHED in facts_of(note)]
+        self.unmatched = [
+            note for note in unmatched if self.unmatched is None or note in self.unmatched
+        ]
+        notes = tuple(
+            note for note in account.notes if note not in unmatched or note in self.unmatched
+        )
+        self.sampled = self.sampled or chunk.run.other.get(SAMPLED)
+        run = (
+            replace(chunk.run, other={**chunk.run.other, SAMPLED: self.sampled})
+            if self.sampled
+            else chunk.run
+        )
+        accounts = tuple(
+            replace(one, notes=notes) if one.source == account.source else one
+            for one in self.accounts
+        )
+        return replace(
+            chunk,
+            set_aside=self.set_aside,
+            accounts=accounts,
+            run=run,
+            inferred=self._inferred(chunk),
+        )
+
+    def _add_account(self, new: Account, chunk: Trace, used_before: Collection[str]) -> None:
+        if all(account.source != new.source for account in self.accounts):
+            self.accounts.append(Account(new.source, new.reader, new.unit, 0, 0))
+        if len(self.accounts) > MAX_ACCOUNTS:
+            self.accounts[:2] = [replace(_sum(*self.accounts[:2]), source="earlier files")]
+        judged = {_form(shape): shape for shape in new.shapes if shape.fields}
+        known = {_form(shape) for account in self.accounts for shape in account.shapes}
+        self.accounts = [
+            replace(
+                account,
+                shapes=tuple(self._judge_again(shape, judged, chunk) for shape in account.shapes),
+            )
+            for account in self.accounts
+        ]
+        # A line that gave an event may prove to lack a field that the log records only later.
+        late = [
+            s
+            for form, s in judged.items()
+            if not s.count and form not in known and s.place in used_before
+        ]
+        shapes = [
+            *(shape for shape in new.shapes if shape.count),
+            *(replace(shape, count=1) for shape in late),
+        ]
+        new = replace(new, used=new.used - len(late), shapes=tuple(shapes))
+        self.accounts = [
+            _sum(account, new) if account.source == new.source else account
+            for account in self.accounts
+        ]
+        self.harmless |= {_form(shape) for shape in shapes if not _matters(shape, chunk)}
+        self.harmless -= {form for form, shape in judged.items() if _matters(shape, chunk)}
+        self.harmless &= {_form(shape) for account in self.accounts for shape in account.shapes}
+
+    def _judge_again(self, shape: Shape, judged: Mapping[str, Shape], chunk: Trace) -> Shape:
+        """Returns a shape of earlier lines with what they could have recorded, now that more of the
+        log is known.
+        """
+        form = _form(shape)
+        if form not in judged:
+            return shape
+        shape = replace(shape, fields=tuple(dict.fromkeys(shape.fields + judged[form].fields)))
+        if (
+            form in self.harmless
+            and _matters(shape, chunk)
+            and self.set_aside.counts.get(NO_EVENT, 0) >= shape.count
+        ):
+            entry = SetAside(shape.place, LIKE_LATER_EVENTS, shape.example)
+            total = self.set_aside + SetAsides(
+                {LIKE_LATER_EVENTS: shape.count, NO_EVENT: -shape.count}, (entry,)
+            )
+            self.set_aside = SetAsides(
+                {reason: n for reason, n in total.counts.items() if n}, total.first
+            )
+        return shape
+
+    def _inferred(self, chunk: Trace) -> tuple[str, ...]:
+        """Returns the guesses of all chunks, with the other statements of the latest.
+
+        Its reader saw the context.
+        """
+        current: dict[str | Tally, str] = {}
+        for statement in chunk.inferred:
+            if (
+                isinstance(statement, Guess)
+                and statement.code is Assumed.READER
+                and SO_FAR not in statement.facts
+            ):
+                current[self._add_guess(statement.frozen())] = ""
+            elif counted := tally_of(statement):
+                tally, rows = counted
+                self.tallies[tally] = self.tallies.get(tally, 0) + rows
+                current[tally] = ""
+            else:
+                current[statement] = (
+                    statement.frozen() if isinstance(statement, Guess) else statement
+                )
+        subjects = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
+        stand = {
+            key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)
+        }
+        self.guesses = stand
+        sums = {tally: tally.statement(rows) for tally, rows in self.tallies.items()}
+        return tuple(filter(None, (current | stand | sums).values()))
+
+    def _add_guess(self, guess: Guess) -> str:
+        """Adds a guess or its new alternatives, and returns its key."""
+        subject = _subject(guess)
+        if subject not in self.guesses and len(self.guesses) >= MAX_GUESSES:
+            other = Alternative("one of them is wrong", "there are too many to list", guess.declare)
+            guess = Guess(
+                Assumed.READER,
+                "the reader's remaining guesses are right",
+                "assumed",
+                guess.declare,
+                [other],
+            )
+            subject = guess.chosen
+        first = self.guesses.setdefault(subject, guess)
+        # It has proved to be a 12-hour clock.
+        if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):
+            first = guess
+        readings = {other.reading for other in first.alternatives}
+        news = [other for other in guess.alternatives if other.reading not in readings]
+        self.guesses[subject] = first.with_alternatives((*first.alternatives, *news)[:MAX_GUESSES])
+        return subject
+
+
+def _subject(guess: Guess) -> str:
+    return guess.declare if "period_ns" in guess.facts else f"{guess.chosen}\0{guess.declare}"
+
+
+def _tallies_from(checkpoint: Mapping[str, Any]) -> dict[Tally, int]:
+    tallies = {
+        Tally(code, field, source): rows
+        for code, field, source, rows in checkpoint.get("tallies", ())
+    }
+    for key, rows in checkpoint.get("counts", {}).items():
+        if key.endswith(OLD_CARRIED_KEY):
+            tallies[Tally(CARRIED, key.removesuffix(OLD_CARRIED_KEY))] = rows
+    return tallies
+
+
+def _form(shape: Shape) -> str:
+    """Returns what the examples of one shape have in common in every chunk."""
+    from tracekit.formats.leftovers import VARIABLE
+
+    return re.sub(VARIABLE, "#", shape.example)
+
+
+def _matters(shape: Shape, trace: Trace) -> bool:
+    return any(field == ANY_FIELD or field in trace for field in shape.fields)
+
+
+def _sum(earlier: Account, later: Account) -> Account:
+    shapes: dict[object, Shape] = {}
+    for shape in sorted((*earlier.shapes, *later.shapes), key=lambda shape: -shape.likeness):
+        key: object = (_form(shape), frozenset(shape.fields))
+        if key not in shapes and len(shapes) >= MAX_SHAPES:
+            key = frozenset(shape.fields)
+        shapes[key] = (
+            replace(shapes[key], count=shapes[key].count + shape.count) if key in shapes else shape
+        )
+    return Account(
+        later.source,
+        later.reader,
+        later.unit,
+        earlier.total + later.total,
+        earlier.used + later.used,
+        earlier.ignored + later.ignored,
+        tuple(sorted(shapes.values(), key=lambda s: (s.count, not s.fields))),
+        templates=tuple(joint_uses([earlier, later])),
+    )
+
+
+def _account_from(entry: Mapping[str, Any]) -> Account:
+    shapes = tuple(
+        Shape(**{**shape, "fields": tuple(shape["fields"])}) for shape in entry["shapes"]
+    )
+    uses = tuple(TemplateUse(**use) for use in entry.get("templates", ()))
+    return Account(**{**entry, "shapes": shapes, "templates": uses, "notes": ()})
+
+
+def statement_to_json(statement: str) -> dict[str, Any]:
+    """Returns a statement or a guess as plain data."""
+    assert isinstance(statement, Statement), "plain strings need no conversion"
+    entry: dict[str, Any] = {
+        "code": str(statement.code),
+        "text": str(statement),
+        "facts": dict(statement.facts),
+    }
+    if isinstance(statement, Guess):
+        others = [
+            [o.reading, o.evidence, o.declare, list(o.reverses), list(o.fields)]
+            for o in statement.alternatives
+        ]
+        entry |= {
+            "guess": [statement.chosen, statement.evidence, statement.declare],
+            "alternatives": others,
+        }
+    return entry
+
+
+def statement_from(entry: Mapping[str, Any]) -> Statement:
+    """Does the opposite of `statement_to_json`."""
+    return (
+        _guess_from(entry)
+        if "guess" in entry
+        else Statement(Assumed(entry["code"]), entry["text"], **_facts(entry))
+    )
+
+
+def _guess_from(entry: Mapping[str, Any]) -> Guess:
+    others = [
+        Alternative(reading, evidence, declare, reverses=tuple(reverses), fields=tuple(fields))
+        for reading, evidence, declare, reverses, fields in entry["alternatives"]
+    ]
+    chosen, evidence, declare = entry["guess"]
+    return Guess(Assumed(entry["code"]), chosen, evidence, declare, others, **_facts(entry))
+
+
+def _facts(entry: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        name: tuple(value) if isinstance(value, list) else value
+        for name, value in entry["facts"].items()
+    }
