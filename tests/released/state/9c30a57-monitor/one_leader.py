@@ -7,6 +7,4 @@ def one_leader(elections):
     first, *others = elections
     for other in others:
         if other.process != first.process:
-            yield Broken(
-                f"{first.process} and {other.process} both led term {first.term}", first, other
-            )
+            yield Broken(f"{first.process} and {other.process} both led term {first.term}", first, other)
