@@ -219,11 +219,9 @@ class Analyst:
         def check_here(number: int) -> RunResult:
             trace = traces[number]
             own = settings[number]
-            return (
-                spread[trace]()
-                if trace in spread
-                else self.check(trace, own, own.options, progress)
-            )
+            if trace in spread:
+                return spread[trace]()
+            return self.check(trace, own, own.options, progress)
 
         def check_in_worker(number: int) -> RunResult:
             result = check_whole(

@@ -201,9 +201,8 @@ class _Recording(_Witnesses):
         culprits = self._rows(violation.culprit for violation in violations)
         for k, events in enumerate(groups):
             rows = self._rows(events)
-            precedes[:, k] = (culprits >= 0) & self._precedes(
-                culprits[:, None], rows[rows >= 0]
-            ).any(axis=1)
+            precedes_event = self._precedes(culprits[:, None], rows[rows >= 0])
+            precedes[:, k] = (culprits >= 0) & precedes_event.any(axis=1)
         return precedes
 
     def _precedes(self, first: Int64, second: Int64) -> Bool:

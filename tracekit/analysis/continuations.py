@@ -116,11 +116,8 @@ class Continuations:
             return
         stretches = list(split_series(series, lambda _, after: after in dependent))
         is_one_stretch = len(stretches[0]) == len(series)
-        whole = (
-            self._check(series)
-            if inheriting or is_one_stretch or len(series) <= MAX_TRIED
-            else None
-        )
+        is_worth_joining = inheriting or is_one_stretch or len(series) <= MAX_TRIED
+        whole = self._check(series) if is_worth_joining else None
         if whole or is_one_stretch:
             self._revise(series, dependent, whole)
             return
@@ -141,11 +138,8 @@ class Continuations:
         result = self.checked[member.path][1]
         if isinstance(result, TracekitError):
             return None
-        return (
-            None
-            if any("--join" in step for check in result.required for step in check.tried)
-            else result
-        )
+        was_tried = any("--join" in step for check in result.required for step in check.tried)
+        return None if was_tried else result
 
     def _inherits(self, before: Member, after: Member) -> bool:
         """Whether a run starts from a state that it has not made."""

@@ -41,11 +41,9 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
     steps = list(result.tried)
     if blamed and (template := execution.derive(_templates).get(blamed[0].place)):
         verbs = listed(VERBS.get(result.check.partition(".")[0], ("a verb",)), "or")
-        others = (
-            "each line that READ shows as guessed"
-            if has_guessed_lines
-            else "the other lines that matter"
-        )
+        others = "the other lines that matter"
+        if has_guessed_lines:
+            others = "each line that READ shows as guessed"
         steps[:0] = [
             shell.quoted("--line", f"{template} => VERB{_process_setting(template, trace)}"),
             f"in that option, name the values and write {verbs} (tracekit explain lines)",

@@ -208,7 +208,6 @@ def rank(check: str) -> tuple[int, int]:
     weakest model first.
     """
     if is_of_clients(check):
-        return len(GUARANTEES) + 1, LEVELS.index(check) if check in LEVELS else len(
-            ladder.implied(check)
-        )
+        strength = LEVELS.index(check) if check in LEVELS else len(ladder.implied(check))
+        return len(GUARANTEES) + 1, strength
     return next((level for level, names in enumerate(GUARANTEES, 1) if check in names), 0), 0

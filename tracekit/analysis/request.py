@@ -63,11 +63,9 @@ class Request:
         if execution.excerpt and execution.excerpt.check in (*check_names(), *monitors):
             patterns = (*patterns, execution.excerpt.check)
         selected = {pattern: frozenset(select_checks(pattern, monitors)) for pattern in patterns}
-        model = (
-            execution.workload.promises
-            if execution.workload and not (patterns or expect)
-            else expect
-        )
+        model = expect
+        if execution.workload and not (patterns or expect):
+            model = execution.workload.promises
         expected = ladder.expected(model, check_names()) if model else None
         return cls(selected, expect and own_name(expect), expected, everything, monitors)
 
@@ -85,9 +83,8 @@ class Request:
         """The checks whose events occur in the run, by name."""
         known = checks_about(execution.topics)
         candidates = {name: c for name, c in known.items() if self._may_run(c, execution)}
-        applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(
-            self.monitors
-        )
+        applicable = {name: c for name, c in candidates.items() if c.applies(execution)}
+        applicable.update(self.monitors)
         for asked in (*self.patterns.values(), self.expected or frozenset()):
             if asked.isdisjoint(applicable):
                 applicable |= on_request(asked, execution, lambda name: checks()[name])
@@ -222,9 +219,8 @@ def _answered(results: Sequence[CheckResult]) -> set[str]:
         r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or _only_measures(r)
     }
     passing = _any_holds(results)
-    protocols = {
-        _family(r.check) for r in results if r.check in examined or not passing
-    }.difference(ladder.FAMILIES)
+    families = {_family(r.check) for r in results if r.check in examined or not passing}
+    protocols = families.difference(ladder.FAMILIES)
     return examined | {result.check for result in results if _family(result.check) in protocols}
 
 

@@ -202,9 +202,7 @@ class RunResult:
             "ladder": self.ladder,
             "strength": {
                 "rules": [asdict(rules) for rules in self.rule_counts],
-                "operations": None
-                if self.operation_count is None
-                else asdict(self.operation_count),
+                "operations": self.operation_count and asdict(self.operation_count),
             },
             "checks": [c.to_json() for c in self.checks],
         }

@@ -541,13 +541,13 @@ def _examined_nothing(result: CheckResult) -> bool:
 
 
 def _outcome(result: CheckResult) -> str:
-    if result.verdict is Verdict.VIOLATED:
-        return (
-            f"it is violated: {result.violations[0].summary}"
-            if result.violations
-            else "it is violated."
-        )
-    return "it holds." if result.verdict is Verdict.HOLDS else "it cannot be decided."
+    if result.verdict is Verdict.HOLDS:
+        return "it holds."
+    if result.verdict is not Verdict.VIOLATED:
+        return "it cannot be decided."
+    if result.violations:
+        return f"it is violated: {result.violations[0].summary}"
+    return "it is violated."
 
 
 def _possible_reversals(

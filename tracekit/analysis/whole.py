@@ -267,30 +267,36 @@ def _summarize(trace: Trace, digest: str) -> TraceSummary:
 def title(trace: Trace) -> str:
     """Describes the run in one line: ``raft: 5 nodes, 4 clients, seed 7, async network``."""
     run = trace.run
-    invoking = {
-        trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))
-    }
-    # A client that continues under a new name (c1.2) after an unanswered operation is still client
-    # c1.
-    clients = len(
-        {
-            name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0]
-            for name in invoking
-        }
-    )
-    number, what = (
-        (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
-    )
-    parts = [f"1 {what}" if number == 1 else f"{number} {what}{'es' if what == 'process' else 's'}"]
-    if clients:
+    parts = [_describe_size(trace)]
+    if clients := _count_clients(trace):
         parts.append(f"{clients} clients" if clients > 1 else "1 client")
     if run.seed is not None:
         parts.append(f"seed {run.seed}")
     if run.network:
         parts.append(f"{run.network} network")
-    subject = run.protocol or run.system
-    whole = (f"{subject}: " if subject else "") + ", ".join(parts)
-    return f"excerpt, {whole}" if EXCERPT in run.other else whole
+
+    description = ", ".join(parts)
+    if subject := run.protocol or run.system:
+        description = f"{subject}: {description}"
+    return f"excerpt, {description}" if EXCERPT in run.other else description
+
+
+def _describe_size(trace: Trace) -> str:
+    if nodes := trace.run.n:
+        return "1 node" if nodes == 1 else f"{nodes} nodes"
+    processes = trace.components or len(trace.processes)
+    return "1 process" if processes == 1 else f"{processes} processes"
+
+
+def _count_clients(trace: Trace) -> int:
+    """A client that continues as c1.2 after an unanswered operation is still client c1."""
+    codes = unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))
+    names = {trace.processes[code] for code in codes}
+    clients = set()
+    for name in names:
+        stem = name.rpartition(".")[0]
+        clients.add(stem if stem in names else name)
+    return len(clients)
 
 
 def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str, ...]:
@@ -369,13 +375,12 @@ def describe_unchecked(
         from tracekit.mappings.descriptions.verbs import describe_other_rules
 
         phrases += describe_other_rules(execution.trace.run.claims or (), applicable)
-    phrases += ["liveness"] if not execution.trace.run.quiescent else []
-    if absent:
-        phrases.append(
-            f"{len(absent)} families that have no events here ({', '.join(absent)})"
-            if len(absent) > 1
-            else f"{absent[0]}, which has no events here"
-        )
+    if not execution.trace.run.quiescent:
+        phrases.append("liveness")
+    if len(absent) > 1:
+        phrases.append(f"{len(absent)} families that have no events here ({', '.join(absent)})")
+    elif absent:
+        phrases.append(f"{absent[0]}, which has no events here")
     for searches, why in ((True, "NP-hard search"), (False, "expensive")):
         names = [name for name in skipped if applicable[name].search is searches]
         if names:

@@ -171,36 +171,39 @@ def _gist(status: Status) -> object:
 
 
 def describe_status(status: Status) -> str:
-    """The status line, such as ``following: 1,200 events, no violations; n2.jsonl has been silent
-    for 12 s``.
+    """Returns the status line.
+
+    For example: ``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s``.
     """
+    activity = "catching up" if status.is_behind else "following"
     violations = count(status.violations, "violation") if status.violations else "no violations"
-    parts = [
-        (
-            f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, "
-            f"{violations}"
-        )
-    ]
+    clauses = [f"{activity}: {count(status.events, 'event')}, {violations}"]
     if status.missing:
-        parts.append(f"waiting for {_some(status.missing)}")
+        clauses.append(f"waiting for {_some(status.missing)}")
     if status.silent:
-        names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
-        is_one = len(names) == 1
-        waiting = status.holding_back.get(names[0])
-        part = (
-            f"{_some(names)} {'has' if is_one else 'have'} been silent for "
-            f"{min(status.silent.values()):,.0f} s"
-        )
-        if waiting:
-            held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for "
-        else:
-            held = ""
-        parts.append(part + held + ("" if not waiting else "it" if is_one else names[0]))
-    return "; ".join(parts)
+        clauses.append(_describe_silence(status))
+    return "; ".join(clauses)
+
+
+def _describe_silence(status: Status) -> str:
+    """Names the silent logs, starting with the one that holds back the most events."""
+    names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
+    is_one = len(names) == 1
+    seconds = min(status.silent.values())
+    silence = f"{_some(names)} {'has' if is_one else 'have'} been silent for {seconds:,.0f} s"
+
+    waiting = status.holding_back.get(names[0])
+    if not waiting:
+        return silence
+    verb = "is" if waiting == 1 else "are"
+    awaited = "it" if is_one else names[0]
+    return f"{silence}, and {count(waiting, 'event')} {verb} waiting for {awaited}"
 
 
 def _some(names: Sequence[str]) -> str:
-    return listed([*names[:3], *([f"{len(names) - 3} more"] if len(names) > 3 else [])])
+    if len(names) > 3:
+        names = [*names[:3], f"{len(names) - 3} more"]
+    return listed(list(names))
 
 
 def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Violation], bool]:
@@ -286,11 +289,10 @@ def _open_state(
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         return CheckpointFile(path, task)
     except (OSError, TracekitError) as error:
-        why = (
-            error.summary
-            if isinstance(error, TracekitError)
-            else f"{error.filename}: {error.strerror}"
-        )
+        if isinstance(error, TracekitError):
+            why = error.summary
+        else:
+            why = f"{error.filename}: {error.strerror}"
         terminal.note(
             f"cannot save progress ({why}). To be able to resume after a kill, add --state FILE"
         )
@@ -300,37 +302,41 @@ def _open_state(
 def _resume(
     file: CheckpointFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
 ) -> tuple[Progress, tuple[str, ...]]:
-    """Returns the saved progress or a new one, and a note about that.
+    """Returns the saved progress or a new one, and a note about that."""
+    saved, note = _load(file, is_named) if file else (None, "")
+    if note:
+        terminal.note(note)
+    notes = (note,) if note else ()
+    if saved is None:
+        return Progress(list(map(Log, names))), notes
 
-    A state that nobody named is never an error.
+    for log, name in zip(saved.logs, names, strict=True):
+        log.name = name
+        log.state.handle(Event.RESUMED)
+    return saved, notes
+
+
+def _load(file: CheckpointFile, is_named: bool) -> tuple[Progress | None, str]:
+    """Returns the progress if it can be resumed, and what to tell the user.
+
+    A checkpoint that nobody named is never an error.
     """
-    fresh = Progress(list(map(Log, names)))
-    note = ""
     try:
-        saved = file.load() if file else None
+        saved = file.load()
     except TracekitError as error:
         if is_named:
             raise
-        saved = None
-        note = f"starting from the beginning, because {error.summary}"
-    if saved and not is_named and (gone := _replaced_logs(saved.logs)):
-        saved = None
-        note = (
-            f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
-        )
-    if file and saved:
-        for log, name in zip(saved.logs, names, strict=True):
-            log.name = name
-            log.state.handle(Event.RESUMED)
-        events = sum(log.events for log in saved.logs)
-        printed = len(saved.printed)
-        note = (
-            f"resuming after {count(events, 'event')} and {count(printed, 'violation')}, "
-            f"from {file.path}"
-        )
-    if note:
-        terminal.note(note)
-    return saved or fresh, (note,) if note else ()
+        return None, f"starting from the beginning, because {error.summary}"
+    if saved is None:
+        return None, ""
+
+    if not is_named and (gone := _replaced_logs(saved.logs)):
+        why = f"{gone[0]} no longer has the lines read last time"
+        return None, f"starting from the beginning, because {why}"
+
+    events = count(sum(log.events for log in saved.logs), "event")
+    violations = count(len(saved.printed), "violation")
+    return saved, f"resuming after {events} and {violations}, from {file.path}"
 
 
 def _replaced_logs(logs: Sequence[Log]) -> list[str]:
@@ -381,11 +387,8 @@ def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
         if times[-1] > times[0] + SAME_SIGNAL_S:
             raise KeyboardInterrupt
 
-    numbers = (
-        (signal.SIGINT, signal.SIGTERM)
-        if threading.current_thread() is threading.main_thread()
-        else ()
-    )
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    numbers = (signal.SIGINT, signal.SIGTERM) if is_main_thread else ()
     before = {number: signal.signal(number, stop) for number in numbers}
     try:
         yield received

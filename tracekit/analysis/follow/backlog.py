@@ -14,20 +14,23 @@ import numpy as np
 from tracekit.analysis.follow.logs import Log, sample_of_run
 from tracekit.analysis.follow.state import Mode, Waiting
 from tracekit.analysis.parts.clocks import arrives_early
-from tracekit.analysis.parts.large_run import Numbering, has_moved_times, outline_of
+from tracekit.analysis.parts.large_run import (
+    Numbering,
+    has_moved_times,
+    outline_of,
+    with_lost_counts,
+)
 from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_chunk
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.analysis.parts.rows import (
-    LOST,
     compacted,
     conform,
     stack,
     where,
-    with_columns,
     without_columns,
 )
 from tracekit.analysis.parts.sample import WEIGHT
-from tracekit.analysis.parts.stats import ChunkStats, by_row, largest
+from tracekit.analysis.parts.stats import ChunkStats, largest
 from tracekit.analysis.parts.traffic import without_send
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Statement, Why
@@ -37,10 +40,8 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
 from tracekit.order.matching import Messages
-from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import compare_clocks
 from tracekit.registry import formats
-from tracekit.trace.columns import Column
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import Kind
@@ -102,6 +103,8 @@ class Backlog:
         self.options = options
         self.horizon = horizon
         self._read = [log for log in logs if log.summary]
+
+        # The samples of the logs decide on the run's processes, columns and names.
         joined = sample_of_run(logs, config)
         _refuse_moved_times(joined, self._read)
         weights = joined.get(WEIGHT)
@@ -111,33 +114,37 @@ class Backlog:
         meanings = find_meanings([log.sample for log in self._read], sample)
         if past.sample is not None:
             sample = _doubt_earlier_links(sample, past.sample, meanings)
-        self._own = [
+
+        self._rows_by_log = [
             conform(link_chunk(self._named(log), meanings), sample, sample.columns)
             for log in self._read
         ]
-        rows = stack(self._own)
-        clock = best_clock(sample)
+        rows = stack(self._rows_by_log)
         self._traffic = self._messages_of(rows)
+
+        # The order of a single log beats a clock that does not measure real time.
+        clock = best_clock(sample)
         clocks_differ = clock == "time_ns" and (past.clocks_differ or self._clocks_differ(sample))
-        self.clock = None if len(logs) == 1 and (clock in LOGICAL or clocks_differ) else clock
-        self._moments = [self._moments_of(own) for own in self._own]
-        moment = np.concatenate(self._moments)
-        self._order = (
-            np.arange(len(rows)) if (moment[1:] >= moment[:-1]).all() else order_by(moment)
-        )
-        if (self._order[1:] < self._order[:-1]).any():
+        keeps_line_order = len(logs) == 1 and (clock in LOGICAL or clocks_differ)
+        self.clock = None if keeps_line_order else clock
+
+        self._moments = [self._moments_of(own) for own in self._rows_by_log]
+        self.moment = np.concatenate(self._moments)
+        if (self.moment[1:] >= self.moment[:-1]).all():
+            self._order = np.arange(len(rows))
+        else:
+            self._order = order_by(self.moment)
             rows = rows.select(self._order)
-            moment = moment[self._order]
-        self._log = np.repeat(np.arange(len(self._own)), list(map(len, self._own)))[self._order]
-        chunk_stats = [*([past.stats] if past.stats else []), ChunkStats.of(rows)]
-        self.numbering = Numbering(chunk_stats)
+            self.moment = self.moment[self._order]
+        sizes = list(map(len, self._rows_by_log))
+        self._log_of_row = np.repeat(np.arange(len(sizes)), sizes)[self._order]
+
+        stats = ChunkStats.of(rows)
+        self.numbering = _numbering_after(past, stats)
         if self.numbering.positions:
-            position = ProgramOrder.of(rows).index + by_row(
-                rows, chunk_stats[-1].processes, self.numbering.positions[-1]
-            )
-            rows = with_columns(rows, **{LOST: Column(rows.seq - position)})
+            rows = with_lost_counts(rows, stats.processes, self.numbering.positions[-1])
         self.rows = rows
-        self.moment = moment
+
         overlap = largest([log.summary.stats.overlap for log in logs if log.summary])
         outline = outline_of(sample, self.numbering, len(logs) > 1, overlap)
         self.outline = replace(outline, clocks_differ=clocks_differ, lost_send=past.lost_send)
@@ -151,12 +158,10 @@ class Backlog:
         return any(Mode.REREAD in log.state for log in self.logs)
 
     def _named(self, log: Log) -> Trace:
+        """Returns a log's rows, with its folder if another log has the same file name."""
         names = [Path(other.sample.path or "").name for other in self._read]
-        return (
-            in_folder(log.rows())
-            if names.count(Path(log.sample.path or "").name) > 1
-            else log.rows()
-        )
+        is_ambiguous = names.count(Path(log.sample.path or "").name) > 1
+        return in_folder(log.rows()) if is_ambiguous else log.rows()
 
     def _moments_of(self, rows: Trace) -> Int64:
         if self.clock is None:
@@ -166,16 +171,12 @@ class Backlog:
     # Messages
 
     def _messages_of(self, rows: Trace) -> Trace:
-        """The messages that are remembered, followed by all rows with only their messages'
-        columns.
-        """
+        """Returns the remembered messages and then all rows, with only the columns of messages."""
         names = [name for name in MESSAGE_COLUMNS if name in rows]
         rows = without_columns(rows, rows.columns.keys() - names)
-        return (
-            rows
-            if self.past.messages is None
-            else stack([conform(self.past.messages, rows, names), rows])
-        )
+        if self.past.messages is None:
+            return rows
+        return stack([conform(self.past.messages, rows, names), rows])
 
     @cached_property
     def _messages(self) -> Messages:
@@ -208,64 +209,66 @@ class Backlog:
             return None if self.outline.clocks_differ else 0
         sample = Execution(replace(self.outline.sample, outline=self.outline), self.options)
         processes = np.arange(len(sample.trace.processes))
-        return compare_clocks(
+        clocks = compare_clocks(
             sample.trace, processes, self.options.skew_ns, lambda: sample.happens_before
-        ).bound_ns
+        )
+        return clocks.bound_ns
 
     @cached_property
     def watermarks(self) -> dict[str, int]:
         """By log, the earliest time that its next lines may have."""
-        read = zip(self._read, self._own, self._moments, strict=True)
-        own = {log.name: self._watermark(log, rows, moment) for log, rows, moment in read}
-        return {
-            log.name: LATEST if log.state.has_ended else own.get(log.name, EARLIEST)
-            for log in self.logs
-        }
+        watermarks = {log.name: EARLIEST for log in self.logs}
+        for log, rows, moment in zip(self._read, self._rows_by_log, self._moments, strict=True):
+            watermarks[log.name] = self._watermark(log, rows, moment)
+        return watermarks | {log.name: LATEST for log in self.logs if log.state.has_ended}
 
     def _watermark(self, log: Log, rows: Trace, moment: Int64) -> int:
         if log.is_of_server:  # Its next line may change how earlier ones are read.
             return EARLIEST
         if self.clock is None:
             return LATEST if len(self.logs) == 1 else EARLIEST
+
         reached = int(readings(log.sample, self.clock).max(initial=EARLIEST))
         timed = moment > EARLIEST
         if not log.logs_calls_at_end:
+            # The next line may be as far out of order as any that waits.
             disorder = np.maximum.accumulate(moment[timed]) - moment[timed]
             return max(EARLIEST, reached - int(disorder.max(initial=0)))
+        if log.events < 2 * ENOUGH:
+            return EARLIEST
+
         # A call that is still open has no line yet. It may have begun as soon as its client's last
         # one ended.
-        recent = np.flatnonzero(timed & client_rows(rows))[-PATIENCE * max(self.horizon, ENOUGH) :]
-        last = np.full(len(rows.processes), EARLIEST)
-        np.maximum.at(last, rows.process[recent], moment[recent])
-        return (
-            int(last[last > EARLIEST].min(initial=reached))
-            if log.events >= 2 * ENOUGH
-            else EARLIEST
-        )
+        lookback = PATIENCE * max(self.horizon, ENOUGH)
+        recent = np.flatnonzero(timed & client_rows(rows))[-lookback:]
+        last_of_client = np.full(len(rows.processes), EARLIEST)
+        np.maximum.at(last_of_client, rows.process[recent], moment[recent])
+        return int(last_of_client[last_of_client > EARLIEST].min(initial=reached))
 
     def _before(self, logs: Collection[str], margin: int) -> int:
         """How many of the first rows are earlier than all that these logs may still record."""
-        count = len(self)
-        numbers = {log.name: number for number, log in enumerate(self._read)}
-        for name in logs:
-            watermark = self.watermarks[name]
-            if watermark == LATEST:
-                continue
-            limit = max(EARLIEST, watermark - margin)
-            first = int(self.moment.searchsorted(limit))
-            last = int(self.moment.searchsorted(limit, "right"))
-            # A coarse clock may give the log's next line the same time as a later event of another
-            # log.
-            others = (self._log[first:last] != numbers.get(name, -1)) & (self.clock not in LOGICAL)
-            count = min(
-                count,
-                0
-                if watermark == EARLIEST
-                else first + int(others.argmax())
-                if others.any()
-                else last,
-            )
-        return count
+        return min((self._before_watermark(name, margin) for name in logs), default=len(self))
+
+    def _before_watermark(self, name: str, margin: int) -> int:
+        watermark = self.watermarks[name]
+        if watermark == LATEST:
+            return len(self)
+        if watermark == EARLIEST:
+            return 0
+
+        limit = max(EARLIEST, watermark - margin)
+        first_tie = int(self.moment.searchsorted(limit))
+        after_ties = int(self.moment.searchsorted(limit, "right"))
+        if self.clock in LOGICAL:
+            return after_ties
+
+        # A coarse clock may give the log's next line the same time as a later event of another log.
+        is_foreign = self._log_of_row[first_tie:after_ties] != self._log_numbers.get(name, -1)
+        return first_tie + int(is_foreign.argmax()) if is_foreign.any() else after_ties
+
+    @cached_property
+    def _log_numbers(self) -> dict[str, int]:
+        return {log.name: number for number, log in enumerate(self._read)}
 
     @property
     def _margin(self) -> int:
@@ -290,30 +293,24 @@ class Backlog:
 
     def holding_back(self) -> dict[str, int]:
         """By log, how many rows of the other logs wait for it."""
-        numbers = {log.name: number for number, log in enumerate(self._read)}
-        later = {
-            name: self._log[self._before([name], 0) :] != numbers.get(name, -1)
-            for name in self.watermarks
-        }
-        return {
-            name: count for name, rows in later.items() if (count := int(np.count_nonzero(rows)))
-        }
+        waiting = {}
+        for name in self.watermarks:
+            later = self._log_of_row[self._before_watermark(name, 0) :]
+            count = int(np.count_nonzero(later != self._log_numbers.get(name, -1)))
+            if count:
+                waiting[name] = count
+        return waiting
 
     def ahead(self) -> set[str]:
         """The logs that need not be read for now, because others have to catch up with them."""
-        reached = (
-            self._before([log.name for log in self.logs if log.state.is_behind], 0)
-            if self.clock
-            else len(self)
-        )
-        counts = np.bincount(self._log[reached:], minlength=len(self._read))
-        behind = min(
-            (self.watermarks[log.name] for log in self.logs if log.state.is_behind), default=LATEST
-        )
+        behind = [log.name for log in self.logs if log.state.is_behind]
+        reached = self._before(behind, 0) if self.clock else len(self)
+        rows_beyond = np.bincount(self._log_of_row[reached:], minlength=len(self._read))
+        slowest = min((self.watermarks[name] for name in behind), default=LATEST)
         return {
             log.name
-            for log, count in zip(self._read, counts, strict=True)
-            if count > 2 * self.horizon and self.watermarks[log.name] > behind
+            for log, count in zip(self._read, rows_beyond, strict=True)
+            if count > 2 * self.horizon and self.watermarks[log.name] > slowest
         }
 
     # Handing on
@@ -337,48 +334,57 @@ class Backlog:
         return chosen
 
     def hand_on(self, chosen: Bool, window: Trace) -> None:
-        """Removes the rows of a window from their logs, and remembers what later rows need to know
-        of them.
-        """
-        past = self.past
-        in_logs = np.zeros(len(self), np.bool_)
-        in_logs[self._order] = chosen
-        for log, own in zip(
-            self._read, np.split(in_logs, np.cumsum(list(map(len, self._own)))[:-1]), strict=True
-        ):
+        """Removes a window's rows from their logs, and remembers what later rows need of them."""
+        chosen_in_log_order = np.zeros(len(self), np.bool_)
+        chosen_in_log_order[self._order] = chosen
+        ends = np.cumsum(list(map(len, self._rows_by_log)))
+        for log, own in zip(self._read, np.split(chosen_in_log_order, ends[:-1]), strict=True):
             log.chunks = [compacted(where(log.rows(), ~own))]
-        past.stats = Numbering([*([past.stats] if past.stats else []), ChunkStats.of(window)]).total
+
+        past = self.past
+        past.stats = _numbering_after(past, ChunkStats.of(window)).total
         past.sample = self.outline.sample
         past.clock = self.clock
         past.clocks_differ = self.outline.clocks_differ
-        if "message" not in self.rows:
-            return
+
+        if "message" in self.rows:
+            self._remember_lost_send(chosen)
+            self._remember_messages(chosen_in_log_order)
+
+    def _remember_lost_send(self, chosen: Bool) -> None:
         # In a numbered log, `seq` shows what is lost.
-        if not (self.rows.numbered or past.lost_send) and len(
-            lost := np.flatnonzero(chosen & self._awaits_send)
-        ):
-            why = (
-                f"the send of the message that {self.rows.event(int(lost[0]))} received is missing"
-            )
-            past.lost_send = Statement(Why.EVENTS_MISSING, why)
+        if self.rows.numbered or self.past.lost_send:
+            return
+        receives = np.flatnonzero(chosen & self._awaits_send)
+        if len(receives):
+            event = self.rows.event(int(receives[0]))
+            why = f"the send of the message that {event} received is missing"
+            self.past.lost_send = Statement(Why.EVENTS_MISSING, why)
+
+    def _remember_messages(self, chosen_in_log_order: Bool) -> None:
         wanted = np.zeros(len(self._traffic), np.bool_)
-        wanted[self._messages.sends] = wanted[self._messages.orphans] = True
-        wanted[len(wanted) - len(self) :] &= in_logs
-        past.messages = compacted(
-            self._traffic.select(np.flatnonzero(wanted)[-2 * max(self.horizon, 1000) :])
-        )
+        wanted[self._messages.sends] = True
+        wanted[self._messages.orphans] = True
+        # The backlog's rows follow the remembered ones. Those that stay need no remembering.
+        wanted[len(wanted) - len(self) :] &= chosen_in_log_order
+        latest = np.flatnonzero(wanted)[-2 * max(self.horizon, 1000) :]
+        self.past.messages = compacted(self._traffic.select(latest))
+
+
+def _numbering_after(past: Past, stats: ChunkStats) -> Numbering:
+    return Numbering([past.stats, stats] if past.stats else [stats])
 
 
 def may_have_calls(log: Log) -> bool:
     """Whether a log is a client's, or is too short to tell."""
-    readers = (
-        [formats().get(account.reader) for account in log.sample.accounts]
-        if log.is_of_server
-        else []
-    )
-    return log.has_calls or (
-        log.events < ENOUGH and not any(reader and reader.scattered for reader in readers)
-    )
+    if log.has_calls:
+        return True
+    if log.events >= ENOUGH:
+        return False
+    if not log.is_of_server:
+        return True
+    readers = (formats().get(account.reader) for account in log.sample.accounts)
+    return not any(reader and reader.scattered for reader in readers)
 
 
 def _doubt_earlier_links(sample: Trace, earlier: Trace, meanings: Meanings) -> Trace:

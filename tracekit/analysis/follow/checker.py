@@ -53,6 +53,7 @@ from tracekit.analysis.parts.ordering import EARLIEST, readings
 from tracekit.analysis.parts.splitter import Windower
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.ladder import LINEARIZABLE
@@ -153,13 +154,14 @@ class Checker:
             self.state.handle(Event.POSITION_MOVED)
 
     def _excuse_by_loss(self, why: str) -> None:
-        """Withdraws the violations that were found before it was known that lines are missing among
-        their events.
-        """
+        """Withdraws the violations that were found before a loss among their events was known."""
         self.progress.certain.clear()
+        self._excuse_all(Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {why}"))
+
+    def _excuse_all(self, reason: Statement) -> None:
         for group in self.progress.groups:
             for merged in group.findings.values():
-                merged.excuse(Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {why}"))
+                merged.excuse(reason)
 
     def _excuse_by_late_rows(self, rows: Trace) -> None:
         """A window's violation stands only if its log was in order."""
@@ -238,10 +240,10 @@ class Checker:
         """
         progress = self.progress
         settings = self.settings
-        outline = replace(
-            backlog.outline, sample=replace(backlog.outline.sample, complete=True), events={}
-        )
-        sample = Execution(replace(outline.sample, outline=outline), settings.options)
+        complete_sample = replace(backlog.outline.sample, complete=True)
+        outline = replace(backlog.outline, sample=complete_sample, events={})
+        sample = Execution(replace(complete_sample, outline=outline), settings.options)
+
         request = Request.of(settings.check, settings.expect, settings.all, sample)
         applicable = request.applicable(sample)
         chosen, required = request.choose(applicable, sample)
@@ -249,38 +251,43 @@ class Checker:
             name for name in required if not settings.all and chosen[name].only_measures(sample)
         )
         names = set(chosen) if settings.all else required - self.measuring
+
         if progress.past.sample is None:
-            progress.groups = []
+            progress.groups = []  # No group has been fed yet, so the choice is still free.
         elif set(sample.trace.byzantine) != set(progress.past.sample.byzantine):
-            for merged in (
-                merged for group in progress.groups for merged in group.findings.values()
-            ):
-                merged.excuse(Statement(Why.OTHER_PART, "a process was declared Byzantine later"))
+            self._excuse_all(Statement(Why.OTHER_PART, "a process was declared Byzantine later"))
+
         weaker = names & ladder.implied(LINEARIZABLE)
         if weaker and LINEARIZABLE in applicable and _decides_weaker_models(backlog, sample):
-            names = (names - weaker if LINEARIZABLE in required else names) | {LINEARIZABLE}
+            if LINEARIZABLE in required:
+                names = names - weaker
+            names = names | {LINEARIZABLE}
+
         assign(progress.groups, names, sample, progress.past.sample, self.horizon)
-        running = [group for group in progress.groups if not group.stopped]
+        self._size_groups(backlog, complete_sample)
+
+        self.required = frozenset(required)
+        deciding = self.required | (names & {LINEARIZABLE})
+        options = replace(settings.options, listed=LISTED)
+        return Job(outline, options, deciding, request.asked, settings.all)
+
+    def _size_groups(self, backlog: Backlog, sample: Trace) -> None:
+        """Shares the memory among the groups that are still running."""
+        running = [group for group in self.progress.groups if not group.stopped]
+        collecting = sum(isinstance(group, Collected) for group in running)
         for group in running:
-            # The horizon counts all events.
-            if isinstance(group, WindowsByKey) and progress.past.sample is None:
-                share = backlog.weights[group.splitter.rows(outline.sample)].sum() / max(
-                    1, backlog.weights.sum()
-                )
-                group.horizon = min(
-                    self.horizon, MIN_CALLS * ceil(self.horizon * share / MIN_CALLS) or MIN_CALLS
-                )
+            if isinstance(group, WindowsByKey) and self.progress.past.sample is None:
+                group.horizon = self._horizon_for(group.splitter.rows(sample), backlog.weights)
             if isinstance(group, Windows):
                 group.max_kept = self._capacity(backlog) // (4 * len(running))
             else:
-                group.max_bytes = self.room // (
-                    1 + sum(isinstance(other, Collected) for other in running)
-                )
-        options = replace(settings.options, listed=LISTED)
-        self.required = frozenset(required)
-        return Job(
-            outline, options, self.required | (names & {LINEARIZABLE}), request.asked, settings.all
-        )
+                group.max_bytes = self.room // (1 + collecting)
+
+    def _horizon_for(self, is_call: Bool, weights: Int64) -> int:
+        """Scales the horizon, which counts all events, to the clients' share of the sample."""
+        share = weights[is_call].sum() / max(1, weights.sum())
+        rounded_up = MIN_CALLS * max(1, ceil(self.horizon * share / MIN_CALLS))
+        return min(self.horizon, rounded_up)
 
     def _capacity(self, backlog: Backlog) -> int:
         """How many of the run's rows can be analyzed at once."""
@@ -315,30 +322,26 @@ class Checker:
     # Windows
 
     def _make_window(self, backlog: Backlog, count: int, job: Job) -> list[Violation]:
-        job = with_open_ends(
-            job,
-            [
-                log
-                for log in backlog.logs
-                if Waiting.LEFT_BEHIND in log.state and not log.state.has_ended
-            ],
-        )
+        left_behind = [log for log in backlog.logs if Waiting.LEFT_BEHIND in log.state]
+        job = with_open_ends(job, [log for log in left_behind if not log.state.has_ended])
+
         chosen = backlog.consistent(count)
-        window = backlog.rows.select(
-            slice(0, count) if chosen[:count].all() else np.flatnonzero(chosen)
-        )
+        rows = slice(0, count) if chosen[:count].all() else np.flatnonzero(chosen)
+        window = backlog.rows.select(rows)
+
         violations = []
         for group in self.progress.groups:
             before = copy_of(group) if isinstance(group, Windows) else group
-            if fresh := feed(group, window, job, False):
-                later = _look_ahead(
-                    replace(before, names=sorted({one.check for one in fresh})), backlog.rows, job
-                )
+            fresh = feed(group, window, job, False)
+            if fresh:
+                # The rows after the window may explain them.
+                violated = sorted({violation.check for violation in fresh})
+                later = _look_ahead(replace(before, names=violated), backlog.rows, job)
                 violations += _confirm(group, fresh, later, window)
-            if isinstance(before, WindowsByKey) and any(
-                merged.moments for merged in group.findings.values()
-            ):
+            is_violated = any(merged.moments for merged in group.findings.values())
+            if isinstance(before, WindowsByKey) and is_violated:
                 violations += self._further_culprits(before, backlog, job)
+
         backlog.hand_on(chosen, window)
         for name in {violation.check for violation in violations}:
             self.progress.certain.pop(name, None)  # The windows have it now, and may take it back.
@@ -350,105 +353,102 @@ class Checker:
         """Returns the violations in the backlog that are certain already."""
         budget_s = min(job.options.budget_s, AHEAD_BUDGET_S)
         job = replace(job, options=replace(job.options, budget_s=budget_s))
+        certain = self.progress.certain
+        has_loss = any(log.state.lost for log in backlog.logs)
+
         violations = []
         for group in groups:
-            if group.stopped or not (
-                names := [name for name in group.names if name in self.required]
-            ):
+            names = [name for name in group.names if name in self.required]
+            if group.stopped or not names:
                 continue
-            for name in () if any(log.state.lost for log in backlog.logs) else names:
-                self.progress.certain.pop(name, None)
-            for name, result in self._certain_results(
-                replace(group, names=names), backlog, job
-            ).items():
-                self.progress.certain[name] = result
+
+            # After a loss, what was certain before may no longer be found.
+            if not has_loss:
+                for name in names:
+                    certain.pop(name, None)
+
+            results = self._certain_results(replace(group, names=names), backlog, job)
+            for name, result in results.items():
+                certain[name] = result
                 if result.implied_by not in self.required:
-                    violations += [
-                        replace(violation, check=name) for violation in result.violations
-                    ]
-            if isinstance(group, WindowsByKey) and (
-                LINEARIZABLE in self.progress.certain or self.progress.culprits
-            ):
+                    violations += [replace(one, check=name) for one in result.violations]
+
+            has_culprit = LINEARIZABLE in certain or self.progress.culprits
+            if isinstance(group, WindowsByKey) and has_culprit:
                 violations += self._further_culprits(group, backlog, job)
         return violations
 
     def _further_culprits(
         self, windows: WindowsByKey, backlog: Backlog, job: Job
     ) -> list[Violation]:
-        """Returns the violations that remain if the responses which have been blamed count as
-        unknown.
-        """
+        """Returns the violations that remain if the responses blamed so far count as unknown."""
         progress = self.progress
+        tries = min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))
         violations: list[Violation] = []
-        for _ in range(min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))):
+        for _ in range(tries):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})
-            found = (
-                self._certain_results(excused, backlog, job)
-                .get(LINEARIZABLE, CheckResult())
-                .violations
-            )
+            results = self._certain_results(excused, backlog, job)
             fresh = [
-                one for one in found if one.events and one.events[-1].event not in progress.culprits
+                violation
+                for violation in results.get(LINEARIZABLE, CheckResult()).violations
+                if violation.events and violation.events[-1].event not in progress.culprits
             ]
             if not fresh:
                 return violations
-            progress.culprits = [*progress.culprits, *(one.events[-1].event for one in fresh)][
-                -MAX_CULPRITS:
-            ]
+
+            culprits = progress.culprits + [violation.events[-1].event for violation in fresh]
+            progress.culprits = culprits[-MAX_CULPRITS:]
             violations += fresh
         progress.has_more_culprits = True
         return violations
 
     def _certain_results(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
-        are_servers = all(log.is_of_server for log in backlog.logs if log.summary)
-        found = (self._judge_servers if are_servers else self._judge_backlog)(group, backlog, job)
-        results = {
-            name: _with_only(one, _proven(one.violations, one, group))
-            for name, one in found.items()
-        }
-        return {name: result for name, result in results.items() if result.violations}
+        if all(log.is_of_server for log in backlog.logs if log.summary):
+            results = self._judge_servers(group, backlog, job)
+        else:
+            results = self._judge_backlog(group, backlog, job)
+
+        certain = {}
+        for name, result in results.items():
+            if proven := _proven(result.violations, result, group):
+                certain[name] = _with_only(result, proven)
+        return certain
 
     def _judge_servers(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
-        """Judges logs that are reread as a whole, where the other readings of their guesses can be
-        tried.
-        """
-        unended = partial(_unended, [log for log in backlog.logs if not log.state.has_ended])
-        run = in_every_reading(
-            unended, whole_run(list(map(while_growing, self.progress.logs)), self.config)
-        )
-        return (
-            {} if _may_have_traitors(run) else judge(Execution(run, job.options), job, group.names)
-        )
+        """Judges reread logs as a whole, where the other readings of their guesses can be tried."""
+        growing = [log for log in backlog.logs if not log.state.has_ended]
+        run = whole_run(list(map(while_growing, self.progress.logs)), self.config)
+        run = in_every_reading(partial(_unended, growing), run)
+        if _may_have_traitors(run):
+            return {}
+        return judge(Execution(run, job.options), job, group.names)
 
     def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
-        found = {
-            name: one
-            for name, one in _look_ahead(group, backlog.rows, job).items()
-            if one.violations
-        }
+        # A violation is certain if no line that is still to come can precede it.
+        results = _look_ahead(group, backlog.rows, job)
         certain = {
             name: _settled(name, result, backlog)
-            for name, result in found.items()
-            if name in group.names
+            for name, result in results.items()
+            if result.violations and name in group.names
         }
-        doubtful = [
-            name for name, some in certain.items() if len(some) < len(found[name].violations)
-        ]
+        doubtful = [name for name in certain if len(certain[name]) < len(results[name].violations)]
+
+        # Any other is certain if it stands although the ends of the logs are missing.
         if doubtful and not _may_have_traitors(job.outline.sample):
-            open_job = with_open_ends(job, [log for log in backlog.logs if not log.state.has_ended])
-            for name, result in _look_ahead(
-                replace(group, names=doubtful), backlog.rows, open_job
-            ).items():
-                is_guessed = has_code(
-                    result.rests_on, Assumed.NEW_VALUES
-                ) and not _has_examined_enough(result)
-                if name in doubtful and not is_guessed:
-                    known = set(map(identity, certain[name]))
-                    certain[name] += [
-                        one for one in result.violations if identity(one) not in known
-                    ]
-                    found[name] = found[name] if known else result
-        return {name: _with_only(found[name], some) for name, some in certain.items()}
+            growing = [log for log in backlog.logs if not log.state.has_ended]
+            open_job = with_open_ends(job, growing)
+            open_results = _look_ahead(replace(group, names=doubtful), backlog.rows, open_job)
+            for name, result in open_results.items():
+                assumes_new_values = has_code(result.rests_on, Assumed.NEW_VALUES)
+                is_guessed = assumes_new_values and not _has_examined_enough(result)
+                if name not in doubtful or is_guessed:
+                    continue
+                known = set(map(identity, certain[name]))
+                certain[name] += [one for one in result.violations if identity(one) not in known]
+                if not known:
+                    results[name] = result
+
+        return {name: _with_only(results[name], violations) for name, violations in certain.items()}
 
 
 def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:

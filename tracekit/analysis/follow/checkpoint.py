@@ -130,14 +130,15 @@ class CheckpointFile:
     def save(self, progress: Progress) -> None:
         """Replaces the file."""
         tables: list[pa.Buffer] = []
-        sections = [json.dumps(encode(progress, tables)).encode(), *tables]
+        text = json.dumps(encode(progress, tables)).encode()
+        sections = [text, *tables]
+
         checksum = 0
         for section in sections:
             checksum = zlib.crc32(section, checksum)
-        head = json.dumps(
-            {**self.task[SCHEMA], "sizes": list(map(len, sections)), "checksum": checksum}
-        ).encode()
-        write_whole(self.path, lambda file: file.writelines([head, b"\n", *sections]), "the state")
+        head = {**self.task[SCHEMA], "sizes": list(map(len, sections)), "checksum": checksum}
+        contents = [json.dumps(head).encode(), b"\n", *sections]
+        write_whole(self.path, lambda file: file.writelines(contents), "the state")
 
     def note_printed(self, id: str, check: str) -> None:
         """Adds a violation to the file, which takes far less time than saving."""

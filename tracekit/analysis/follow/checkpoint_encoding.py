@@ -96,11 +96,8 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
         case Mapping():
             return {"mapping": [each(pair) for pair in value.items()]}
         case tuple() | frozenset() | set():
-            return {
-                next(
-                    kind.__name__ for kind in (tuple, frozenset, set) if isinstance(value, kind)
-                ): each(value)
-            }
+            container = next(kind for kind in (tuple, frozenset, set) if isinstance(value, kind))
+            return {container.__name__: each(value)}
         case list():
             return each(value)
     return {"object": [name_of_class(type(value)), members()]} if is_dataclass(value) else value

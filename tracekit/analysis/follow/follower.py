@@ -24,7 +24,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
-from tracekit.results import Verdict, Violation
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.memory import release_freed
 
 POLL_S = 0.1
@@ -89,16 +89,23 @@ class Display(Protocol):
 
 
 def id_of(violation: Violation) -> str:
-    """Names a violation by its check and by the event that breaks the rule, so that every reading
-    gives the same.
-    """
-    return hashlib.sha256(
-        f"{violation.check}\n{identity(violation)[1]}".encode("utf-8", "replace")
-    ).hexdigest()[:16]
+    """Names a violation by its check and its culprit, so that every reading gives the same id."""
+    _, culprit = identity(violation)
+    text = f"{violation.check}\n{culprit}"
+    return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:16]
 
 
 def _describe_loss(log: Log) -> str:
     return f"{log.state.lost}, so lines may have been lost and no check can hold"
+
+
+def _describe_giving_up(names: Sequence[str], result: CheckResult) -> str:
+    if len(names) < 4:
+        checks = listed(names)
+    else:
+        checks = f"{names[0]} and {count(len(names) - 1, 'other check')}"
+    advice = f". Try: {result.tried[0]}" if result.tried else ""
+    return f"{checks} will be UNKNOWN from here on: {result.reasons[0]}{advice}"
 
 
 class Follower:
@@ -293,17 +300,9 @@ class Follower:
                     f"too many events are waiting for {log.name}, so they are checked without it"
                 )
         for group in self.checker.progress.groups:
-            if group.stopped and (
-                names := [name for name in group.names if name in self.checker.required]
-            ):
-                sums = group.findings[names[0]].sums
-                steps = "".join(f". Try: {step}" for step in sums.tried[:1])
-                what = (
-                    listed(names)
-                    if len(names) < 4
-                    else f"{names[0]} and {count(len(names) - 1, 'other check')}"
-                )
-                self._tell_once(f"{what} will be UNKNOWN from here on: {sums.reasons[0]}{steps}")
+            names = [name for name in group.names if name in self.checker.required]
+            if group.stopped and names:
+                self._tell_once(_describe_giving_up(names, group.findings[names[0]].sums))
 
     def _status(self, is_behind: bool) -> Status:
         going = {

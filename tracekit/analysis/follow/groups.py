@@ -35,6 +35,14 @@ from tracekit.trace.trace import Trace
 
 AFTERWARDS = "analyze the logs without --follow once they are complete"
 MORE_MEMORY = "raise --max-memory"
+MISFIT = Statement(
+    Why.OTHER_PART,
+    "later events show that the run cannot be split in the way that its start suggested",
+)
+BEGAN_LATE = Statement(
+    Why.OTHER_PART,
+    "this check may depend on events that were discarded before its own events began",
+)
 
 
 @dataclass
@@ -164,41 +172,35 @@ def best_splitter(name: str, sample: Execution) -> Splitter:
 def assign(
     groups: list[Group], names: Collection[str], sample: Execution, seen: Trace | None, horizon: int
 ) -> None:
-    """Adds the checks that are in no group yet, and stops the groups whose splitter does not fit
-    the run after all.
+    """Adds the checks that are in no group yet, and stops the groups that no longer fit the run.
 
     seen: the sample of the rows that the groups have been fed, if any.
     """
     for group in groups:
         if not group.stopped and not group.splitter.fits(sample):
-            why = Statement(
-                Why.OTHER_PART,
-                "later events show that the run cannot be split in the way that its start "
-                "suggested",
-            )
             for merged in group.findings.values():
-                merged.excuse(why)
-            group.stop(why, AFTERWARDS)
-    late = Statement(
-        Why.OTHER_PART,
-        "this check may depend on events that were discarded before its own events began",
-    )
-    for name in sorted(set(names).difference(*(group.names for group in groups))):
+                merged.excuse(MISFIT)
+            group.stop(MISFIT, AFTERWARDS)
+
+    unassigned = set(names).difference(*(group.names for group in groups))
+    for name in sorted(unassigned):
         splitter = best_splitter(name, sample)
-        has_missed = seen is not None and bool(splitter.rows(seen).any())
-        own = next(
-            (group for group in groups if group.splitter is splitter and not group.stopped), None
-        )
+        has_missed_rows = seen is not None and bool(splitter.rows(seen).any())
+        running = (group for group in groups if group.splitter is splitter and not group.stopped)
+        own = next(running, None)
         if own is None:
-            windows = WindowsByKey if name == LINEARIZABLE else Windows
-            groups.append(
-                windows(splitter, [name], horizon, 0)
-                if isinstance(splitter, Windower)
-                else Collected(splitter, [name])
-            )
-            if has_missed:
-                groups[-1].stop(late, AFTERWARDS)
-            continue
-        own.names = [*own.names, name]
-        if has_missed and isinstance(own, Windows):
-            own.findings.setdefault(name, Merged()).doubt(late, AFTERWARDS)
+            own = _new_group(name, splitter, horizon)
+            groups.append(own)
+            if has_missed_rows:
+                own.stop(BEGAN_LATE, AFTERWARDS)
+        else:
+            own.names = [*own.names, name]
+            if has_missed_rows and isinstance(own, Windows):
+                own.findings.setdefault(name, Merged()).doubt(BEGAN_LATE, AFTERWARDS)
+
+
+def _new_group(name: str, splitter: Splitter, horizon: int) -> Group:
+    if not isinstance(splitter, Windower):
+        return Collected(splitter, [name])
+    kind = WindowsByKey if name == LINEARIZABLE else Windows
+    return kind(splitter, [name], horizon, max_kept=0)

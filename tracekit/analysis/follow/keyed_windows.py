@@ -48,34 +48,48 @@ class WindowsByKey(Windows):
         if self.excused:
             chunk = _excuse(chunk, self.excused)
             self.kept = self.kept and _excuse(self.kept, self.excused)
-        has_forgotten = self.forgot
+
+        had_forgotten = self.forgot
         violations = super().feed(chunk, job, final)
-        if has_forgotten and violations:
-            for merged in self.findings.values():
-                reworded = (
-                    _reword(one) if identity(one) in map(identity, violations) else one
-                    for one in merged.sums.violations
-                )
-                merged.sums = replace(merged.sums, violations=tuple(reworded))
+        if had_forgotten and violations:
+            self._reword_findings(violations)
             violations = list(map(_reword, violations))
-        if (
-            self.kept is not None
-            and "key" in self.kept
-            and (is_idle := self._find_idle(self.kept)).any()
-        ):
-            self.idle = [*self.idle, compacted(where(self.kept, is_idle))]
-            self.kept = where(self.kept, ~is_idle)
-            while len(self.idle) > 1 and len(self.idle[-2]) <= 2 * len(self.idle[-1]):
-                self.idle[-2:] = [compacted(stack(self.idle[-2:]))]
+
+        self._set_idle_keys_aside()
+        self._stop_if_too_large()
+        if self.stopped:
+            self.idle = []
+        return violations
+
+    def _reword_findings(self, violations: Sequence[Violation]) -> None:
+        fresh = set(map(identity, violations))
+        for merged in self.findings.values():
+            reworded = (
+                _reword(one) if identity(one) in fresh else one for one in merged.sums.violations
+            )
+            merged.sums = replace(merged.sums, violations=tuple(reworded))
+
+    def _set_idle_keys_aside(self) -> None:
+        if self.kept is None or "key" not in self.kept:
+            return
+        is_idle = self._find_idle(self.kept)
+        if not is_idle.any():
+            return
+
+        self.idle = [*self.idle, compacted(where(self.kept, is_idle))]
+        self.kept = where(self.kept, ~is_idle)
+        while len(self.idle) > 1 and len(self.idle[-2]) <= 2 * len(self.idle[-1]):
+            self.idle[-2:] = [compacted(stack(self.idle[-2:]))]
+
+    def _stop_if_too_large(self) -> None:
         rows = sum(map(len, self.idle))
-        if rows > CHEAPER * self.max_kept:
+        limit = CHEAPER * self.max_kept
+        if rows > limit:
             why = (
-                f"later events may depend on {rows:,} earlier ones, but only "
-                f"{CHEAPER * self.max_kept:,} fit in memory"
+                f"later events may depend on {rows:,} earlier ones, "
+                f"but only {limit:,} fit in memory"
             )
             self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
-        self.idle = [] if self.stopped else self.idle
-        return violations
 
     def _take_keys_of(self, chunk: Trace) -> list[Trace]:
         wanted = unique(labels_of(chunk, "key")[self.splitter.rows(chunk)])
@@ -96,20 +110,24 @@ class WindowsByKey(Windows):
     def _find_idle(self, kept: Trace) -> Bool:
         """The rows of the keys whose operations are all old, answered and unmistakable."""
         invoke, completion, doubtful, _ = pair_calls(kept, ProgramOrder.of(kept))
-        labels = labels_of(kept, "key")
         state = kept.get(STATE)
-        is_idle = np.zeros(len(kept), np.bool_)
         assert state is not None, "windows mark the rows that they keep"
+        is_idle = np.zeros(len(kept), np.bool_)
+        if doubtful.any():
+            return is_idle
+
         start = np.where(invoke >= 0, invoke, completion)
         end = np.where(completion >= 0, completion, invoke)
+        labels = labels_of(kept, "key")
         key = np.where(labels[start] >= 0, labels[start], labels[end])
-        is_busy = (
-            (start == end) | doubtful | (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
-        )
-        is_busy |= (np.maximum(start, end) >= len(kept) - max(1, self.horizon)) | (
-            state.values[end] == OPEN
-        )
-        is_idle[start] = is_idle[end] = ~isin(key, key[is_busy]) & (not doubtful.any())
+
+        lacks_a_half = start == end
+        has_unclear_key = (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
+        is_recent = np.maximum(start, end) >= len(kept) - max(1, self.horizon)
+        is_open = state.values[end] == OPEN
+        busy_keys = key[lacks_a_half | has_unclear_key | is_recent | is_open]
+
+        is_idle[start] = is_idle[end] = ~isin(key, busy_keys)
         return is_idle
 
 

@@ -43,11 +43,10 @@ class Rereader:
     ) -> None:
         self.max_bytes = max_bytes
         self.is_full = bool(checkpoint and checkpoint["is_full"])
-        self._lines = (
-            KeptLines.restored(path, formats, checkpoint["kept"])
-            if checkpoint
-            else KeptLines(path, formats)
-        )
+        if checkpoint:
+            self._lines = KeptLines.restored(path, formats, checkpoint["kept"])
+        else:
+            self._lines = KeptLines(path, formats)
         self._is_outdated = True
         self._due = 0.0
 

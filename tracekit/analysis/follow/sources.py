@@ -353,9 +353,9 @@ class Tail:
             with suppress(FileNotFoundError):
                 file = _open(path) if path != self.path else open_shared(path)
                 is_first = self._file is None and path == self.path
-                if (is_first or _read_at(file, 0, 1)) and Neighbors(
-                    self.path
-                ).rotated == neighbors.rotated:
+                is_readable = is_first or _read_at(file, 0, 1)
+                # Another rotation since the listing would have put another file under this name.
+                if is_readable and Neighbors(self.path).rotated == neighbors.rotated:
                     self._later = None, []
                     return path, file, neighbors
                 file.close()

@@ -43,39 +43,42 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     is_cut_short: whether the run goes on beyond what has been read.
     """
     progress = checker.progress
-    logs = checker.progress.logs
+    logs = progress.logs
     for log in logs:
         log.state.handle(Event.GAP_POSSIBLE)
     require_templates(logs, checker.config)
     if not any(log.events for log in logs):
         return _without_events(logs)
+
     is_whole = not is_cut_short and all(
         log.summary and log.sample.complete and not log.state.lost for log in logs
     )
-    result = _analyze_whole(checker, is_cut_short) if progress.past.sample is None else None
-    if (
-        result is not None
-        and is_whole
-        and all(violation.check != LINEARIZABLE for violation in result.violations)
-    ):
-        return result
-    backlog = checker.backlog()
-    job = checker.plan(backlog)
+    result = None
+    if progress.past.sample is None:  # No window was made, so all rows are still there.
+        result = _analyze_whole(checker, is_cut_short)
+        may_hide_culprits = any(violation.check == LINEARIZABLE for violation in result.violations)
+        if is_whole and not may_hide_culprits:
+            return result
+
     # An end marker that is missing excuses more than it can explain, so what is certain without one
     # is noted first.
+    backlog = checker.backlog()
+    job = checker.plan(backlog)
     groups = [group for group in progress.groups if not is_whole or isinstance(group, WindowsByKey)]
     ahead = checker.judge_ahead(groups, backlog, job)
     running = {name for group in progress.groups if not group.stopped for name in group.names}
     certain = {
-        name: found
-        for name, found in progress.certain.items()
+        name: earlier
+        for name, earlier in progress.certain.items()
         if not is_whole or name not in running
     }
-    result = _finish_windows(checker, backlog, job, is_cut_short) if result is None else result
-    checks = (_doubt_pass(_with_certain(check, certain), logs) for check in result.checks)
-    return replace(
-        result, checks=tuple(_with_all_culprits(check, ahead, progress) for check in checks)
-    )
+
+    if result is None:
+        result = _finish_windows(checker, backlog, job, is_cut_short)
+    checks = (_with_certain(check, certain) for check in result.checks)
+    checks = (_doubt_pass(check, logs) for check in checks)
+    checks = (_with_all_culprits(check, ahead, progress) for check in checks)
+    return replace(result, checks=tuple(checks))
 
 
 def _without_events(logs: Sequence[Log]) -> RunResult:

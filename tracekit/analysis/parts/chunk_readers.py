@@ -88,11 +88,8 @@ class RowGroups:
             return None
         table = pa.Table.from_batches([batch]).replace_schema_metadata(metadata)
         for name, value in self.partition.items():
-            table = (
-                table
-                if name in table.column_names
-                else table.append_column(name, pa.repeat(value, len(table)))
-            )
+            if name not in table.column_names:
+                table = table.append_column(name, pa.repeat(value, len(table)))
         return table
 
 
@@ -202,9 +199,7 @@ class InMemory:
 
     def chunks(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
         """See `ChunkReader`."""
-        trace = (
-            self.trace
-            if columns is None
-            else without_columns(self.trace, self.trace.columns.keys() - columns)
-        )
+        trace = self.trace
+        if columns is not None:
+            trace = without_columns(trace, trace.columns.keys() - columns)
         yield trace.select(np.arange(self.rows.start, self.rows.stop))

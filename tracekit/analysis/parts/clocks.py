@@ -65,8 +65,6 @@ def arrives_early(messages: Messages, time: Column) -> bool:
     """Whether a message was received before it was sent, or lacks a time."""
     receives = np.flatnonzero(messages.send_of >= 0)
     sends = messages.send_of[receives]
-    return bool(
-        (
-            ~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])
-        ).any()
-    )
+    is_timed = time.has(sends) & time.has(receives)
+    is_early = time.values[receives] < time.values[sends]
+    return bool((~is_timed | is_early).any())

@@ -55,18 +55,21 @@ def _column_bytes(column: AnyColumn, weights: Int64) -> float:
     values = float(weights.sum(where=column.present))
     own = PER_ABSENT_VALUE * float(weights.sum()) + PER_VALUE * values
     if isinstance(column, Column):
-        is_varied = column.texts is not None and 2 * len(column.texts) > np.count_nonzero(
-            column.present
-        )
-        return own + (
-            3 * values * column.texts.nbytes / max(1, len(column.texts))
-            if is_varied and column.texts
-            else 0
-        )
+        return own + _string_bytes(column, values)
+
     members = float(np.dot(np.diff(column.offsets), weights))
     if not isinstance(column.items, Column):
         return own + PER_STEP * members
     return own + (PER_CLOCK_ENTRY if column.items.dtype == np.int32 else PER_VALUE) * members
+
+
+def _string_bytes(column: Column, values: float) -> float:
+    """The memory for a column's strings. They count only if most of them are distinct."""
+    texts = column.texts
+    if not texts or 2 * len(texts) <= np.count_nonzero(column.present):
+        return 0
+    size: float = 3 * values * texts.nbytes / len(texts)
+    return size
 
 
 @immutable
@@ -114,20 +117,18 @@ def file_bytes(file: Path, room: int) -> FileBytes:
 def _table_bytes(file: Path) -> FileBytes:
     with open_parquet(file, dictionaries=False) as opened:
         meta = opened.metadata
+
+    per_value = {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}
     values = 0.0
     for group in map(meta.row_group, range(meta.num_row_groups)):
         for chunk in map(group.column, range(meta.num_columns)):
             name = chunk.path_in_schema.partition(".list.")[0]
             stats = chunk.statistics
-            present = chunk.num_values - (
-                stats.null_count if stats is not None and stats.has_null_count else 0
-            )
-            values += {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}.get(
-                name, PER_VALUE
-            ) * present
-            values += (
-                3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0
-            )
+            nulls = stats.null_count if stats is not None and stats.has_null_count else 0
+            values += per_value.get(name, PER_VALUE) * (chunk.num_values - nulls)
+            if chunk.physical_type == "BYTE_ARRAY":
+                values += 3 * chunk.total_uncompressed_size
+
     total = meta.num_rows * (PER_EVENT + PER_ABSENT_VALUE * meta.num_columns) + round(values)
     return FileBytes(total // 3, total - total // 3, meta.num_rows)
 

@@ -51,6 +51,6 @@ def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:
     firsts = np.insert(ranges[::2], places, numbers)
     lasts = np.insert(ranges[1::2], places, numbers)
     is_apart = firsts[1:] != lasts[:-1] + 1
-    return np.column_stack(
-        [firsts[np.append(True, is_apart)], lasts[np.append(is_apart, True)]]
-    ).reshape(-1)
+    firsts = firsts[np.append(True, is_apart)]
+    lasts = lasts[np.append(is_apart, True)]
+    return np.column_stack([firsts, lasts]).reshape(-1)

@@ -131,11 +131,9 @@ class LargeInput:
             own = list(islice(outcomes, len(some)))
             failure = next((outcome for outcome in own if isinstance(outcome, TracekitError)), None)
             log = failure or log_of([scanned for outcome in own for scanned in outcome], file)
-            self._outcomes[key] = (
-                replace(log, sample=replace(log.sample, path=str(file)))
-                if isinstance(log, Log)
-                else log
-            )
+            if isinstance(log, Log):
+                log = replace(log, sample=replace(log.sample, path=str(file)))
+            self._outcomes[key] = log
 
     def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
         if self.place.engine.workers:

@@ -51,33 +51,42 @@ class Source:
         """Yields the chunks with the run's processes, types and numbers."""
         scan = self.scan
         names = [name for name in outline.sample.columns if name in columns]
-        for number, chunk in enumerate(scan.reader.chunks(None if scan.has_repeats else names)):
+        # Only a reader of all columns drops the repeated rows.
+        chunks = scan.reader.chunks(None if scan.has_repeats else names)
+        for number, chunk in enumerate(chunks):
             assert chunk.kept is not None, "readers number their rows"
-            if (
-                number >= len(scan.chunk_stats)
-                or len(chunk) != scan.chunk_stats[number].events.sum()
-            ):
-                at = chunk.path or outline.sample.path
-                hint = "analyze a copy of it, or use --follow"
-                raise TracekitError(
-                    "TK101", "the file changed while it was being read", at=at, help=hint
-                )
+            self._require_unchanged(number, chunk, outline)
             processes = scan.chunk_stats[number].processes
-            chunk = replace(chunk, kept=chunk.kept + self.first_row) if self.first_row else chunk
+
+            if self.first_row:
+                chunk = replace(chunk, kept=chunk.kept + self.first_row)
             if scan.offsets is not None:
-                chunk = replace(
-                    chunk, seq=chunk.seq + by_row(chunk, processes, scan.offsets[number])
-                )
-            chunk = in_folder(replace(chunk, path=self.shared_name)) if self.shared_name else chunk
-            chunk = replace(
-                conform(link_chunk(chunk, self.meanings), outline.sample, names), outline=outline
-            )
+                offsets = scan.offsets[number]
+                chunk = replace(chunk, seq=chunk.seq + by_row(chunk, processes, offsets))
+            if self.shared_name:
+                chunk = in_folder(replace(chunk, path=self.shared_name))
+
+            chunk = conform(link_chunk(chunk, self.meanings), outline.sample, names)
+            chunk = replace(chunk, outline=outline)
             if self.positions is not None:
-                position = ProgramOrder.of(chunk).index + by_row(
-                    chunk, processes, self.positions[number]
-                )
-                chunk = with_columns(chunk, **{LOST: Column(chunk.seq - position)})
+                chunk = with_lost_counts(chunk, processes, self.positions[number])
             yield chunk
+
+    def _require_unchanged(self, number: int, chunk: Trace, outline: Outline) -> None:
+        stats = self.scan.chunk_stats
+        if number >= len(stats) or len(chunk) != stats[number].events.sum():
+            raise TracekitError(
+                "TK101",
+                "the file changed while it was being read",
+                at=chunk.path or outline.sample.path,
+                help="analyze a copy of it, or use --follow",
+            )
+
+
+def with_lost_counts(chunk: Trace, processes: Sequence[str], earlier_events: Int64) -> Trace:
+    """Adds the column `LOST`, given how many events of each process come before the chunk."""
+    position = ProgramOrder.of(chunk).index + by_row(chunk, processes, earlier_events)
+    return with_columns(chunk, **{LOST: Column(chunk.seq - position)})
 
 
 @immutable
@@ -173,45 +182,57 @@ class Numbering:
 
     def __init__(self, chunk_stats: Sequence[ChunkStats]) -> None:
         self.events = Counter[str]()
-        squares = Counter[str]()
-        first: dict[str, int] = {}
-        last: dict[str, int] = {}
         self.in_order = all(stats.in_order for stats in chunk_stats)
+        self._first: dict[str, int] = {}
+        self._last: dict[str, int] = {}
+        self._squares = Counter[str]()
+
         positions = []
         for stats in chunk_stats:
             positions.append(np.array([self.events[name] for name in stats.processes], np.int64))
-            numbers = (
-                array.tolist() for array in (stats.events, stats.first, stats.last, stats.checksum)
-            )
-            for name, events, low, high, checksum in zip(stats.processes, *numbers, strict=True):
-                self.in_order &= low > last.get(name, -1) or name == NEMESIS
-                self.events[name] += events
-                first[name] = min(low, first.get(name, low))
-                last[name] = max(high, last.get(name, high))
-                squares[name] += checksum
-        counts = {name: events for name, events in self.events.items() if name != NEMESIS}
-        start = 1 if min(first.values(), default=0) == 1 else 0
-        self.missing = {
-            name: lost for name, n in counts.items() if (lost := last[name] + 1 - start - n) > 0
-        }
-        is_counted = all(
-            last[name] == n - 1 and (squares[name] - (n - 1) * n * (2 * n - 1) // 6) % 2**64 == 0
-            for name, n in counts.items()
-        )
-        sums = (
-            self.events,
-            first,
-            last,
-            {name: (n + 2**63) % 2**64 - 2**63 for name, n in squares.items()},
-        )
-        events, low, high, checksum = (
-            np.array(list(numbers.values()), np.int64) for numbers in sums
-        )
-        self.total = ChunkStats(
-            tuple(self.events), events, low, high, checksum, self.in_order, 0, {}
-        )
+            self._add(stats)
+
+        names = [name for name in self.events if name != NEMESIS]
+        is_counted = all(map(self._counts_from_zero, names))
+        self.missing = self._count_missing(names)
+        self.total = self._total()
         self.is_known = is_counted or self.in_order
         self.positions = positions if self.in_order and not is_counted else []
+
+    def _add(self, stats: ChunkStats) -> None:
+        arrays = (stats.events, stats.first, stats.last, stats.checksum)
+        columns = (array.tolist() for array in arrays)
+        for name, events, first, last, checksum in zip(stats.processes, *columns, strict=True):
+            self.in_order &= first > self._last.get(name, -1) or name == NEMESIS
+            self.events[name] += events
+            self._first[name] = min(first, self._first.get(name, first))
+            self._last[name] = max(last, self._last.get(name, last))
+            self._squares[name] += checksum
+
+    def _counts_from_zero(self, name: str) -> bool:
+        """Whether a process has each `seq` from 0 on once, going by the sum of their squares."""
+        n = self.events[name]
+        expected_squares = (n - 1) * n * (2 * n - 1) // 6
+        return self._last[name] == n - 1 and (self._squares[name] - expected_squares) % 2**64 == 0
+
+    def _count_missing(self, names: Sequence[str]) -> dict[str, int]:
+        start = 1 if min(self._first.values(), default=0) == 1 else 0  # A run may count from 1.
+        missing = {name: self._last[name] + 1 - start - self.events[name] for name in names}
+        return {name: events for name, events in missing.items() if events > 0}
+
+    def _total(self) -> ChunkStats:
+        # The checksums wrap around, like int64.
+        checksums = [(squares + 2**63) % 2**64 - 2**63 for squares in self._squares.values()]
+        return ChunkStats(
+            processes=tuple(self.events),
+            events=np.array(list(self.events.values()), np.int64),
+            first=np.array(list(self._first.values()), np.int64),
+            last=np.array(list(self._last.values()), np.int64),
+            checksum=np.array(checksums, np.int64),
+            in_order=self.in_order,
+            turns=0,
+            overlap={},
+        )
 
 
 def has_moved_times(joined: Trace, samples: Sequence[Trace]) -> bool:

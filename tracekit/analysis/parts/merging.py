@@ -81,50 +81,42 @@ class Merged:
         new = other.sums
         known = set(map(identity, old.violations))
         fresh = [
-            pair
-            for pair in zip(other.moments, new.violations, strict=True)
-            if identity(pair[1]) not in known
+            (moment, violation)
+            for moment, violation in zip(other.moments, new.violations, strict=True)
+            if identity(violation) not in known
         ]
+
         # Each part lists root causes first, and merging keeps that order.
-        first = list(
-            heapq.merge(zip(self.moments, old.violations, strict=True), fresh, key=itemgetter(0))
-        )
-        if fresh and first[0] is fresh[0]:
+        earlier = zip(self.moments, old.violations, strict=True)
+        by_time = list(heapq.merge(earlier, fresh, key=itemgetter(0)))
+        if fresh and by_time[0] is fresh[0]:
             self.shown = other.shown
-        self.moments = [moment for moment, _ in first[:listed_at_most]]
-        self.sums = (
-            new
-            if not self.parts and not old.reasons
-            else CheckResult(
-                examined=dict(_added(old.examined, new.examined)),
-                violations=tuple(violation for _, violation in first[:listed_at_most]),
-                violations_total=old.violations_total
-                + new.violations_total
-                - len(new.violations)
-                + len(fresh),
-                reasons=_few(old.reasons, new.reasons),
-                tried=_few(old.tried, new.tried),
-                suspected=old.suspected or new.suspected,
-                applicable=old.applicable or new.applicable,
-                method=old.method or new.method,
-                rests_on=_few(old.rests_on, new.rests_on),
-                broken_assumptions=_few(old.broken_assumptions, new.broken_assumptions),
-                seconds=old.seconds + new.seconds,
-            )
-        )
+        del by_time[listed_at_most:]
+        self.moments = [moment for moment, _ in by_time]
+
+        if self.parts or old.reasons:
+            repeated = len(new.violations) - len(fresh)
+            violations = tuple(violation for _, violation in by_time)
+            self.sums = _add_results(old, new, violations, repeated)
+        else:
+            self.sums = new
         if self.parts and has_tally(self.sums):
             self.sums = add_tallies(self.sums, (old, new))
             self.moments = self.moments[:1]
-        for code, choices in other.assumed.items():
-            distinct = {
-                tuple(map(_choice, one)): one for one in (*self.assumed.get(code, ()), *choices)
-            }
-            self.assumed[code] = list(distinct.values())[:2]
+
+        self._add_assumptions(other)
         self.held = self.held or other.held
         self.skipped = self.skipped or other.skipped
-        self.parts = self.parts + other.parts
+        self.parts += other.parts
         self.stands |= other.stands
         return [violation for _, violation in fresh]
+
+    def _add_assumptions(self, other: Merged) -> None:
+        """Keeps two different choices at most, which is enough to show that the parts disagree."""
+        for code, choices in other.assumed.items():
+            all_choices = (*self.assumed.get(code, ()), *choices)
+            distinct = {tuple(map(_choice, statements)): statements for statements in all_choices}
+            self.assumed[code] = list(distinct.values())[:2]
 
     def doubt(self, reason: str, *steps: str) -> None:
         """Notes why the check cannot be said to hold. Its violations stand."""
@@ -184,6 +176,25 @@ class Merged:
         return result
 
 
+def _add_results(
+    old: CheckResult, new: CheckResult, violations: tuple[Violation, ...], repeated: int
+) -> CheckResult:
+    """Adds up two results, given the violations to list and how many of them both have."""
+    return CheckResult(
+        examined=dict(_added(old.examined, new.examined)),
+        violations=violations,
+        violations_total=old.violations_total + new.violations_total - repeated,
+        reasons=_few(old.reasons, new.reasons),
+        tried=_few(old.tried, new.tried),
+        suspected=old.suspected or new.suspected,
+        applicable=old.applicable or new.applicable,
+        method=old.method or new.method,
+        rests_on=_few(old.rests_on, new.rests_on),
+        broken_assumptions=_few(old.broken_assumptions, new.broken_assumptions),
+        seconds=old.seconds + new.seconds,
+    )
+
+
 def _added(first: Mapping[str, int], second: Mapping[str, int]) -> Counter[str]:
     total = Counter(first)
     total.update(second)
@@ -195,11 +206,9 @@ def _choice(statement: str) -> str:
 
     The fact ``choice`` leaves out the evidence, and is empty if nothing was chosen.
     """
-    return (
-        statement.chosen
-        if isinstance(statement, Guess)
-        else str(facts_of(statement).get("choice", statement))
-    )
+    if isinstance(statement, Guess):
+        return statement.chosen
+    return str(facts_of(statement).get("choice", statement))
 
 
 def _few(first: Sequence[str], second: Sequence[str]) -> tuple[str, ...]:

@@ -140,11 +140,10 @@ def consistent_chunks(chunks: Iterator[Trace], horizon: int) -> Iterator[tuple[T
     while following is not None:
         chunk = stack([*held, following])
         following = next(chunks, None)
-        waits = (
-            np.zeros(len(chunk), np.bool_)
-            if following is None
-            else must_wait(chunk, following, horizon)
-        )
+        if following is None:
+            waits = np.zeros(len(chunk), np.bool_)
+        else:
+            waits = must_wait(chunk, following, horizon)
         held = [compacted(where(chunk, waits))] if waits.any() else []
         yield where(chunk, ~waits), following is None
 

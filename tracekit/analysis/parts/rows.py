@@ -49,11 +49,9 @@ def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
     for name, rows in blank.items():
         column = trace.get(name)
         if column is not None and rows.any():
-            values = (
-                column.values
-                if column.texts is None
-                else np.where(rows, np.int32(-1), column.values)
-            )
+            values = column.values
+            if column.texts is not None:
+                values = np.where(rows, np.int32(-1), values)
             columns[name] = Column(values, column.present & ~rows, column.texts)
     return with_columns(trace, **columns)
 
@@ -140,12 +138,9 @@ def _like(model: AnyColumn, column: AnyColumn | None, rows: int) -> AnyColumn:
 
 
 def _type_of(column: AnyColumn) -> list[str]:
-    steps = (
-        column.items.values()
-        if isinstance(column, ListColumn) and isinstance(column.items, Mapping)
-        else ()
-    )
-    return [describe(column), *map(describe, steps)]
+    if isinstance(column, ListColumn) and isinstance(column.items, Mapping):
+        return [describe(column), *map(describe, column.items.values())]
+    return [describe(column)]
 
 
 def compacted(trace: Trace) -> Trace:
@@ -162,11 +157,10 @@ def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, Column):
         return _compact_strings(column)
     items = column.items
-    items = (
-        _compact_strings(items)
-        if isinstance(items, Column)
-        else {n: _compact_strings(c) for n, c in items.items()}
-    )
+    if isinstance(items, Column):
+        items = _compact_strings(items)
+    else:
+        items = {name: _compact_strings(member) for name, member in items.items()}
     return ListColumn(column.stored_offsets, items, column.stored_valid)
 
 

@@ -57,18 +57,17 @@ def _examples(trace: Trace) -> Bool:
     everything = np.ones(len(trace), np.bool_)
     calls = client_rows(trace)
     chosen = _first_of_each_sort(trace) | _returns_to_term_0(trace)
-    for rows in (everything, *([calls] if calls.any() and not calls.all() else [])):
+    has_calls_and_others = calls.any() and not calls.all()
+    for rows in (everything, calls) if has_calls_and_others else (everything,):
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
     for name, column in trace.columns.items():
         present = column.present
         if present.any():
             chosen[[present.argmax(), present.argmin()]] = True
         if isinstance(column, Column) and name in CLOCKS and present.any():
-            times = (
-                column.values
-                if present.all()
-                else np.where(present, column.values, column.values[present.argmax()])
-            )
+            times = column.values
+            if not present.all():
+                times = np.where(present, times, times[present.argmax()])
             chosen[[times.argmin(), times.argmax()]] = True
     for name in ("peer", "source", "fault.process"):
         values = trace.get(name)
@@ -99,11 +98,13 @@ def _first_of_each_sort(trace: Trace) -> Bool:
     """
     f = trace.get("f")
     is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS
-    sorts: list[NDArray[Any]] = [
-        trace.kind,
-        *([_names(trace)] if "name" in trace else []),
-        *([f.values] if f and is_named else []),
-    ]
+    sorts: list[NDArray[Any]] = [trace.kind]
+    if "name" in trace:
+        sorts.append(_names(trace))
+    if f and is_named:
+        sorts.append(f.values)
+
+    # Each bit says whether a row has one of the optional fields.
     fields = np.zeros(len(trace), np.int32)
     optional = [column for column in trace.columns.values() if column.stored_valid is not None]
     for number, column in enumerate(optional, 1):

@@ -105,29 +105,34 @@ class Schedule:
         self._undecided({name: [] for name in turn})
 
     def _try_next_splitter(self, untried: Mapping[str, list[Splitter]]) -> list[str]:
-        """Works through the next splitter of the first check, and returns the checks that have
-        shared that work.
-        """
+        """Tries the next splitter of the first check. Returns the checks that shared that work."""
         first = next(iter(untried.values()))[0]
         together: dict[Splitter, list[str]] = {}
-        for name, splitters in untried.items():
-            if splitters[0] is first or (
-                isinstance(first, Windower) and isinstance(splitters[0], Windower)
-            ):
-                together.setdefault(splitters[0], []).append(name)
+        for name, (splitter, *_) in untried.items():
+            are_both_windowers = isinstance(first, Windower) and isinstance(splitter, Windower)
+            if splitter is first or are_both_windowers:
+                together.setdefault(splitter, []).append(name)
         names = [name for some in together.values() for name in some]
+
         is_optional = self.job.required.isdisjoint(names) and not self.job.everything
         if is_optional and type(first) is Splitter and self._rows(first) > MAX_OPTIONAL_ROWS:
             self.skipped |= dict.fromkeys(names, Why.BUDGET)
             return names
+
         try:
-            self._in_windows(together) if isinstance(first, Windower) else self._in_partitions(
-                first, together[first]
-            )
+            self._judge_together(together)
             self._allow_for_lost_sends(together)
         except MemoryError:  # The other checks may still fit.
             self.results |= dict.fromkeys(names, _ran_out(f"splitting the run {first.name}"))
         return names
+
+    def _judge_together(self, splitters: Mapping[Splitter, Sequence[str]]) -> None:
+        """Makes one pass over the run: for some windowers, or for one other splitter."""
+        first = next(iter(splitters))
+        if isinstance(first, Windower):
+            self._in_windows(splitters)
+        else:
+            self._in_partitions(first, splitters[first])
 
     def needs_help(self, sample: Execution) -> bool:
         """Whether a required model does not fit in memory, although it would follow from
@@ -241,29 +246,29 @@ class Schedule:
 
     def shuffle(self, splitter: Splitter) -> tuple[Shuffle, list[list[StoredChunk]]]:
         """Shuffles the rows of a splitter, and returns the chunks of each part too."""
-        rows = self.sizes.part or min(
-            max(PART_ROWS, self._rows(splitter) // FEW_PARTS), self._capacity(splitter) // 2
-        )
-        if self.place.engine.workers and not self.sizes.part:
-            rows = min(rows, ceil(self._rows(splitter) / (2 * self.place.engine.workers)))
-        buckets = (
-            BUCKETS_PER_PART * max(1, ceil(self._rows(splitter) / max(1, rows)))
-            if isinstance(splitter, Partitioner)
-            else 1
-        )
+        part_rows = self.sizes.part or self._part_rows(splitter)
+        buckets = 1
+        if isinstance(splitter, Partitioner):
+            parts = ceil(self._rows(splitter) / max(1, part_rows))
+            buckets = BUCKETS_PER_PART * max(1, parts)
+
         shuffle = Shuffle()
         common = (self.job.outline, splitter, buckets, self.place.scratch)
-        for some in self.place.tasks(
-            f"splitting {splitter.name}",
-            shuffle_source,
-            [(source, *common) for source in self.run.sources],
-        ):
-            shuffle.add(some)
+        tasks = [(source, *common) for source in self.run.sources]
+        for more in self.place.tasks(f"splitting {splitter.name}", shuffle_source, tasks):
+            shuffle.add(more)
         if LATER in shuffle.buckets:
-            shuffle.add(
-                next(self.place.engine.starmap(shuffle_later, [(shuffle.buckets[LATER], *common)]))
-            )
-        return shuffle, pack_buckets(shuffle, rows)
+            task = (shuffle.buckets[LATER], *common)
+            shuffle.add(next(self.place.engine.starmap(shuffle_later, [task])))
+        return shuffle, pack_buckets(shuffle, part_rows)
+
+    def _part_rows(self, splitter: Splitter) -> int:
+        """How many rows a part should have. It must fit, and each worker should get two."""
+        total = self._rows(splitter)
+        rows = min(max(PART_ROWS, total // FEW_PARTS), self._capacity(splitter) // 2)
+        if self.place.engine.workers:
+            rows = min(rows, ceil(total / (2 * self.place.engine.workers)))
+        return rows
 
     def _in_partitions(self, splitter: Splitter, names: Sequence[str]) -> None:
         shuffle, parts = self.shuffle(splitter)
@@ -334,9 +339,7 @@ class Schedule:
         return traffic
 
     def _allow_for_lost_sends(self, splitters: Mapping[Splitter, Sequence[str]]) -> None:
-        """Judges violated checks again if messages in other parts show that the recording lacks
-        events.
-        """
+        """Judges violated checks again if messages in other parts show that events are missing."""
         before = self.job.outline
         for splitter, names in splitters.items():
             violated = [
@@ -344,24 +347,23 @@ class Schedule:
             ]
             if not (violated and splitter.needs_all_sends and "message" in before.sample):
                 continue
-            may_be_cut_off = self._traffic.received_early and not before.sample.complete
-            if (self._traffic.lost_send and not before.lost_send) or (
-                may_be_cut_off and not before.concatenated
-            ):
-                outline = replace(
-                    before,
-                    lost_send=self._traffic.lost_send,
-                    concatenated=before.concatenated or may_be_cut_off,
-                )
+
+            traffic = self._traffic
+            may_be_cut_off = traffic.received_early and not before.sample.complete
+            has_new_loss = traffic.lost_send and not before.lost_send
+            if has_new_loss or (may_be_cut_off and not before.concatenated):
+                concatenated = before.concatenated or may_be_cut_off
+                outline = replace(before, lost_send=traffic.lost_send, concatenated=concatenated)
                 self.job = replace(self.job, outline=outline)
-                done = len(self.summaries)
-                for name in violated:
-                    del self.results[name]
-                    self.shown.pop(name, None)
-                self._in_windows({splitter: violated}) if isinstance(
-                    splitter, Windower
-                ) else self._in_partitions(splitter, violated)
-                del self.summaries[done:]
+                self._judge_again(splitter, violated)
+
+    def _judge_again(self, splitter: Splitter, names: Sequence[str]) -> None:
+        for name in names:
+            del self.results[name]
+            self.shown.pop(name, None)
+        done = len(self.summaries)
+        self._judge_together({splitter: names})
+        del self.summaries[done:]  # The first pass is listed already.
 
     def _record(self, splitter: Splitter, findings: Findings, parts: int, largest: int) -> None:
         judged = []
@@ -471,11 +473,10 @@ def _judge_in_time(
             if progress:
                 progress("checking time windows", done := done + len(chunk), run.events)
     except (KeyboardInterrupt, MemoryError) as error:
-        end = (
-            _ran_out("a window")
-            if isinstance(error, MemoryError)
-            else CheckResult(reasons=(INTERRUPTED,))
-        )
+        if isinstance(error, MemoryError):
+            end = _ran_out("a window")
+        else:
+            end = CheckResult(reasons=(INTERRUPTED,))
         for one in windows:
             one.stop(end.reasons[0], *end.tried)
     finally:

@@ -109,9 +109,10 @@ def scratch_folder(location: str | None) -> Iterator[Scratch]:
     scratch = Scratch(str(as_path(location).absolute() / f"tracekit-{os.urandom(6).hex()}"))
     files, folder = file_system(scratch.location)
     try:
-        files.create_dir(folder) if is_remote(location) else Path(folder).mkdir(
-            mode=0o700, parents=True
-        )
+        if is_remote(location):
+            files.create_dir(folder)
+        else:
+            Path(folder).mkdir(mode=0o700, parents=True)
     except OSError as error:
         raise _unusable(location, "written", error) from None
     try:

@@ -70,19 +70,12 @@ def shuffle_source(
     """A task: shuffles the chunks of a source."""
     shuffle = Shuffle()
     for chunk in source.chunks(outline, splitter.columns(outline.sample)):
-        labels = (
-            splitter.label(chunk, False)
-            if isinstance(splitter, Partitioner)
-            else Labels(np.zeros(len(chunk), np.int64))
-        )
-        shuffle.add(
-            write_buckets(
-                chunk,
-                replace(labels, values=np.where(splitter.rows(chunk), labels.values, UNREAD)),
-                buckets,
-                scratch,
-            )
-        )
+        if isinstance(splitter, Partitioner):
+            labels = splitter.label(chunk, False)
+        else:
+            labels = Labels(np.zeros(len(chunk), np.int64))
+        labels = replace(labels, values=np.where(splitter.rows(chunk), labels.values, UNREAD))
+        shuffle.add(write_buckets(chunk, labels, buckets, scratch))
     return shuffle
 
 
@@ -103,17 +96,16 @@ def shuffle_later(
 def write_buckets(rows: Trace, labels: Labels, buckets: int, scratch: Scratch) -> Shuffle:
     """Writes rows to one file, with a chunk for each bucket."""
     read = np.flatnonzero(labels.values != UNREAD)
+    if not len(read):
+        return Shuffle({}, labels.doubts, labels.excuses)
     label: Int64 = labels.values if len(read) == len(rows) else labels.values[read]
-    slot = (np.where(label < 0, label, label % buckets) - LATER).astype(
-        np.uint16 if buckets < 65_000 else np.int64
-    )
-    chunks = (
-        scratch.write(
-            rows.select(read[np.argsort(slot, kind="stable")]), np.cumsum([0, *np.bincount(slot)])
-        )
-        if len(read)
-        else []
-    )
+
+    # Slots count from `LATER`, the lowest label. NumPy sorts 16-bit numbers in linear time.
+    slot_type = np.uint16 if buckets < 65_000 else np.int64
+    slot = (np.where(label < 0, label, label % buckets) - LATER).astype(slot_type)
+    by_slot = rows.select(read[np.argsort(slot, kind="stable")])
+    chunks = scratch.write(by_slot, bounds=np.cumsum([0, *np.bincount(slot)]))
+
     by_bucket = {number: [chunk] for number, chunk in enumerate(chunks, LATER) if chunk.rows}
     return Shuffle(by_bucket, labels.doubts, labels.excuses)
 

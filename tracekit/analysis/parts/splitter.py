@@ -232,11 +232,9 @@ def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
 
 
 def _hashes(column: Column) -> Int64:
-    numbers = (
-        column.values
-        if column.texts is None
-        else np.append(hash_strings(column.texts), 0)[column.values]
-    )
+    numbers = column.values
+    if column.texts is not None:
+        numbers = np.append(hash_strings(column.texts), 0)[numbers]
     mixed = numbers.astype(np.int64).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     hashes: Int64 = (mixed >> np.uint64(33)).view(np.int64)
     return hashes
@@ -274,12 +272,10 @@ def first_of_each(chosen: Bool, *groups: NDArray[Any]) -> Bool:
 def _one_of_each(chosen: Bool, groups: tuple[NDArray[Any], ...], direction: slice) -> Bool:
     rows = np.flatnonzero(chosen)
     columns = [codes if len(rows) == len(chosen) else codes[rows] for codes in groups]
-    group = (
-        columns[0]
-        if len(columns) == 1 and columns[0].min(initial=0) >= 0
-        else combine_codes(*columns)
-    )
-    group = group if group.max(initial=0) <= 4 * len(rows) else factorize(group)[1]
+    is_one_code = len(columns) == 1 and columns[0].min(initial=0) >= 0
+    group = columns[0] if is_one_code else combine_codes(*columns)
+    if group.max(initial=0) > 4 * len(rows):  # The table below would be mostly empty.
+        group = factorize(group)[1]
     row_of = np.full(int(group.max(initial=-1)) + 1, -1)
     found = np.zeros(len(chosen), np.bool_)
     # Of several assignments to a cell, the last one stays.

@@ -219,11 +219,8 @@ class Windows:
     def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
         """Only the last window may be quiescent."""
         part = as_part(without_columns(rows, [STATE]), job.outline, self.splitter.closes_gaps)
-        part = (
-            part
-            if final or not part.run.quiescent
-            else replace(part, run=replace(part.run, quiescent=False))
-        )
+        if part.run.quiescent and not final:
+            part = replace(part, run=replace(part.run, quiescent=False))
         return Execution(part, job.options)
 
     def _judge_new(
@@ -288,47 +285,39 @@ class Windows:
     def _subtract(
         self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool
     ) -> CheckResult:
+        """Takes what the kept rows show on their own (`before`) out of a window's result."""
         examined = {
             unit: max(0, number - before.examined.get(unit, 0))
             for unit, number in result.examined.items()
         }
-        result = replace(
-            result,
-            examined=examined,
-            applicable=result.applicable and not any(before.examined.values()),
-        )
+        applicable = result.applicable and not any(before.examined.values())
+        result = replace(result, examined=examined, applicable=applicable)
         if not result.violations:
             return result
-        reported = self.findings[name].sums.violations if name in self.findings else ()
-        known = set(
-            map(
-                identity,
-                reported if self.splitter.keeps_whole_run else (*before.violations, *reported),
-            )
-        )
-        fresh = [violation for violation in result.violations if identity(violation) not in known]
+
+        known = self.findings[name].sums.violations if name in self.findings else ()
+        if not self.splitter.keeps_whole_run:
+            known = (*before.violations, *known)
+        known_identities = set(map(identity, known))
+        fresh = [one for one in result.violations if identity(one) not in known_identities]
+
         # If only old rows show a violation now, and did not before, forgotten rows may be what is
         # missing.
-        old = [
-            v
-            for v in fresh
-            if not self.splitter.keeps_whole_run
-            and (rows := _rows_of(v, part))
-            and settled[rows].all()
-        ]
-        certain = tuple(violation for violation in fresh if violation not in old)
+        suspects = []
+        if not self.splitter.keeps_whole_run:
+            suspects = [one for one in fresh if _has_only(settled, one, part)]
+        certain = tuple(one for one in fresh if one not in suspects)
+
         unlisted = result.violations_total - len(result.violations)
-        total = max(len(certain), result.violations_total - before.violations_total - len(old))
-        result = replace(
-            result,
-            violations=certain,
-            violations_total=total if certain and unlisted else len(certain),
-        )
-        if old or (unlisted and not certain):
-            why = Statement(
-                Why.OTHER_PART, "But events in earlier parts of the run may explain it."
-            )
-            result = _suspect(result, old or before.violations, certain, why)
+        total = len(certain)
+        if certain and unlisted:
+            total = max(total, result.violations_total - before.violations_total - len(suspects))
+        result = replace(result, violations=certain, violations_total=total)
+
+        if suspects or (unlisted and not certain):
+            why = "But events in earlier parts of the run may explain it."
+            reason = Statement(Why.OTHER_PART, why)
+            result = _suspect(result, suspects or before.violations, certain, reason)
         return result
 
     def _hand_on(self, rows: Trace, carry: Carry, still_open: Bool) -> None:
@@ -364,6 +353,12 @@ def _rows_of(violation: Violation, part: Trace) -> list[int]:
     return [row for event in violation.events if (row := part.find(event.event)) is not None]
 
 
+def _has_only(chosen: Bool, violation: Violation, part: Trace) -> bool:
+    """Whether a violation has events in the part, and all of them are among the chosen rows."""
+    rows = _rows_of(violation, part)
+    return bool(rows and chosen[rows].all())
+
+
 def _suspect(
     result: CheckResult,
     suspects: Sequence[Violation],
@@ -372,11 +367,8 @@ def _suspect(
 ) -> CheckResult:
     """The result in which only the certain violations stand."""
     reason = why.after_finding(suspects[0].summary) if suspects else why
-    total = (
-        max(len(certain), result.violations_total - len(result.violations) + len(certain))
-        if certain
-        else 0
-    )
+    unlisted = max(0, result.violations_total - len(result.violations))
+    total = len(certain) + unlisted if certain else 0
     suspected = result.suspected or tuple(suspects[:1])
     return replace(
         result,

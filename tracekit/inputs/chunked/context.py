@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Collection, Iterator, Mapping
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -189,33 +190,36 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
 
 
 def _values(column: AnyColumn) -> list[Any]:
+    """Returns a column's values as plain JSON, with None where a row has none."""
+    values = _lists(column) if isinstance(column, ListColumn) else _scalars(column)
+    if column.valid is None:
+        return values
     present = column.present.tolist()
-    if isinstance(column, ListColumn):
-        items = column.items
-        offsets = column.offsets.tolist()
-        if isinstance(items, Column):
-            members = _values(items)
-        else:
-            steps = zip(*map(_values, items.values()), strict=True)
-            members = [
-                [part for part in zip(items, step, strict=True) if part[1] is not None]
-                for step in steps
-            ]
-        return [
-            members[offsets[row] : offsets[row + 1]] if has else None
-            for row, has in enumerate(present)
+    return [value if has else None for value, has in zip(values, present, strict=True)]
+
+
+def _lists(column: ListColumn) -> list[Any]:
+    items = column.items
+    if isinstance(items, Column):
+        members = _values(items)
+    else:
+        # A step of a transaction is the names and values of the fields that it has.
+        steps = zip(*map(_values, items.values()), strict=True)
+        members = [
+            [(name, value) for name, value in zip(items, step, strict=True) if value is not None]
+            for step in steps
         ]
-    values = column.values.tolist()
+    return [members[start:end] for start, end in pairwise(column.offsets.tolist())]
+
+
+def _scalars(column: Column) -> list[Any]:
+    """Spells whole numbers as strings, since a column of them may turn into one of strings."""
+    values: list[Any] = column.values.tolist()
     if column.texts is not None:
-        values = (
-            column.texts.take(np.maximum(column.values, 0)).to_pylist()
-            if len(column.texts)
-            else values
-        )
+        if len(column.texts):
+            values = column.texts.take(np.maximum(column.values, 0)).to_pylist()
     elif column.dtype.kind == "f":
         values = [str(int(value)) if value.is_integer() else value for value in values]
     elif column.dtype.kind == "i":
         values = list(map(str, values))
-    if column.valid is None:
-        return values
-    return [v if has else None for v, has in zip(values, present, strict=True)]
+    return values

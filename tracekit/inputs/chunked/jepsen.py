@@ -91,11 +91,10 @@ class Maps(Adapter):
         """The bracket that opens a list may be on the first operation's line, and that map may have
         more lines.
         """
-        return (
-            int(lines[0]) + 1
-            if self.is_record(raw.bytes_of(lines[0]).lstrip(b"[( "))
-            else int(lines[:2][-1])
-        )
+        first_line = raw.bytes_of(lines[0]).lstrip(b"[( ")
+        if self.is_record(first_line):
+            return int(lines[0]) + 1
+        return int(lines[:2][-1])
 
 
 class Lines(Maps):

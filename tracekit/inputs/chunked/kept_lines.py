@@ -209,11 +209,9 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
     for rule in mapping.layout.filters:
         if rule.expression is not None:
             keep &= rule.expression.found_in(texts) == rule.keep
-    is_own = (
-        mapping.servers.own.found_in(texts)
-        if mapping.servers.own
-        else np.zeros(len(texts), np.bool_)
-    )
+
+    own_pattern = mapping.servers.own
+    is_own = own_pattern.found_in(texts) if own_pattern else np.zeros(len(texts), np.bool_)
     own = np.flatnonzero(is_own)
     others = np.flatnonzero(~is_own)
     stamps = find_stamps(texts.take(own))
@@ -221,10 +219,11 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
     if np.sign(np.diff(stamps.ns)).sum() < 0:
         keep[own] = True
     keep[_borders(own[stamps.present], stamps.ns[stamps.present], np.cumsum(keep))] = True
-    keep[others[list(authors.captions_in(texts.take(others)))]] = True
-    keep[
-        others[numbers_of(pc.match_substring_regex(texts.take(others), f"{authors.BREAK}|{LOSS}"))]
-    ] = True
+
+    other_texts = texts.take(others)
+    keep[others[list(authors.captions_in(other_texts))]] = True
+    shows_gap = pc.match_substring_regex(other_texts, f"{authors.BREAK}|{LOSS}")
+    keep[others[numbers_of(shows_gap)]] = True
     return keep
 
 

@@ -62,6 +62,7 @@ class Mapped(Adapter):
         sources = self.mapping.sources
         targets = {s.target for s in sources}
         of_events = {s.target for table in mapping.events for s in table}
+        line_feed = "\n".encode(mapping.layout.encoding or "ascii")  # perhaps after a BOM
         obstacles = {
             "reads spans, which may be in any order": self.kind == "spans",
             "needs the whole log to find out which server wrote each line": mapping.servers
@@ -75,10 +76,7 @@ class Mapped(Adapter):
                 s.carry and "." in s.target for s in sources
             ),
             "has both an `op` and an [operation] table": self.has_intervals and "op" in of_events,
-            "has an encoding with wide characters": "\n".encode(mapping.layout.encoding or "ascii")[
-                -2:
-            ]
-            not in (b"\n", b"\xbf\n"),
+            "has an encoding with wide characters": line_feed[-2:] not in (b"\n", b"\xbf\n"),
         }
         return next((obstacle for obstacle, applies in obstacles.items() if applies), None)
 

@@ -78,11 +78,10 @@ class RawChunk:
         return int(number) if name == self.name and number.isdecimal() else 0
 
     def _place(self, line: int) -> tuple[str, int]:
-        return (
-            self.context[line - 1][:2]
-            if 0 < line <= len(self.context)
-            else (self.file, line + self.shift)
-        )
+        if 0 < line <= len(self.context):
+            earlier = self.context[line - 1]
+            return earlier.file, earlier.number
+        return self.file, line + self.shift
 
     def relocate_text(self, text: str) -> str:
         """Makes the places in a reader's sentence point at the log."""

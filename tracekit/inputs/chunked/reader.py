@@ -300,11 +300,9 @@ class LogReader:
 
         A table may have a title above its header.
         """
-        start = (
-            data
-            if end and len(data) <= SAMPLE
-            else data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
-        )
+        start = data
+        if not end or len(data) > SAMPLE:
+            start = data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
         if end or len(data) >= HEAD or start.count(b"\n") > MAX_TITLE_LINES:
             return self.choose(start or data) if start or end or is_binary(data) else None
         if not start or _needs_sample(self._formats):

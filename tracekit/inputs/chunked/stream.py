@@ -161,64 +161,60 @@ class Stream:
     def _doubts(self, reading: Reading, raw: RawChunk, excerpt: Excerpt) -> Iterable[Guess]:
         """Yields a guess for each sign that the whole log would be read differently."""
         place = f"{raw.file}:{excerpt.own.start + raw.shift}"
-        changed = self._changed_columns(reading, _rows_of(reading, np.arange(1, excerpt.own.start)))
+        earlier = _rows_of(reading, np.arange(1, excerpt.own.start))
+        changed = self._changed_columns(reading, earlier)
         for name in ["kind"] if "kind" in changed else changed:
-            evidence = f"the lines from {place} on change how earlier lines are read"
-            what = (
-                "those lines are different events"
-                if name == "kind"
-                else f"those lines have a different `{name}`"
-            )
-            yield doubt(
-                evidence,
-                what,
-                [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name],
-            )
+            yield _doubt_column(name, place)
+
         if _are_interleaved(reading, excerpt):
-            yield doubt(
-                f"events from {place} on belong before events of earlier lines",
-                "their order matters",
-            )
-        for shape in (
-            reading.trace.accounts[0].shapes
-            if self.adapter.is_table and not excerpt.is_whole
-            else ()
-        ):
-            # The context has no rows of several lines to compare it with.
-            line = raw.line_at(shape.place)
-            if line and not shape.fields and not self.adapter.is_record(raw.bytes_of(line)):
-                evidence = f"{raw.relocate_text(shape.place)} has an unmatched quotation mark"
-                yield doubt(evidence, "that line is the rest of a row")
+            evidence = f"events from {place} on belong before events of earlier lines"
+            yield doubt(evidence, "their order matters")
+
+        if self.adapter.is_table and not excerpt.is_whole:
+            # The context has no rows of several lines to compare such a line with.
+            for shape in reading.trace.accounts[0].shapes:
+                line = raw.line_at(shape.place)
+                if line and not shape.fields and not self.adapter.is_record(raw.bytes_of(line)):
+                    evidence = f"{raw.relocate_text(shape.place)} has an unmatched quotation mark"
+                    yield doubt(evidence, "that line is the rest of a row")
+
         for evidence in excerpt.doubts:
             yield doubt(evidence, "that matters")
 
     def _next_context(self, reading: Reading, raw: RawChunk, excerpt: Excerpt) -> Int64:
         """Returns the lines of a raw chunk that the next one repeats, in ascending order."""
         adapter = self.adapter
-        rows = np.flatnonzero(reading.lines < excerpt.own.stop)
-        lines = unique(
-            reading.lines[rows][examples(_select(reading.trace, rows), adapter.processes)]
-        ).tolist()
-        records = [line for line in lines if adapter.is_record(raw.bytes_of(line))]
-        shapes = (
-            shape for shape in reading.trace.accounts[0].shapes if ANY_FIELD not in shape.fields
-        )
-        others = (raw.line_at(shape.place) for shape in shapes)
-        inert = [
-            line
-            for line in others
-            if 0 < line < excerpt.own.stop and adapter.is_inert(raw.bytes_of(line))
-        ]
+        end = excerpt.own.stop
+
+        # Examples of the events, as far as their lines can be read alone
+        rows = np.flatnonzero(reading.lines < end)
+        example_rows = rows[examples(_select(reading.trace, rows), adapter.processes)]
+        example_lines = unique(reading.lines[example_rows]).tolist()
+        records = [line for line in example_lines if adapter.is_record(raw.bytes_of(line))]
+        if len(rows) and not records and not excerpt.keep:
+            return np.empty(0, np.int64)
+
+        # Examples of the lines that were not understood
+        shapes = reading.trace.accounts[0].shapes
+        others = (raw.line_at(shape.place) for shape in shapes if ANY_FIELD not in shape.fields)
+        inert = [line for line in others if 0 < line < end and adapter.is_inert(raw.bytes_of(line))]
+
         short = [line for line in records + inert if len(raw.bytes_of(line)) <= MAX_EXAMPLE]
         chosen = unique(np.array([*short, *records[-1:], *excerpt.keep], np.int64))
         for _ in excerpt.needs:  # A line that is needed may need another.
-            for some, needed in excerpt.needs:
-                chosen = unique(np.append(chosen, needed[isin(some, chosen)]))
-        return (
-            chosen[chosen < excerpt.own.stop]
-            if records or not len(rows) or excerpt.keep
-            else chosen[:0]
-        )
+            for lines, needed in excerpt.needs:
+                chosen = unique(np.append(chosen, needed[isin(lines, chosen)]))
+        return chosen[chosen < end]
+
+
+def _doubt_column(name: str, place: str) -> Guess:
+    evidence = f"the lines from {place} on change how earlier lines are read"
+    if name == "kind":
+        reading = "those lines are different events"
+    else:
+        reading = f"those lines have a different `{name}`"
+    concerns_all = name in FIELD or name.startswith("tracekit.")
+    return doubt(evidence, reading, [ANY_FIELD if concerns_all else name])
 
 
 def _rows_of(reading: Reading, lines: Int64) -> Int64:

@@ -67,9 +67,7 @@ class Totals:
             "accounts": list(map(asdict, self.accounts)),
             "guesses": list(map(statement_to_json, self.guesses.values())),
             "tallies": [[*tally, rows] for tally, rows in self.tallies.items()],
-            "unmatched": None
-            if self.unmatched is None
-            else list(map(statement_to_json, self.unmatched)),
+            "unmatched": self.unmatched and list(map(statement_to_json, self.unmatched)),
             "harmless": sorted(self.harmless),
             "sampled": self.sampled,
         }
@@ -90,11 +88,9 @@ class Totals:
             note for note in account.notes if note not in unmatched or note in self.unmatched
         )
         self.sampled = self.sampled or chunk.run.other.get(SAMPLED)
-        run = (
-            replace(chunk.run, other={**chunk.run.other, SAMPLED: self.sampled})
-            if self.sampled
-            else chunk.run
-        )
+        run = chunk.run
+        if self.sampled:
+            run = replace(run, other={**run.other, SAMPLED: self.sampled})
         accounts = tuple(
             replace(one, notes=notes) if one.source == account.source else one
             for one in self.accounts
@@ -291,11 +287,9 @@ def statement_to_json(statement: str) -> dict[str, Any]:
 
 def statement_from(entry: Mapping[str, Any]) -> Statement:
     """Does the opposite of `statement_to_json`."""
-    return (
-        _guess_from(entry)
-        if "guess" in entry
-        else Statement(Assumed(entry["code"]), entry["text"], **_facts(entry))
-    )
+    if "guess" in entry:
+        return _guess_from(entry)
+    return Statement(Assumed(entry["code"]), entry["text"], **_facts(entry))
 
 
 def _guess_from(entry: Mapping[str, Any]) -> Guess:

@@ -113,41 +113,41 @@ def _has_registers(sample: Execution) -> bool:
 def _label_by_key(chunk: Trace, final: bool) -> Labels:
     """Gives both rows of an operation the label of its key.
 
-    A response may lack the key, or name a wrong one.
-
-    Calls that may belong to another chunk wait, and with them each client's first one, which shows
-    how they fit.
+    A response may lack the key, or name a wrong one. Calls that may belong to another chunk wait,
+    and with them each client's first one, which shows how they fit.
     """
     calls = client_rows(chunk)
-    labels = labels_of(chunk, "key", absent=SHARED)
-    first = first_of_each(calls, chunk.process)
-    last = last_of_each(calls, chunk.process)
-    continues = first & (chunk.kind != Kind.INVOKE) & (not final)
-    paired = replace(chunk, kind=np.where(continues, np.int8(Kind.INTERNAL), chunk.kind))
-    invoke, completion, doubtful, _ = pair_calls(paired, ProgramOrder.of(chunk))
+    may_wait = not final
+
+    # If a client begins with a response, the invocation is in an earlier chunk.
+    continues = first_of_each(calls, chunk.process) & (chunk.kind != Kind.INVOKE) & may_wait
+    pairable = replace(chunk, kind=np.where(continues, np.int8(Kind.INTERNAL), chunk.kind))
+    invoke, completion, doubtful, _ = pair_calls(pairable, ProgramOrder.of(chunk))
     start = np.where(invoke >= 0, invoke, completion)
     end = np.where(completion >= 0, completion, invoke)
-    key = np.where(labels[start] >= 0, labels[start], labels[end])
+    lacks_invocation = invoke < 0
+    lacks_response = completion < 0
+
+    key_of_row = labels_of(chunk, "key", absent=SHARED)
+    key = np.where(key_of_row[start] >= 0, key_of_row[start], key_of_row[end])
+
+    # With an `op`, the other half may be anywhere. Without, only a client's last call is open.
     op = chunk.get("op")
-    numbered = np.zeros(len(start), np.bool_) if op is None else op.has(start)
-    headless = invoke < 0
-    unanswered = completion < 0
-    waits = first_of_each(np.ones(len(start), np.bool_), chunk.process[start])
-    waits = (waits | (headless & numbered) | (unanswered & (numbered | last[start]))) & (not final)
-    values = np.where(continues, LATER, SHARED)
-    values[start] = values[end] = np.where(waits, LATER, np.maximum(key, NO_KEY))
-    unclear = doubtful | (headless & ~numbered & (not final)) | ((key < 0) & ~waits)
+    has_op = np.zeros(len(start), np.bool_) if op is None else op.has(start)
+    is_first = first_of_each(np.ones(len(start), np.bool_), chunk.process[start])
+    is_last = last_of_each(calls, chunk.process)[start]
+    may_be_split = (lacks_invocation & has_op) | (lacks_response & (has_op | is_last))
+    waits = (is_first | may_be_split) & may_wait
+
+    labels = np.where(continues, LATER, SHARED)
+    labels[start] = labels[end] = np.where(waits, LATER, np.maximum(key, NO_KEY))
+
+    unclear = start[doubtful | (lacks_invocation & ~has_op & may_wait) | ((key < 0) & ~waits)]
+    orphans = start[lacks_invocation & ~waits]
     return Labels(
-        values,
-        doubts=_about(
-            chunk, start[unclear], Why.AMBIGUOUS, "the key or the response of {} is unclear"
-        ),
-        excuses=_about(
-            chunk,
-            start[headless & ~waits],
-            Why.EVENTS_MISSING,
-            "the invocation of {} is not recorded",
-        ),
+        labels,
+        doubts=_about(chunk, unclear, Why.AMBIGUOUS, "the key or the response of {} is unclear"),
+        excuses=_about(chunk, orphans, Why.EVENTS_MISSING, "the invocation of {} is not recorded"),
     )
 
 
@@ -156,11 +156,10 @@ def _about(chunk: Trace, rows: Int64, code: Why, sentence: str) -> tuple[Stateme
 
 
 def _count(kept: Execution) -> dict[str, int]:
-    return (
-        {"operations": len(kept.operations), "keys": len(kept.operations.keys[1])}
-        if len(kept.operations)
-        else {}
-    )
+    operations = kept.operations
+    if not len(operations):
+        return {}
+    return {"operations": len(operations), "keys": len(operations.keys[1])}
 
 
 AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)

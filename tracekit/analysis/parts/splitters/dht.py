@@ -52,11 +52,9 @@ def _of_ring(chunk: Trace) -> Bool:
 
 
 def _if_timed(labels: Labels, chunk: Trace) -> Labels:
-    return (
-        replace(labels, doubts=(CLOCKS_DIFFER,))
-        if chunk.outline and chunk.outline.clocks_differ
-        else labels
-    )
+    if chunk.outline and chunk.outline.clocks_differ:
+        return replace(labels, doubts=(CLOCKS_DIFFER,))
+    return labels
 
 
 def _label_by_key(chunk: Trace, final: bool) -> Labels:

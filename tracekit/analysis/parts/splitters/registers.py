@@ -25,7 +25,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, or
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
 from tracekit.history.models import ANY, COMPUTED, Actions
-from tracekit.history.operations import BEGINNING, NEVER, Outcome, client_rows
+from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
@@ -39,55 +39,71 @@ def carry_registers(window: Window) -> Carry:
     history = window.execution.derive(history_of)
     trace = window.execution.trace
     operations = history.operations
-    calls = client_rows(trace)
     if (
         not len(operations)
         or history.choice is None
         or history.skew is None
         or history.actions.calls is not None
     ):
-        return Carry(calls)
+        return Carry(client_rows(trace))
+
+    actions = history.actions
     clock = trace.get(operations.real_time.column or "")
     time = np.arange(len(trace)) if clock is None else clock.values
     horizon = max(1, int(np.count_nonzero(window.recent)))
     recent = np.arange(len(trace)) >= len(trace) - horizon
-    pending = operations.completion < 0
-    abandoned = pending & ~window.new[operations.row] & ~recent[operations.row]
+
     # A write that is yet to be listed may explain a response, if clocks differ or the rows are only
     # nearly in order.
-    is_fresh = (time > time.max() - history.skew) | (recent & (not window.is_live))
+    is_fresh = time > time.max() - history.skew
+    if not window.is_live:
+        is_fresh |= recent
+    pending = operations.completion < 0
+    abandoned = pending & ~window.new[operations.row] & ~recent[operations.row]
     unsettled = (pending & ~abandoned) | (~pending & is_fresh[operations.completion])
-    key = history.keys[0]
-    limit = np.full(len(history.keys[1]), time[recent].min())
+
+    # A key's fence must end before the recent rows, and before its unsettled operations begin.
+    key, key_names = history.keys
+    limit = np.full(len(key_names), time[recent].min())
     np.minimum.at(limit, key[unsettled], operations.start[unsettled])
     past = _past(history, limit)
-    of_action = history.actions.operation
-    is_old = operations.start < past.fence[key]
-    keep = ~is_old
-    keep[of_action] = ~past.forgotten
-    keep[np.append(history.actions.malformed, history.actions.lost)] = True
-    spare = abandoned & is_old
-    spare[of_action[past.maybe_needed]] = True
+    is_before_fence = operations.start < past.fence[key]
+
+    keep = ~is_before_fence
+    keep[actions.operation] = ~past.forgotten
+    keep[np.append(actions.malformed, actions.lost)] = True
     keep |= pending | operations.doubtful | recent[operations.row] | recent[operations.completion]
 
-    def rows_of(chosen: Bool) -> Bool:
-        rows = np.zeros(len(trace) + 1, np.bool_)
-        rows[operations.invoke[chosen]] = rows[operations.completion[chosen]] = True
-        return rows[:-1]
+    spare = abandoned & is_before_fence
+    spare[actions.operation[past.maybe_needed]] = True
 
-    # A call that is listed long after its time may lie before a fence, and may explain an earlier
-    # violation.
-    old = time[~window.new]
-    late = window.new[operations.row] & (
-        time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING)
-    )
+    late = _listed_late(window, operations, time, horizon)
     return Carry(
-        rows_of(keep) | recent,
-        is_fresh,
-        {OPERATIONS: rows_of(late) | _answers_given_up(window)},
-        rows_of(spare),
+        keep=_rows_of(window, operations, keep) | recent,
+        open=is_fresh,
+        touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
+        spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
     )
+
+
+def _rows_of(window: Window, operations: Operations, chosen: Bool) -> Bool:
+    """Marks the invocations and the responses of some operations."""
+    rows = np.zeros(len(window.new) + 1, np.bool_)  # A missing half is -1, which is the extra cell.
+    rows[operations.invoke[chosen]] = True
+    rows[operations.completion[chosen]] = True
+    return rows[:-1]
+
+
+def _listed_late(window: Window, operations: Operations, time: Int64, horizon: int) -> Bool:
+    """Which operations are listed long after their time.
+
+    They may lie before a fence, and may explain an earlier violation.
+    """
+    old_times = time[~window.new]
+    earliest_expected = old_times[-horizon:].min() if len(old_times) else BEGINNING
+    late: Bool = window.new[operations.row] & (time[operations.row] < earliest_expected)
+    return late
 
 
 def _answers_given_up(window: Window) -> Bool:

@@ -89,9 +89,9 @@ def _hand_on_votes(handover: Handover) -> None:
     """
     raft = handover.raft
     votes = raft.votes + raft.received_votes
-    changes = (
-        handover.changes(raft.term) | handover.changes(raft.role) | handover.changes(raft.vote)
-    ) & (raft.term >= 0)
+    changes = handover.changes(raft.term) | handover.changes(raft.role)
+    changes |= handover.changes(raft.vote)
+    changes &= raft.term >= 0
     states = np.flatnonzero(first_of_each(changes, raft.process, raft.term, raft.role, raft.vote))
     at = np.append(votes.at, states)
     who = np.append(votes.voter, raft.process[states])

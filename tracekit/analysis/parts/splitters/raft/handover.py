@@ -130,9 +130,8 @@ class Handover:
         at = at[self.new[at]]
         if len(at):
             forgotten = replace(forgotten, exempt=(*forgotten.exempt, *also_exempt))
-            self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))[
-                self.raft.rows[at]
-            ] = True
+            touching = self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))
+            touching[self.raft.rows[at]] = True
 
     def doubt_forgotten(
         self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()

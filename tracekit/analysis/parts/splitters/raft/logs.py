@@ -378,9 +378,9 @@ class LogEnds:
             )
             handover.give_up([COMPLETENESS], why)
         if len(mismatches):  # Earlier windows took an index and a term for the name of one log.
-            for at in self._detached[
-                ~handover.new[self._detached] & (self.end[self._detached] >= mismatches.min())
-            ][:1]:
+            old = self._detached[~handover.new[self._detached]]
+            beyond_conflict = old[self.end[old] >= mismatches.min()]
+            for at in beyond_conflict[:1]:
                 why = (
                     f"logs conflict at entry {mismatches.min()}, so the log after "
                     f"{self.raft.event(at)} is not known"
