@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.analysis.follow.files import follow_files
 from tests.analysis.follow.logs import END, append
-from tests.analysis.follow.test_losses import follow_files
 from tests.analysis.parts.forcing import force_parts
 from tests.formats.tables.spellings import HEADER, MAPPINGS
 from tests.inputs.support import run, save

@@ -12,9 +12,8 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.analysis.follow.files import Reader, follow_files
 from tests.analysis.follow.logs import END, append, rounds
-from tests.analysis.follow.test_losses import follow_files
-from tests.analysis.follow.test_sources import Reader
 from tests.inputs.forms import tar, zipped
 from tests.inputs.support import run, save
 from tests.inputs.test_containers import PACKERS

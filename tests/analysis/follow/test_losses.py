@@ -3,47 +3,16 @@
 import gzip
 import shutil
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
 
-from tests.analysis.follow.compare import Screen
+from tests.analysis.follow.files import Reader, follow_files, rotate
 from tests.analysis.follow.logs import END, append, call, line, rounds
-from tests.analysis.follow.test_sources import Reader, rotate
 from tests.platforms import needs_unix
-from tracekit.analysis.follow import checker, follower
-from tracekit.analysis.follow.inputs import Input
-from tracekit.analysis.follow.logs import Log
-from tracekit.analysis.follow.sources import Tail
-from tracekit.inputs.config import Config
 
 pytestmark = [needs_unix, pytest.mark.usefixtures("in_own_folder")]
 LOG = Path("app.log")
 TARGET = Path("data/0.log")
-
-
-def follow_files(names, *steps, horizon=5000):
-    """Follows logs, and takes the next step whenever they are read to their end.
-
-    Returns the result and the screen.
-    """
-    screen = Screen()
-    judge = checker.Checker(checker.Progress(list(map(Log, names))), Config(), 1 << 32, horizon)
-    inputs = [Input(Path(name), Tail(Path(name)), ()) for name in names]
-    loop = follower.Follower(inputs, judge, screen, None)
-    waiting = iter(steps)
-    screen.after_round = lambda: screen.statuses[-1].is_behind or next(waiting, loop.stop)()
-    try:
-        with (
-            patch.multiple(follower, POLL_S=0, REST=0),
-            patch.multiple(checker, REST=0),
-            patch("gc.collect"),
-        ):
-            loop.follow()
-            return loop.finish(), screen
-    finally:
-        for one in inputs:
-            one.source.close()
 
 
 def rename_to(pattern, live=LOG):

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.analysis.follow.command import following
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.follow.logs import append, rounds
-from tests.analysis.follow.test_command import following
 from tests.inputs.test_kept_lines import consul
 from tests.mappings.test_systems import REAL, real
 from tracekit.analysis.follow import rereading

@@ -1,40 +1,13 @@
 """Reading a file through rotations, also those that happen while nothing reads it."""
 
-import gzip
-import json
 import os
 import shutil
 
 import pytest
 
+from tests.analysis.follow.files import Reader, rotate
 from tests.analysis.follow.logs import append
-from tracekit.analysis.follow.sources import Feed, Tail
-
-
-class Reader:
-    """Reads a log to its end.
-
-    With `restarts`, each reading is done by a new tail with the last one's state.
-    """
-
-    def __init__(self, path, restarts, size=3):
-        self.size = size
-        self.path = path
-        self.restarts = restarts
-        self.tail = Tail(path)
-        self.lost = []
-
-    def __call__(self):
-        if self.restarts:
-            self.tail.close()
-            self.tail = Tail(self.path, json.loads(json.dumps(self.tail.checkpoint())))
-        data = b""
-        while True:
-            chunk = self.tail.read(self.size)
-            data = data + chunk.data
-            self.lost = self.lost + ([chunk.lost] if chunk.lost else [])
-            if not chunk.has_more:
-                return data
+from tracekit.analysis.follow.sources import Feed
 
 
 @pytest.fixture(params=["running", "restarted"])
@@ -42,21 +15,6 @@ def read(request, tmp_path):
     reader = Reader(tmp_path / "n1.log", request.param == "restarted")
     yield reader
     reader.tail.close()
-
-
-def rotate(path, compress=False):
-    """Does what logrotate does, except that it creates no new file."""
-    for number in (3, 2, 1):
-        for suffix in ("", ".gz"):
-            old = path.with_name(f"{path.name}.{number}{suffix}")
-            if old.exists():
-                old.rename(path.with_name(f"{path.name}.{number + 1}{suffix}"))
-    rotated = path.rename(path.with_name(f"{path.name}.1"))
-    if compress:
-        path.touch()  # so that it has another inode
-        rotated.with_name(f"{rotated.name}.gz").write_bytes(gzip.compress(rotated.read_bytes()))
-        rotated.unlink()
-    return rotated
 
 
 def test_a_file_is_waited_for(read):

@@ -39,3 +39,12 @@ def verdicts(run):
         for c in run["checks"]
         if c["required"] and c["verdict"] != "not-applicable"
     }
+
+
+def findings(run):
+    required = [check for check in run["checks"] if check["required"]]
+    return (
+        run["verdict"],
+        run["trace"]["events"],
+        [(c["check"], c["examined"], c["violations"]) for c in required],
+    )

@@ -12,8 +12,7 @@ import pytest
 from distributed import Client, LocalCluster
 
 from benchmarks.recordings import record
-from tests.analysis.parts.forcing import analyze, force_parts
-from tests.analysis.parts.test_files import findings
+from tests.analysis.parts.forcing import analyze, findings, force_parts
 from tests.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError

@@ -20,7 +20,7 @@ import pytest
 
 import tracekit
 from benchmarks.recordings import record
-from tests.analysis.parts.forcing import analyze, force_parts, verdicts
+from tests.analysis.parts.forcing import analyze, findings, force_parts, verdicts
 from tests.platforms import needs_linux
 from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
@@ -48,15 +48,6 @@ def recordings(tmp_path_factory):
 def large(tmp_path_factory):
     """Three million events, which take 550 MB as a whole."""
     return record("register-1000-broken.parquet", tmp_path_factory.mktemp("large"), 1.5)
-
-
-def findings(run):
-    required = [check for check in run["checks"] if check["required"]]
-    return (
-        run["verdict"],
-        run["trace"]["events"],
-        [(c["check"], c["examined"], c["violations"]) for c in required],
-    )
 
 
 def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
