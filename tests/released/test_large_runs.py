@@ -105,7 +105,7 @@ def test_a_change_takes_effect_at_the_real_threshold(tmp_path):
 @pytest.mark.parametrize("check", ["consistency.causal-memory", "consistency.pram"])
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize("writes", [10, MAX_CERTIFIED])
-def test_the_fact_rounds_is_there_at_every_size(check, is_stale, writes):
+def test_the_number_of_rounds_is_reported_at_every_size(check, is_stale, writes):
     operations = []
     for k in range(1, writes + 1):
         seen = max(1, k - is_stale)

@@ -1,8 +1,8 @@
 """The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by
 accident.
 
-You may add a class, a code, a splitter or a setting to that file. To change or remove one, or to change
-a class's fields, introduce a new format and convert the old one when it is loaded. The one
+You may add a class, a code, a splitter or a setting to that file. To change or remove one, or to
+change a class's fields, introduce a new format and convert the old one when it is loaded. The one
 exception is a field in ``ADDED_FIELDS``.
 """
 
@@ -80,7 +80,7 @@ def test_added_fields_may_be_missing_and_no_others():
         decode({"object": [kind, old]}, [])
 
 
-def test_cuts_keep_their_names():
+def test_splitters_keep_their_names():
     assert sorted(map(name_of_splitter, all_splitters())) == PINNED["cuts"]
     assert len(set(PINNED["cuts"])) == len(PINNED["cuts"])
 

@@ -99,7 +99,7 @@ def write_logs(trace, folder, split):
 
 
 def at_random_paces(paths, draw, rounds):
-    """Cuts each log at any bytes. A log may pause for many rounds."""
+    """Splits each log at any bytes. A log may pause for many rounds."""
     scripts = {}
     for path in paths:
         data = path.read_bytes()

@@ -22,7 +22,7 @@ def in_rounds(last, step, stale=(), of=None):
     return [only(of, chunk) for chunk in chunks] if of else chunks
 
 
-def test_the_last_line_of_a_log_that_goes_on_is_enough():
+def test_a_violation_in_the_last_line_is_printed_without_waiting_for_more():
     lines = rounds(1, 3, stale=[2])
     result, screen = follow({"a": Script([lines[:-9], lines[-9:], b""], closes=False)})
     assert (culprits(screen), screen.rounds, result.verdict) == (["c2:3"], [1], Verdict.VIOLATED)
@@ -42,7 +42,7 @@ def test_a_pending_write_explains_a_read_until_it_fails():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("value", "verdict"), [(1, Verdict.HOLDS), (3, Verdict.VIOLATED)])
-def test_a_log_that_lags_may_have_the_write(value, verdict):
+def test_a_read_is_not_blamed_while_a_lagging_log_may_have_its_write(value, verdict):
     ahead = call("c1", "write", 1, 100) + call("c1", "write", 2, 200) + call("c1", "read", 1, 400)
     behind = [
         call("c2", "read", 1, 150),
@@ -86,7 +86,7 @@ def test_the_silent_log_of_a_server_holds_back_no_operations():
     assert follow(scripts)[1].rounds == [0]
 
 
-def test_what_no_other_log_could_explain_does_not_wait():
+def test_a_violation_that_no_other_log_could_explain_is_printed_at_once():
     clock = line("n1", time=50, lamport=5) + line("n1", time=60, lamport=4)
     scripts = {
         "n1": Script([clock, b""], False),
@@ -120,7 +120,7 @@ def test_a_later_write_explains_a_read_where_real_time_does_not_count():
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
-def test_a_check_without_a_cut_in_time_prints_what_new_values_cannot_explain():
+def test_a_check_without_windows_prints_a_violation_that_no_new_value_can_explain():
     chunks = [rounds(1, 40), call("c2", "read", 3, 5000), b"", END]
     result, screen = follow({"a": Script(chunks)}, check=("consistency.causal",))
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [1])
@@ -193,7 +193,7 @@ def test_weaker_models_follow_from_the_windows():
 
 
 @pytest.mark.slow
-def test_a_check_beyond_the_cap_is_unknown_at_once():
+def test_a_check_that_exceeds_its_memory_is_reported_as_unknown_at_once():
     queue = [
         call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50)
         for k in range(100)
@@ -223,7 +223,7 @@ def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     assert result.cuts[0].largest < 0.7 * result.trace.events
 
 
-def test_a_check_that_begins_late_does_not_pass_on_what_it_never_saw():
+def test_a_check_that_begins_after_its_rows_were_dropped_is_unknown():
     ticks = [line("n1", time=k) for k in range(90)] + [
         line("n1", time=k, lamport=k) for k in range(90, 99)
     ]

@@ -61,7 +61,7 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
 
 
 @pytest.mark.slow
-def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
+def test_a_terminal_gets_one_status_line_and_a_run_without_events_is_unknown():
     controller, terminal = os.openpty()
     command = [
         sys.executable,
@@ -95,7 +95,7 @@ def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
 
 
 @pytest.mark.slow
-def test_standard_input():
+def test_standard_input_can_be_followed():
     with following("-", "--format", "jsonl") as run:
         run.process.stdin.write(rounds(1, 4, stale=[3]).decode())
         run.process.stdin.flush()
@@ -199,7 +199,7 @@ def test_the_baseline_accepts_what_it_lists(capsys):
     assert capsys.readouterr().out.count("c2 read") == 1
 
 
-def test_text_from_a_log_stays_text(capsys):
+def test_control_sequences_from_a_log_are_not_printed(capsys):
     name = "\x1b[2J##[error]c"
     append(
         LOG,
@@ -210,7 +210,7 @@ def test_text_from_a_log_stays_text(capsys):
     assert "read 1" in out and "\x1b" not in out and "##[" not in out
 
 
-def test_a_log_without_events_ends_too(capsys):
+def test_a_log_with_only_an_end_marker_counts_as_ended(capsys):
     append(LOG, rounds(1, 3) + END)
     append(Path("idle.jsonl"), header() + END.strip())
     assert tracekit("analyze", "--follow", LOG, "idle.jsonl") == 0
@@ -236,7 +236,7 @@ def test_a_log_without_events_ends_too(capsys):
         ([LOG, "--state", "state"], "add --follow"),
     ],
 )
-def test_what_cannot_be_followed(arguments, words, capsys):
+def test_inputs_and_options_that_cannot_be_followed_are_refused(arguments, words, capsys):
     append(LOG, rounds(1, 3) + END)
     assert tracekit("analyze", *arguments) == 2
     assert words in capsys.readouterr().err and not states()
@@ -244,7 +244,7 @@ def test_what_cannot_be_followed(arguments, words, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("stale", "code"), [([], 3), ([2], 1)])
-def test_a_log_that_is_deleted_is_no_pass_but_its_violation_stands(stale, code):
+def test_deleting_a_log_prevents_a_pass_but_keeps_its_violation(stale, code):
     append(LOG, rounds(1, 4, stale=stale))
     with following(LOG) as run:
         run.until("following: 12 events")

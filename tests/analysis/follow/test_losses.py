@@ -95,7 +95,7 @@ def test_every_line_is_read_or_a_loss_is_reported(scheme, restarts, first, unsee
 
 @pytest.mark.parametrize("scheme", ["another folder", "link to numbers", "behind a link"])
 @pytest.mark.parametrize("stale", [[], [4]])
-def test_a_loss_is_neither_a_pass_nor_a_false_alarm(scheme, stale):
+def test_lost_lines_cause_neither_a_pass_nor_a_false_alarm(scheme, stale):
     def rotate_twice():
         rotate_log(1)
         append(LOG, rounds(3, 6, stale))

@@ -78,7 +78,7 @@ def test_a_violation_is_printed_before_the_logs_end(name):
 
 
 @pytest.mark.slow
-def test_a_wrapped_history_beside_a_quiet_server():
+def test_a_quiet_server_does_not_delay_a_violation_in_a_wrapped_history():
     wrapped = b"".join(
         b"app-1  | " + line for line in rounds(1, 60, stale=[5]).splitlines(keepends=True)
     )
@@ -96,7 +96,7 @@ def test_a_wrapped_history_beside_a_quiet_server():
 @pytest.mark.parametrize(
     ("space", "end"), [("\xa0 ", "\n"), (" ", "\r")], ids=["no-break spaces", "carriage returns"]
 )
-def test_a_pasted_history(space, end):
+def test_a_violation_in_a_pasted_history_is_found(space, end):
     calls = ["0 :invoke :write 3", "0 :ok :write 3", "1 :invoke :read nil", "1 :ok :read 4"]
     text = "".join(f"INFO jepsen.util - {call}".replace(" ", space) + end for call in calls)
     result, _ = follow({"pasted.log": Script([text.encode()])}, model="register:initial=nil")
@@ -118,7 +118,7 @@ def test_a_run_that_outgrows_its_memory_cannot_pass(term, verdict):
 
 
 @pytest.mark.slow
-def test_the_first_election_may_come_late():
+def test_a_server_log_is_recognized_by_a_late_election_or_else_refused_with_advice():
     Path("n1.log").write_text(consul(1, {}, random.Random(1), 4))
     with following("n1.log") as run:
         assert run.end() == 2 and "has not logged an election yet" in " ".join(run.text.split())

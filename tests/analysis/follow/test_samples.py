@@ -30,7 +30,9 @@ def path_of(name):
 @pytest.mark.parametrize(
     ("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)]
 )
-def test_samples_at_random_paces(horizon, is_split, share):
+def test_samples_that_arrive_at_random_paces_get_the_whole_verdicts_or_unknown(
+    horizon, is_split, share
+):
     total = Counter()
     for name in (
         SAMPLES if horizon > 10 else [n for n in SAMPLES if len(read_trace(path_of(n))) > 100]

@@ -37,7 +37,7 @@ def test_the_writer_finishes_the_old_file_after_it_was_renamed(read):
 
 
 @pytest.mark.parametrize("compress", [False, True])
-def test_several_rotations_between_two_readings(read, compress):
+def test_several_rotations_between_two_readings_lose_no_lines(read, compress):
     append(read.path, b"zero\n")
     os.utime(rotate(read.path), (0, 0))
     append(read.path, b"one\n")

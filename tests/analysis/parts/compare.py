@@ -51,7 +51,7 @@ def in_parts(trace, rows, horizon=5000, memory=1 << 34, **settings):
 
 
 def random_rows(trace, seed, parts=(2, 6)):
-    """A size that cuts the trace at other places for each seed."""
+    """A size that splits the trace at other places for each seed."""
     return max(1, round(len(trace) / random.Random(seed).uniform(*parts)))
 
 

@@ -10,7 +10,7 @@ from tests.test_cases import CASES
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
-def test_a_case(case, monkeypatch, capsys):
+def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     whole_code, whole, _ = analyze(capsys, *case["run"])
     events = max((run["trace"]["events"] for run in whole), default=0)

@@ -150,7 +150,7 @@ def test_the_model_is_inferred_once():
     )
 
 
-def test_a_model_with_one_object_is_not_cut_by_key():
+def test_a_model_with_one_object_is_not_partitioned_by_key():
     trace = calls(operations("c1 generate x 1", "c1 generate y 1"))
     assert in_parts(trace, 2, model="unique-ids").verdict is Verdict.VIOLATED
 

@@ -157,7 +157,7 @@ def test_no_rows_pass_through_the_client(cluster, history, local, monkeypatch, c
     assert (code, findings(run)) == (1, local), errors
 
 
-def test_windows_and_text_on_a_worker(cluster, monkeypatch, capsys):
+def test_a_worker_can_read_text_and_judge_windows(cluster, monkeypatch, capsys):
     path = record("register-1.pairs", Path(), 0.01)
     force_parts(monkeypatch, 3000)
     code, (run,), errors = analyze(capsys, path, "--from", f"{path}.toml", *on(cluster))

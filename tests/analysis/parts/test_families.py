@@ -47,7 +47,7 @@ def simulated(name, mutant=None, seed=0):
 
 @pytest.mark.slow
 @pytest.mark.timeout(300)
-def test_every_mutant_and_sample():
+def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown():
     mutants = (
         (name, mutant.name)
         for name, one in protocols().items()
@@ -60,16 +60,16 @@ def test_every_mutant_and_sample():
     ]
     pairs = [pair for seed, trace in enumerate(traces) for pair in compared(trace, seed)]
     outcomes(pairs)
-    cut = really_split(pairs)
-    violated = [pair for pair in cut if pair.whole.violations]
+    split = really_split(pairs)
+    violated = [pair for pair in split if pair.whole.violations]
     assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
-    assert outcomes(cut)["equal"] >= 0.97 * len(cut) > 1000
+    assert outcomes(split)["equal"] >= 0.97 * len(split) > 1000
     assert outcomes(violated)["equal"] >= 0.85 * len(violated)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["paxos", "pbft", "two-phase-commit", "lock"])
-def test_recordings_that_lack_events(name):
+def test_recordings_that_lack_events_get_the_whole_verdicts_or_unknown(name):
     draw = Random(name)
     pairs = []
     for mutant in protocols()[name].mutants[:3]:
@@ -92,12 +92,12 @@ def test_recordings_that_lack_events(name):
     ],
     ids=["partition", "smr", "dht"],
 )
-def test_random_runs_with_mistakes(make):
+def test_random_faulty_runs_get_the_whole_verdicts_or_unknown(make):
     pairs = [pair for seed in range(12) for pair in compared(make(seed), seed)]
     outcomes(pairs)
-    cut = really_split(pairs)
-    assert outcomes(cut)["equal"] > 0.9 * len(cut) > 0
-    assert any(pair.merged.violations for pair in cut)
+    split = really_split(pairs)
+    assert outcomes(split)["equal"] > 0.9 * len(split) > 0
+    assert any(pair.merged.violations for pair in split)
 
 
 def timed(lines):
@@ -129,13 +129,13 @@ def ballot(instance, number=1):
     ]
 
 
-def test_a_promise_that_is_known_only_through_another_instance():
+def test_a_promise_known_only_through_another_instance_makes_the_quorum_unknown():
     first = ballot(1)
     lines = [*PAXOS, *first[:3], *ballot(2), *first[4:]]
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "holds, unknown"
 
 
-def test_a_proposer_that_hears_promises_only_in_other_instances():
+def test_promises_heard_only_in_other_instances_make_the_quorum_unknown():
     lines = [
         *PAXOS,
         *ballot(2),
@@ -170,7 +170,7 @@ def test_a_send_that_is_lost_in_another_part_may_explain_a_violation():
 # PBFT
 
 
-def test_who_is_byzantine_is_known_in_every_part():
+def test_every_part_knows_which_processes_are_byzantine():
     executes = [
         f"{p} pbft.execute pbft.view=0 pbft.sequence={k} pbft.digest={p == 'c'}{k}"
         for k in (1, 2)
@@ -206,7 +206,7 @@ def transaction(txn, decision="commit"):
     ]
 
 
-def test_a_vote_that_is_known_only_through_another_transaction():
+def test_a_vote_known_only_through_another_transaction_makes_validity_unknown():
     first = transaction(1)
     lines = [*first[:5], *transaction(2), first[6]]
     assert verdicts(written(timed(lines)), "atomic-commit.validity", 1) == "holds, unknown"
@@ -218,7 +218,7 @@ def test_the_recorders_order_does_not_stand_in_for_a_vote_that_never_arrived():
     assert verdicts(indexed, "atomic-commit.validity", 1) == "violated, unknown"
 
 
-def test_a_crash_that_only_another_transaction_shows_to_be_later():
+def test_a_crash_ordered_only_by_another_transaction_makes_the_verdict_unknown():
     lines = [*transaction(1, "abort"), *transaction(2), "p crash"]
     assert verdicts(written(lines), "atomic-commit.commit-when-possible", 1) == "violated, unknown"
     assert (
@@ -230,7 +230,7 @@ def test_a_crash_that_only_another_transaction_shows_to_be_later():
 # Locks
 
 
-def test_an_expiry_that_is_known_only_through_other_messages():
+def test_an_expiry_known_only_through_other_messages_makes_the_lease_unknown():
     lease = "lock.name=l lock.holder=c lock.token=1"
     lines = [
         f"a lock.grant {lease}",

@@ -77,7 +77,7 @@ def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, caps
 
 
 @pytest.mark.slow
-def test_a_compressed_log(recordings, monkeypatch, capsys):
+def test_a_compressed_log_gets_the_same_result_in_parts(recordings, monkeypatch, capsys):
     Path("run.edn.gz").write_bytes(
         gzip.compress(recordings("register-1000-broken.edn").read_bytes(), 1)
     )
@@ -86,7 +86,9 @@ def test_a_compressed_log(recordings, monkeypatch, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("format", ["edn", "pairs"])
-def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, capsys):
+def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
+    format, recordings, monkeypatch, capsys
+):
     path = recordings(f"register-1000-broken.{format}")
     lines = path.read_bytes().splitlines(keepends=True)
     options = ["--from", f"{path}.toml"] * (format == "pairs")
@@ -108,7 +110,7 @@ def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, ca
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
-def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
+def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
     table = table.replace_schema_metadata(None) if "=" in name else table
     for number, start in enumerate(range(0, len(table), 5000)):
@@ -120,7 +122,9 @@ def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["register-1000-broken.parquet", "register-1.parquet"])
-def test_a_log_for_each_client(name, recordings, monkeypatch, capsys):
+def test_separate_logs_of_clients_get_the_same_verdicts_in_parts(
+    name, recordings, monkeypatch, capsys
+):
     table = pq.read_table(recordings(name))
     for client in range(10):
         pq.write_table(table.filter(pc.equal(table["process"], f"c{client}")), f"c{client}.parquet")
@@ -145,7 +149,7 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
 
 
 @pytest.mark.slow
-def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
+def test_a_check_that_cannot_be_split_says_how_much_memory_it_needs(large):
     options = ["--max-memory", "400MB", "--expect", "causal", "--format", "json"]
     done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
     code = done.returncode
@@ -177,7 +181,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
         "tracekit.checks.consistency.linearizability.check._judge",
     ],
 )
-def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, monkeypatch):
+def test_a_run_that_takes_more_memory_than_was_estimated_is_split(failing, recordings, monkeypatch):
     module, _, name = failing.rpartition(".")
     usual = getattr(importlib.import_module(module), name)
 
@@ -221,7 +225,7 @@ def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, c
 
 
 @pytest.mark.slow
-def test_a_run_in_memory_is_cut_if_its_analysis_does_not_fit(recordings, monkeypatch):
+def test_a_run_in_memory_is_split_if_its_analysis_does_not_fit(recordings, monkeypatch):
     trace = tracekit.read_trace(recordings("register-1000-broken.parquet"))
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
     monkeypatch.setattr("tracekit.analysis.parts.large_input.BASE", 395_000_000)

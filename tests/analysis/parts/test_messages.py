@@ -79,7 +79,7 @@ def test_a_message_that_was_never_sent_is_found_by_its_id():
     )
 
 
-def test_a_duplicate_after_the_horizon():
+def test_a_duplicate_beyond_the_horizon_is_found_by_its_id_or_is_unknown():
     lines = [*message(1), *chatter(10), message(1)[1]]
     assert (
         verdicts(written([RELIABLE, *lines]), "channel.delivery", 6, cut="by message")
@@ -91,7 +91,7 @@ def test_a_duplicate_after_the_horizon():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("id", ["1", "first"])
-def test_an_id_that_is_used_again_far_apart(id):
+def test_an_id_that_is_reused_in_a_later_window_is_never_a_pass(id):
     between = [
         line.replace("message=", "message=m" if id == "first" else "message=")
         for line in chatter(10)
@@ -114,7 +114,7 @@ def test_ids_that_do_not_grow_are_compared_in_a_pass_of_their_own():
     assert pair.merged.examined == pair.whole.examined == {"sent": 40, "received": 40}
 
 
-def test_a_message_that_is_lost_for_good(monkeypatch):
+def test_a_lost_message_is_a_violation_only_on_a_reliable_quiescent_channel(monkeypatch):
     monkeypatch.setattr(messages, "MIN_IN_FLIGHT", 1)
     lost = [*message(0), message(1)[0], message(2)[0], *chatter(10)]
     pair = both(written([RELIABLE, *lost], complete=True), "channel.delivery", 6, cut="by time")
@@ -160,7 +160,7 @@ def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
-def test_a_wrong_clock_on_a_late_receive(check, monkeypatch):
+def test_a_wrong_clock_on_a_late_receive_is_violated_or_unknown(check, monkeypatch):
     lines = stamped(
         ["a internal", "a internal", message(1)[0], "b internal", *chatter(10), message(1)[1]]
     )
@@ -181,7 +181,7 @@ def test_a_late_copy_of_a_message_that_was_sent_again_is_no_false_alarm():
     assert verdicts(written([*lines, late]), "clock.lamport", 7) == "holds, unknown"
 
 
-def test_a_vector_that_knows_too_much_before_the_first_message():
+def test_a_vector_that_knows_too_much_before_the_first_message_is_violated():
     lines = [
         "a internal vclock=[1,0]",
         "b internal vclock=[0,1]",
@@ -216,7 +216,7 @@ def test_which_events_tick_must_not_change_between_windows(check, still, expecte
     assert verdicts(trace, check, 24).endswith(expected)
 
 
-def test_zeros_that_only_the_whole_run_shows_to_be_absent_timestamps():
+def test_zeros_that_may_be_absent_timestamps_are_unknown_in_windows():
     lines = stamped([*message(1), *["a internal"] * 30])
     absent = [
         "a internal lamport=0" if number % 8 == 7 else line for number, line in enumerate(lines)
@@ -232,7 +232,7 @@ def test_zeros_that_only_the_whole_run_shows_to_be_absent_timestamps():
     assert verdicts(written(reset), "clock.lamport", 9) == "violated, violated"
 
 
-def test_a_gap_at_the_edge_of_a_window():
+def test_a_gap_at_the_edge_of_a_window_does_not_change_the_verdict():
     trace = written(stamped([*message(1), *["a internal"] * 18]), complete=True)
     assert verdicts(trace, "clock.lamport", 10) == "holds, holds"
     assert verdicts(trace.select(np.arange(20) != 10), "clock.lamport", 10) == "violated, violated"
@@ -248,7 +248,7 @@ def hybrid(wrong=-1):
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("rows", [3, 7, 20])
-def test_a_hybrid_clock_that_is_ahead_of_its_reading(rows):
+def test_a_hybrid_clock_ahead_of_its_reading_never_passes_in_windows(rows):
     assert verdicts(hybrid(), "clock.hybrid", 20) == "holds, holds"
     assert verdicts(hybrid(wrong=50), "clock.hybrid", rows) in (
         "violated, violated",
@@ -258,7 +258,7 @@ def test_a_hybrid_clock_that_is_ahead_of_its_reading(rows):
 
 
 @pytest.mark.slow
-def test_the_benchmark_in_windows(tmp_path):
+def test_the_benchmark_gets_the_same_results_in_windows(tmp_path):
     checks = ("clock.*", "channel.delivery")
     healthy = in_parts(
         read_trace(record("clocks-large.parquet", tmp_path, 0.001)), 20_000, 1000, check=checks
@@ -289,7 +289,7 @@ def test_lost_and_duplicated_messages_do_not_pile_up(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["chandy-lamport", "lai-yang"])
-def test_a_long_run_of_snapshots(name):
+def test_windows_examine_every_snapshot_of_a_long_run(name):
     protocol = protocols()[name]
     trace = protocol.simulate(Simulation(3, 1, protocol.networks[0], operations=400), None)
     for rows, horizon in ((len(trace) // 23, 0), (len(trace) // 7, 50)):
@@ -322,7 +322,7 @@ SNAPSHOTS = [*INIT, *(line for id in (1, 2, 3, 4) for line in (*snapshot(id), *m
         (message(9, "b", "a"), "unknown, unknown"),
     ],
 )
-def test_events_about_snapshots_that_are_over(more, expected):
+def test_late_events_about_finished_snapshots_get_no_wrong_verdict(more, expected):
     assert verdicts(written([*SNAPSHOTS, *more]), "snapshot.chandy-lamport", 4) == expected
 
 
@@ -334,7 +334,7 @@ def test_finished_snapshots_are_forgotten():
     assert result.cuts[0].largest < 50
 
 
-def test_a_red_message_at_the_end_of_a_window():
+def test_a_red_message_at_the_end_of_a_window_does_not_change_the_verdict():
     lines = [
         *INIT,
         "a snapshot.record snapshot.id=1",
@@ -349,7 +349,7 @@ def test_a_red_message_at_the_end_of_a_window():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [executions.Marked, executions.Colored])
-def test_random_snapshots(kind):
+def test_random_snapshots_get_the_whole_verdicts_or_unknown(kind):
     pairs = []
     for seed in range(15):
         trace = executions.trace(*executions.execution(kind, seed))

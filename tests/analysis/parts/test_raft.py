@@ -374,7 +374,7 @@ def test_several_groups_are_judged_whole():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", [None, "late-configuration", "change-in-any-term"])
-def test_the_cuts_without_parts_give_the_same_results(mutant, monkeypatch):
+def test_splitters_that_only_select_rows_give_the_same_results(mutant, monkeypatch):
     monkeypatch.setattr(
         schedule,
         "splitters_of",

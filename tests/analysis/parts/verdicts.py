@@ -11,7 +11,7 @@ def written(lines, **declared):
 
 
 def both(trace, check, rows, horizon=0, cut=""):
-    """Returns the results of a check, which must have been cut and must not be wrong."""
+    """Returns the results of a check, which must have been split and must not be wrong."""
     pairs = compare(trace, rows, horizon, check=(check,))
     outcomes(pairs)
     (pair,) = (pair for pair in pairs if pair.check == check)
