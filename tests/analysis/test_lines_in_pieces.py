@@ -275,7 +275,7 @@ def test_a_column_that_no_line_has_is_an_error():
 @pytest.mark.parametrize("second", ["n1.log", "n2.log"])
 def test_several_runs_cannot_be_followed(second):
     scripts = {"n1.log": Script([b"RUN\nleads term 1\n"]), "n2.log": Script([b"RUN\n"])}
-    scripts[second].pieces.append(b"RUN\nleads term 1\n")
+    scripts[second].chunks.append(b"RUN\nleads term 1\n")
     with pytest.raises(TracekitError, match="TK114"):
         follow_lines(scripts, ["RUN => new-run", LEADER])
 

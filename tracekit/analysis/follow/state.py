@@ -10,10 +10,10 @@ then judges what it can, prints what is certain, and may save a checkpoint::
                 |        |          \         /
           InputState  LogState       RunState
 
-These classes decide nothing from flags of their own. They report what has happened with
-``state.handle(event)``, and ask which state they are in.
+These classes report what has happened with ``state.handle(event)``, and ask which state they are
+in. They never set a state themselves.
 
-The whole state would have thousands of combinations, so it is split into independent *regions*.
+One enum for the whole state would be far too large, so it is split into independent *regions*.
 Each region is a small enum, and `TRANSITIONS` says where each event leads from each of its states.
 An event moves every region that knows it. If such a region does not allow the event in its present
 state, the caller has a bug: `RefusedEventError` is raised, and nothing changes.

@@ -234,6 +234,7 @@ def _capacity(client: Any, asked: int | None) -> tuple[int, int]:
         for worker in workers
         if worker["memory_limit"]
     ]
-    return sum(worker["nthreads"] for worker in workers), min(
-        [*limits, *filter(None, [asked])], default=4 * MINIMUM
-    )
+    if asked:
+        limits.append(asked)
+    threads = sum(worker["nthreads"] for worker in workers)
+    return threads, min(limits, default=4 * MINIMUM)

@@ -98,10 +98,11 @@ def file_bytes(file: Path, room: int) -> FileBytes:
                 for entry in file.iterdir()
                 if not entry.is_symlink()
             ]
-            loaded, extra, rows = (
-                sum(vars(one)[name] for one in each) for name in ("loaded", "extra", "rows")
+            return FileBytes(
+                loaded=sum(one.loaded for one in each),
+                extra=sum(one.extra for one in each),
+                rows=sum(one.rows for one in each),
             )
-            return FileBytes(loaded, extra, rows)
         with file.open("rb") as stream:
             start = stream.read(10)
             hole = measure_hole(stream)

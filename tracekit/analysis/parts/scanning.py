@@ -117,7 +117,8 @@ def log_of(scanned: Sequence[Scanned], path: Path) -> Log:
     scans = []
     start = 0
     for reader, some in scanned:
-        own = slice(start, start := start + len(some))
+        own = slice(start, start + len(some))
+        start = own.stop
         chunk_stats = [summary.stats for summary in summaries[own]]
         has_repeats = any(summary.dropped_repeats for summary in some)
         scans.append(Scan(reader, chunk_stats, offsets[own] or None, has_repeats))
@@ -140,9 +141,9 @@ def _describe_table(
     goes_back = any(
         getattr(phrase, "facts", {}).get("about") == "repeats" for phrase in sample.inferred
     )
-    if len({file.parent for file in files}) == 1 or (
-        is_timed and (sample.numbered or not goes_back)
-    ):
+    is_one_folder = len({file.parent for file in files}) == 1
+    is_order_shown = is_timed and (sample.numbered or not goes_back)
+    if is_one_folder or is_order_shown:
         return sample
     other = Alternative(
         "they happened in a different order",

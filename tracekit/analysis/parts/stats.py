@@ -104,10 +104,9 @@ def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]
     for name in CLOCKS[:-1]:
         clock = trace.get(name)
         if clock is not None and clock.texts is None:
-            ahead = (clock.values[earlier] - clock.values[later])[
-                clock.has(earlier) & clock.has(later)
-            ]
-            overlap[name] = int(ahead.max(initial=still_open))
+            ahead = clock.values[earlier] - clock.values[later]
+            is_timed = clock.has(earlier) & clock.has(later)
+            overlap[name] = int(ahead[is_timed].max(initial=still_open))
     return overlap | {"": still_open}
 
 
@@ -186,17 +185,15 @@ def sample_of_log(summaries: Sequence[ChunkSummary]) -> tuple[Trace, dict[str, i
         rows = rows[order_by(sample.process[rows])]
         earlier = rows[:-1]
         later = rows[1:]
-        crosses = (sample.process[earlier] == sample.process[later]) & number.differs(
-            earlier, later
-        )
+        is_same_process = sample.process[earlier] == sample.process[later]
+        crosses = is_same_process & number.differs(earlier, later)
         return earlier[crosses], later[crosses]
 
     overlaps = [summary.stats.overlap for summary in summaries]
     overlaps.append(client_overlap(sample, *across_chunks(np.flatnonzero(client_rows(sample)))))
     guesses = _guess_repeats(sample, *across_chunks(np.arange(len(sample))))
-    return replace(sample_of(sample, RUN_SAMPLE), inferred=(*sample.inferred, *guesses)), largest(
-        overlaps
-    )
+    thinned = replace(sample_of(sample, RUN_SAMPLE), inferred=(*sample.inferred, *guesses))
+    return thinned, largest(overlaps)
 
 
 def largest(overlaps: Sequence[Mapping[str, int]]) -> dict[str, int]:
@@ -248,9 +245,8 @@ def with_metadata_of_all(
         shapes[shape.example] = (
             replace(before, count=before.count + shape.count) if before else shape
         )
-    total, used = (
-        sum(getattr(account, name) for account in accounts) for name in ("total", "used")
-    )
+    total = sum(account.total for account in accounts)
+    used = sum(account.used for account in accounts)
     return replace(
         sample,
         run=first.run,
