@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.formats.text import read_binary
-from tracekit.inputs.in_pieces import LogReader
+from tracekit.inputs.chunked import LogReader
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import Trace
 
@@ -26,7 +26,7 @@ def feed(
     fed = 0
     for cut in (*cuts, None):
         if resume:
-            reader = LogReader(path, formats, json.loads(json.dumps(reader.state())))
+            reader = LogReader(path, formats, json.loads(json.dumps(reader.checkpoint())))
             fed = reader.consumed
         pieces.append(reader.feed(data[fed:cut], last=cut is None))
         fed = cut

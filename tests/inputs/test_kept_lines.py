@@ -12,8 +12,8 @@ import pytest
 from tests.analysis.parts.forcing import analyze, force_parts
 from tests.inputs.in_pieces import events
 from tests.mappings.test_systems import REAL, real
-from tracekit.inputs.in_pieces import kept_lines
-from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
+from tracekit.inputs.chunked import kept_lines
+from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.reading import read_traces
 from tracekit.trace.guesses import guesses_among
 
@@ -95,7 +95,7 @@ def test_little_is_kept_and_it_can_be_restored():
     lines = KeptLines(Path("n1.log"), [])
     for start in range(0, len(text), 50_000):
         lines.add(text[start : start + 50_000])
-        lines = KeptLines.restored(Path("n1.log"), [], json.loads(json.dumps(lines.state())))
+        lines = KeptLines.restored(Path("n1.log"), [], json.loads(json.dumps(lines.checkpoint())))
     Path("n1.log").write_bytes(text)
     assert meaning(lines.read()[0]) == meaning(read_traces("n1.log")[0])
     assert len(lines.text) < len(text) / 8

@@ -12,7 +12,7 @@ import pytest
 from tests.inputs.in_pieces import every_line, feed, random_cuts
 from tracekit.base.statements import Assumed, code_of
 from tracekit.formats import tallies
-from tracekit.inputs.in_pieces import LogReader
+from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.reading import read_traces
 from tracekit.trace.trace import Trace
 
@@ -86,7 +86,7 @@ def test_counts_that_version_0_1_saved_are_continued() -> None:
     data = LOG.read_bytes()
     reader = LogReader(LOG, FORMATS)
     reader.feed(data[: every_line(LOG)[5]], last=False)
-    state = json.loads(json.dumps(reader.state()))
+    state = json.loads(json.dumps(reader.checkpoint()))
     totals = state["stream"]["totals"]
     assert totals.pop("tallies") == [["carried", "key", 0, 4]]
     totals["counts"] = {"key is carried over from an earlier line in \0row\0": 4}

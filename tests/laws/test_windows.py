@@ -11,7 +11,7 @@ from tests.analysis.parts.compare import compare, outcomes, random_rows
 from tests.laws.late_events import plant
 from tests.laws.late_raft import LATE, LongRun, with_late_events
 from tracekit.analysis.follow.sources import Tail
-from tracekit.analysis.parts.cuts.raft import elections, logs
+from tracekit.analysis.parts.splitters.raft import elections, logs
 from tracekit.inputs.reading import read_trace
 
 
@@ -93,7 +93,7 @@ def test_a_followed_file_that_vanishes_may_have_lost_lines(
         append(path, b"two\n")
     if resumes:
         tail.close()
-        tail = Tail(path, tail.state())
+        tail = Tail(path, tail.checkpoint())
     losses = [*(tail.read(99).lost for _ in range(4)), tail.describe_loss()]
     tail.close()
     assert any(losses) == is_lost

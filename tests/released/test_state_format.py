@@ -1,8 +1,8 @@
 """The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by
 accident.
 
-You may add a class, a code, a cut or a setting to that file. To change or remove one, or to change
-a class's fields, introduce a new format and convert the old one when it is loaded. The one
+You may add a class, a code, a splitter or a setting to that file. To change or remove one, or to
+change a class's fields, introduce a new format and convert the old one when it is loaded. The one
 exception is a field in ``ADDED_FIELDS``.
 """
 
@@ -17,12 +17,14 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tracekit.analysis.follow import state_1
+from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.checker import Progress
-from tracekit.analysis.follow.state_encoding import ADDED_FIELDS, decode, encode, stored_fields
-from tracekit.analysis.follow.state_names import CLASSES, UNLISTED, name_of_cut
-from tracekit.analysis.parts.cut import Cut
-from tracekit.analysis.parts.cuts import all_cuts
+from tracekit.analysis.follow.checkpoint_encoding import ADDED_FIELDS, decode, encode, stored_fields
+from tracekit.analysis.follow.checkpoint_log import StoredLog
+from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_splitter
+from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.parts.splitter import Splitter
+from tracekit.analysis.parts.splitters import all_splitters
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Code
 from tracekit.inputs.settings import Settings
@@ -42,16 +44,18 @@ def reachable(annotation, seen):
     """Adds the classes that a value with this annotation may contain, going by the annotations of
     their fields.
     """
+    if annotation is Log:
+        annotation = StoredLog
     if typing.get_origin(annotation) is not Callable:
         for argument in typing.get_args(annotation):
             reachable(argument, seen)
-    if not isinstance(annotation, type) or annotation in seen or issubclass(annotation, Cut):
+    if not isinstance(annotation, type) or annotation in seen or issubclass(annotation, Splitter):
         return seen
     if issubclass(annotation, Enum):
         seen.add(annotation)
     elif is_dataclass(annotation) and annotation.__module__.startswith("tracekit."):
         seen.add(annotation)
-        for name in stored_fields(annotation):
+        for name in stored_fields(annotation).values():
             owner = next(
                 base for base in annotation.__mro__ if name in vars(base).get("__annotations__", ())
             )
@@ -76,8 +80,8 @@ def test_added_fields_may_be_missing_and_no_others():
         decode({"object": [kind, old]}, [])
 
 
-def test_cuts_keep_their_names():
-    assert sorted(map(name_of_cut, all_cuts())) == PINNED["cuts"]
+def test_splitters_keep_their_names():
+    assert sorted(map(name_of_splitter, all_splitters())) == PINNED["cuts"]
     assert len(set(PINNED["cuts"])) == len(PINNED["cuts"])
 
 
@@ -108,7 +112,7 @@ def test_the_results_of_checks_can_be_stored(sample):
 
 
 def test_every_class_of_the_first_format_is_in_the_table():
-    assert set(state_1.CLASS_NAMES.values()) <= CLASSES.keys()
+    assert set(checkpoint_1.CLASS_NAMES.values()) <= CLASSES.keys()
 
 
 def test_a_class_outside_the_table_is_saved_but_not_loaded():

@@ -6,75 +6,22 @@ import shutil
 import signal
 import subprocess
 import sys
-import threading
-from contextlib import contextmanager
 from pathlib import Path
 
 import jsonschema
 import pytest
 
+from tests.analysis.follow.command import SCHEMA, following
 from tests.analysis.follow.logs import END, TEXT, append, as_text, call, header, line, only, rounds
 from tests.record.support import ROOT, tracekit
 
-SCHEMA = json.loads((ROOT / "tracekit/result.schema.json").read_text())
 LOG = Path("n1.jsonl")
-PATIENCE_S = 120
 
 
 @pytest.fixture(autouse=True)
 def _apart(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
-
-
-class Following:
-    """A running command. Its two outputs come through one pipe."""
-
-    def __init__(self, process):
-        self.process = process
-        self.text = ""
-
-    def until(self, words):
-        for text in self.process.stdout:
-            self.text += text
-            if words in text:
-                return
-        pytest.fail(f"it ended without {words!r}:\n{self.text}")
-
-    def end(self, number=None):
-        if number:
-            self.process.send_signal(number)
-        self.text += self.process.stdout.read()
-        return self.process.wait()
-
-    @property
-    def objects(self):
-        objects = [json.loads(text) for text in self.text.splitlines() if text.startswith("{")]
-        for one in objects:
-            jsonschema.validate(one, SCHEMA)
-        return objects
-
-    @property
-    def culprits(self):
-        return [
-            one["violation"]["events"][-1]["event"] for one in self.objects if "violation" in one
-        ]
-
-
-@contextmanager
-def following(*arguments):
-    command = [sys.executable, "-m", "tracekit", "analyze", "--follow", *map(str, arguments)]
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with subprocess.Popen(
-        command, text=True, env={**os.environ, "PYTHONPATH": str(ROOT)}, **pipes
-    ) as process:
-        watchdog = threading.Timer(PATIENCE_S, process.kill)  # so that a failure shows the output
-        watchdog.start()
-        try:
-            yield Following(process)
-        finally:
-            watchdog.cancel()
-            process.kill()
 
 
 def states():
@@ -114,7 +61,7 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
 
 
 @pytest.mark.slow
-def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
+def test_a_terminal_gets_one_status_line_and_a_run_without_events_is_unknown():
     controller, terminal = os.openpty()
     command = [
         sys.executable,
@@ -148,7 +95,7 @@ def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
 
 
 @pytest.mark.slow
-def test_standard_input():
+def test_standard_input_can_be_followed():
     with following("-", "--format", "jsonl") as run:
         run.process.stdin.write(rounds(1, 4, stale=[3]).decode())
         run.process.stdin.flush()
@@ -252,7 +199,7 @@ def test_the_baseline_accepts_what_it_lists(capsys):
     assert capsys.readouterr().out.count("c2 read") == 1
 
 
-def test_text_from_a_log_stays_text(capsys):
+def test_control_sequences_from_a_log_are_not_printed(capsys):
     name = "\x1b[2J##[error]c"
     append(
         LOG,
@@ -263,7 +210,7 @@ def test_text_from_a_log_stays_text(capsys):
     assert "read 1" in out and "\x1b" not in out and "##[" not in out
 
 
-def test_a_log_without_events_ends_too(capsys):
+def test_a_log_with_only_an_end_marker_counts_as_ended(capsys):
     append(LOG, rounds(1, 3) + END)
     append(Path("idle.jsonl"), header() + END.strip())
     assert tracekit("analyze", "--follow", LOG, "idle.jsonl") == 0
@@ -289,7 +236,7 @@ def test_a_log_without_events_ends_too(capsys):
         ([LOG, "--state", "state"], "add --follow"),
     ],
 )
-def test_what_cannot_be_followed(arguments, words, capsys):
+def test_inputs_and_options_that_cannot_be_followed_are_refused(arguments, words, capsys):
     append(LOG, rounds(1, 3) + END)
     assert tracekit("analyze", *arguments) == 2
     assert words in capsys.readouterr().err and not states()
@@ -297,7 +244,7 @@ def test_what_cannot_be_followed(arguments, words, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("stale", "code"), [([], 3), ([2], 1)])
-def test_a_log_that_is_deleted_is_no_pass_but_its_violation_stands(stale, code):
+def test_deleting_a_log_prevents_a_pass_but_keeps_its_violation(stale, code):
     append(LOG, rounds(1, 4, stale=stale))
     with following(LOG) as run:
         run.until("following: 12 events")

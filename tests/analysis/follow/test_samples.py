@@ -9,8 +9,8 @@ import pytest
 from tests.analysis.follow.compare import Script, compare, follow, write_logs
 from tests.record.support import ROOT
 from tracekit.analysis.follow import follower
-from tracekit.analysis.follow.state import StateFile
-from tracekit.analysis.follow.state_task import describe_task
+from tracekit.analysis.follow.checkpoint import CheckpointFile
+from tracekit.analysis.follow.checkpoint_task import describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.reading import read_trace
 
@@ -30,7 +30,9 @@ def path_of(name):
 @pytest.mark.parametrize(
     ("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)]
 )
-def test_samples_at_random_paces(horizon, is_split, share):
+def test_samples_that_arrive_at_random_paces_get_the_whole_verdicts_or_unknown(
+    horizon, is_split, share
+):
     total = Counter()
     for name in (
         SAMPLES if horizon > 10 else [n for n in SAMPLES if len(read_trace(path_of(n))) > 100]
@@ -58,11 +60,11 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
 @pytest.mark.slow
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
-    pieces = [
+    chunks = [
         data[start : start + len(data) // 4 + 1]
         for start in range(0, len(data), len(data) // 4 + 1)
     ]
-    state = StateFile(tmp_path / "state", describe_task(["run"], Config(), 15))
+    state = CheckpointFile(tmp_path / "state", describe_task(["run"], Config(), 15))
     work = follower.Follower._work
 
     def work_and_reload(self, is_behind):
@@ -72,7 +74,7 @@ def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch
         self.logs = self.checker.progress.logs
 
     def outcome():
-        result, screen = follow({"run": Script(pieces)}, horizon=15)
+        result, screen = follow({"run": Script(chunks)}, horizon=15)
         assert result.cuts[0].parts > 2
         return (
             [check.to_json() | {"seconds": 0} for check in result.checks],

@@ -19,8 +19,8 @@ def force_parts(monkeypatch, rows, text_bytes=None):
     """
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
-    monkeypatch.setattr(large_input.LargeInput, "_piece_rows", lambda self, row_bytes: rows)
-    monkeypatch.setattr(large_input, "PIECE_BYTES", text_bytes or 100 * rows)
+    monkeypatch.setattr(large_input.LargeInput, "_chunk_rows", lambda self, row_bytes: rows)
+    monkeypatch.setattr(large_input, "CHUNK_BYTES", text_bytes or 100 * rows)
     monkeypatch.setattr(large_input, "Sizes", partial(Sizes, part=rows))
 
 
@@ -39,3 +39,12 @@ def verdicts(run):
         for c in run["checks"]
         if c["required"] and c["verdict"] != "not-applicable"
     }
+
+
+def findings(run):
+    required = [check for check in run["checks"] if check["required"]]
+    return (
+        run["verdict"],
+        run["trace"]["events"],
+        [(c["check"], c["examined"], c["violations"]) for c in required],
+    )

@@ -12,8 +12,7 @@ import pytest
 from distributed import Client, LocalCluster
 
 from benchmarks.recordings import record
-from tests.analysis.parts.forcing import analyze, force_parts
-from tests.analysis.parts.test_files import findings
+from tests.analysis.parts.forcing import analyze, findings, force_parts
 from tests.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
@@ -148,13 +147,17 @@ def test_no_rows_pass_through_the_client(cluster, history, local, monkeypatch, c
     def refuse(*arguments):
         raise AssertionError("the client reads rows")
 
-    for method in ("splits.RowGroups.pieces", "scratch.Scratch.read", "scratch.Scratch.write"):
+    for method in (
+        "chunk_readers.RowGroups.chunks",
+        "scratch.Scratch.read",
+        "scratch.Scratch.write",
+    ):
         monkeypatch.setattr(f"tracekit.analysis.parts.{method}", refuse)
     code, (run,), errors = analyze(capsys, history, *on(cluster))
     assert (code, findings(run)) == (1, local), errors
 
 
-def test_windows_and_text_on_a_worker(cluster, monkeypatch, capsys):
+def test_a_worker_can_read_text_and_judge_windows(cluster, monkeypatch, capsys):
     path = record("register-1.pairs", Path(), 0.01)
     force_parts(monkeypatch, 3000)
     code, (run,), errors = analyze(capsys, path, "--from", f"{path}.toml", *on(cluster))

@@ -1,4 +1,4 @@
-"""Large files through the command line: what is read in pieces, what is reported, and what is left
+"""Large files through the command line: what is read in chunks, what is reported, and what is left
 behind.
 """
 
@@ -20,12 +20,12 @@ import pytest
 
 import tracekit
 from benchmarks.recordings import record
-from tests.analysis.parts.forcing import analyze, force_parts, verdicts
+from tests.analysis.parts.forcing import analyze, findings, force_parts, verdicts
 from tests.platforms import needs_linux
 from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
-from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.estimate import FileBytes
+from tracekit.analysis.parts.splitter import Splitter
 from tracekit.base.words import parse_size, size
 from tracekit.cli.main import main
 from tracekit.trace import memory
@@ -48,15 +48,6 @@ def recordings(tmp_path_factory):
 def large(tmp_path_factory):
     """Three million events, which take 550 MB as a whole."""
     return record("register-1000-broken.parquet", tmp_path_factory.mktemp("large"), 1.5)
-
-
-def findings(run):
-    required = [check for check in run["checks"] if check["required"]]
-    return (
-        run["verdict"],
-        run["trace"]["events"],
-        [(c["check"], c["examined"], c["violations"]) for c in required],
-    )
 
 
 def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
@@ -86,7 +77,7 @@ def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, caps
 
 
 @pytest.mark.slow
-def test_a_compressed_log(recordings, monkeypatch, capsys):
+def test_a_compressed_log_gets_the_same_result_in_parts(recordings, monkeypatch, capsys):
     Path("run.edn.gz").write_bytes(
         gzip.compress(recordings("register-1000-broken.edn").read_bytes(), 1)
     )
@@ -95,7 +86,9 @@ def test_a_compressed_log(recordings, monkeypatch, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("format", ["edn", "pairs"])
-def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, capsys):
+def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
+    format, recordings, monkeypatch, capsys
+):
     path = recordings(f"register-1000-broken.{format}")
     lines = path.read_bytes().splitlines(keepends=True)
     options = ["--from", f"{path}.toml"] * (format == "pairs")
@@ -117,7 +110,7 @@ def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, ca
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
-def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
+def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
     table = table.replace_schema_metadata(None) if "=" in name else table
     for number, start in enumerate(range(0, len(table), 5000)):
@@ -129,7 +122,9 @@ def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["register-1000-broken.parquet", "register-1.parquet"])
-def test_a_log_for_each_client(name, recordings, monkeypatch, capsys):
+def test_separate_logs_of_clients_get_the_same_verdicts_in_parts(
+    name, recordings, monkeypatch, capsys
+):
     table = pq.read_table(recordings(name))
     for client in range(10):
         pq.write_table(table.filter(pc.equal(table["process"], f"c{client}")), f"c{client}.parquet")
@@ -154,7 +149,7 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
 
 
 @pytest.mark.slow
-def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
+def test_a_check_that_cannot_be_split_says_how_much_memory_it_needs(large):
     options = ["--max-memory", "400MB", "--expect", "causal", "--format", "json"]
     done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
     code = done.returncode
@@ -186,7 +181,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
         "tracekit.checks.consistency.linearizability.check._judge",
     ],
 )
-def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, monkeypatch):
+def test_a_run_that_takes_more_memory_than_was_estimated_is_split(failing, recordings, monkeypatch):
     module, _, name = failing.rpartition(".")
     usual = getattr(importlib.import_module(module), name)
 
@@ -204,9 +199,11 @@ def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, mo
 def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
     path = recordings("raft-small.parquet", 1)
     monkeypatch.setattr(
-        schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20
+        schedule.Schedule,
+        "_bytes",
+        lambda self, splitter: 1 << 50 if type(splitter) is Splitter else 1 << 20,
     )
-    monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, cut: 1 << 20)
+    monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, splitter: 1 << 20)
     monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
     monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
     result = tracekit.analyze(path)
@@ -228,7 +225,7 @@ def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, c
 
 
 @pytest.mark.slow
-def test_a_run_in_memory_is_cut_if_its_analysis_does_not_fit(recordings, monkeypatch):
+def test_a_run_in_memory_is_split_if_its_analysis_does_not_fit(recordings, monkeypatch):
     trace = tracekit.read_trace(recordings("register-1000-broken.parquet"))
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
     monkeypatch.setattr("tracekit.analysis.parts.large_input.BASE", 395_000_000)
@@ -302,9 +299,9 @@ def test_a_scratch_file_that_is_cut_off_is_an_error(recordings, monkeypatch, cap
     write = scratch.Scratch.write
 
     def write_less(self, rows, bounds=()):
-        blocks = write(self, rows, bounds)
-        Path(self.location, blocks[-1].file).write_bytes(b"")
-        return blocks
+        chunks = write(self, rows, bounds)
+        Path(self.location, chunks[-1].file).write_bytes(b"")
+        return chunks
 
     force_parts(monkeypatch, 7000)
     monkeypatch.setattr(scratch.Scratch, "write", write_less)

@@ -11,7 +11,7 @@ def written(lines, **declared):
 
 
 def both(trace, check, rows, horizon=0, cut=""):
-    """Returns the results of a check, which must have been cut and must not be wrong."""
+    """Returns the results of a check, which must have been split and must not be wrong."""
     pairs = compare(trace, rows, horizon, check=(check,))
     outcomes(pairs)
     (pair,) = (pair for pair in pairs if pair.check == check)
@@ -25,6 +25,6 @@ def verdicts(trace, check, rows, horizon=0, cut=""):
     return f"{pair.whole.verdict}, {pair.merged.verdict}"
 
 
-def really_cut(pairs):
+def really_split(pairs):
     """The pairs of the checks that did not run whole."""
     return [pair for pair in pairs if any(not name.startswith("whole") for name in pair.cuts)]

@@ -12,9 +12,10 @@ from typing import NamedTuple, Protocol
 
 from tracekit.analysis.blame import in_causal_order
 from tracekit.analysis.follow.checker import Checker
+from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
 from tracekit.analysis.follow.logs import Log
-from tracekit.analysis.follow.state import StateFile
+from tracekit.analysis.follow.state import Checkpoint, Event, Phase, Reading, Waiting
 from tracekit.analysis.follow.verdict import final_result, with_fewer_listed
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.parts.merging import identity
@@ -23,7 +24,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
-from tracekit.results import Verdict, Violation
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.memory import release_freed
 
 POLL_S = 0.1
@@ -88,16 +89,23 @@ class Display(Protocol):
 
 
 def id_of(violation: Violation) -> str:
-    """Names a violation by its check and by the event that breaks the rule, so that every reading
-    gives the same.
-    """
-    return hashlib.sha256(
-        f"{violation.check}\n{identity(violation)[1]}".encode("utf-8", "replace")
-    ).hexdigest()[:16]
+    """Names a violation by its check and its culprit, so that every reading gives the same id."""
+    _, culprit = identity(violation)
+    text = f"{violation.check}\n{culprit}"
+    return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:16]
 
 
 def _describe_loss(log: Log) -> str:
-    return f"{log.lost}, so lines may have been lost and no check can hold"
+    return f"{log.state.lost}, so lines may have been lost and no check can hold"
+
+
+def _describe_giving_up(names: Sequence[str], result: CheckResult) -> str:
+    if len(names) < 4:
+        checks = listed(names)
+    else:
+        checks = f"{names[0]} and {count(len(names) - 1, 'other check')}"
+    advice = f". Try: {result.tried[0]}" if result.tried else ""
+    return f"{checks} will be UNKNOWN from here on: {result.reasons[0]}{advice}"
 
 
 class Follower:
@@ -107,26 +115,35 @@ class Follower:
     """
 
     def __init__(
-        self, inputs: Sequence[Input], checker: Checker, display: Display, state: StateFile | None
+        self,
+        inputs: Sequence[Input],
+        checker: Checker,
+        display: Display,
+        checkpoint: CheckpointFile | None,
     ) -> None:
         self.checker = checker
         self.display = display
-        self.state = state
+        self.checkpoint = checkpoint
+        self.state = checker.state
         self.logs = checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
-        self._started = time.monotonic()
-        self._stopped = float("inf")
-        self._judge_due = self._release_due = self._may_save = self._save_due = 0.0
-        self._is_saved = False
         self._told: set[str] = set()
-        self._frozen_after: set[bool] = set()
+        self._gc_frozen_after: set[bool] = set()
+
+        # Times, by `time.monotonic`
+        self._started = time.monotonic()
+        self._stop_requested = float("inf")
+        self._judge_due = 0.0
+        self._release_due = 0.0
+        self._may_save = 0.0
+        self._save_due = 0.0
 
     def stop(self) -> None:
         """Makes `follow` return once it has read what is there.
 
-        A signal handler or another thread may call this.
+        A signal handler or another thread may call this, so it leaves the state to `follow`.
         """
-        self._stopped = min(self._stopped, time.monotonic())
+        self._stop_requested = min(self._stop_requested, time.monotonic())
 
     def follow(self) -> bool:
         """Returns True when all logs have ended, or False after `stop`.
@@ -134,26 +151,37 @@ class Follower:
         Raises TracekitError for an unreadable log.
         """
         self._save()
-        reading: Task[_Round] | None = None
+        next_round: Task[_Round] | None = None
         try:
-            while True:
-                latest = reading.result() if reading else self._read()
-                is_busy = (
-                    sum(arrival.size for arrival in latest.arrivals.values()) >= MIN_OVERLAPPED
-                )
-                self._receive(latest.arrivals)
-                is_behind = any(log.has_more for log in self.logs)
-                if all(log.has_ended for log in self.logs):
-                    return True
-                if latest.started > self._stopped + (GRACE_S if is_behind else 0):
-                    self._save()
-                    return False
-                reading = Task(self._read_meanwhile) if is_behind or is_busy else None
-                self._work(is_behind)
-                if reading is None:
-                    time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
+            while Phase.FOLLOWING in self.state:
+                latest = next_round.result() if next_round else self._read()
+                next_round = self._handle_round(latest)
         finally:
             gc.unfreeze()
+        return Phase.ENDED in self.state
+
+    def _handle_round(self, latest: _Round) -> Task[_Round] | None:
+        """Judges what was read. Returns the next round, if that is already being read."""
+        bytes_read = sum(arrival.size for arrival in latest.arrivals.values())
+        self._receive(latest.arrivals)
+        is_behind = any(log.state.is_behind for log in self.logs)
+
+        if all(log.state.has_ended for log in self.logs):
+            self.state.handle(Event.ALL_LOGS_ENDED)
+            return None
+
+        grace_s = GRACE_S if is_behind else 0
+        if latest.started > self._stop_requested + grace_s:
+            self._save()
+            self.state.handle(Event.STOPPED)
+            return None
+
+        is_busy = is_behind or bytes_read >= MIN_OVERLAPPED
+        next_round = Task(self._read_meanwhile) if is_busy else None
+        self._work(is_behind)
+        if next_round is None:
+            time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
+        return next_round
 
     def _read_meanwhile(self) -> _Round:
         with sparing_one_processor():  # for the checks
@@ -161,29 +189,34 @@ class Follower:
 
     def _read(self) -> _Round:
         started = time.monotonic()
+        behind = {log.name for log in self.logs if log.state.is_behind}
         names = [name for name in self.inputs if name not in self.checker.ahead]
-        if not any(log.has_more and log.name in names for log in self.logs):
+        if behind.isdisjoint(names):
             names = list(self.inputs)
-        left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
+
+        # What a short log leaves of its share goes to the others, so long ones come last.
+        names.sort(key=lambda name: name in behind)
+        bytes_left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
         arrivals = {}
-        names.sort(key=[log.name for log in self.logs if log.has_more].__contains__)
-        # What a short log leaves of its share goes to the others.
         for done, name in enumerate(names):
-            arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))
-            left -= arrivals[name].size
+            share = max(1, bytes_left // (len(names) - done))
+            arrivals[name] = self.inputs[name].read(share)
+            bytes_left -= arrivals[name].size
         return _Round(arrivals, started)
 
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
-        is_first = False
+        has_first_position = False
         for log in self.logs:
             arrival = arrivals.pop(log.name, None)
-            if arrival is not None:
-                is_first |= arrival.position is not None and (
-                    log.position is None or not log.events
-                )
-                self.checker.receive(log, arrival)
-                self._is_saved &= arrival.position is None
-        if is_first:  # Without its first bytes, a file could not be found again after a rotation.
+            if arrival is None:
+                continue
+            is_new = log.position is None or not log.events
+            if is_new and arrival.position is not None:
+                has_first_position = True
+            self.checker.receive(log, arrival)
+
+        # Without its first bytes, a file could not be found again after a rotation.
+        if has_first_position:
             self._save()
 
     def _work(self, is_behind: bool) -> None:
@@ -193,14 +226,14 @@ class Follower:
             self._judge_due = (
                 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
             )
-            self._is_saved = False
+            self.state.handle(Event.ADVANCED)
             self._print(violations)
             self._collect_garbage(made_window)
         if not is_behind and started >= self._release_due:
             release_freed(even_if_kept=True)
             self._release_due = started + RELEASE_S
         self._tell_limits()
-        if not self._is_saved and time.monotonic() >= self._save_due:
+        if Checkpoint.STALE in self.state and time.monotonic() >= self._save_due:
             self._save()
         if is_behind or not self.checker.has_work or started < self._judge_due:
             self.display.status(self._status(is_behind))
@@ -226,17 +259,17 @@ class Follower:
         """
         gc.collect()
         # The first rounds import much, which need not be looked at again.
-        if made_window not in self._frozen_after:
-            self._frozen_after.add(made_window)
+        if made_window not in self._gc_frozen_after:
+            self._gc_frozen_after.add(made_window)
             gc.freeze()
 
     def _save(self) -> None:
         started = time.monotonic()
-        if self.state:
-            self.state.save(self.checker.progress)
+        if self.checkpoint:
+            self.checkpoint.save(self.checker.progress)
         self._may_save = time.monotonic() + SAVE_REST * (time.monotonic() - started)
         self._save_due = max(self._may_save, time.monotonic() + SAVE_S)
-        self._is_saved = True
+        self.state.handle(Event.SAVED)
 
     # Telling
 
@@ -248,8 +281,8 @@ class Follower:
                 self.display.violation(violation, id)
                 printed[id] = violation.check
                 self._save_due = min(self._save_due, self._may_save)
-                if self.state:
-                    self.state.note_printed(id, violation.check)
+                if self.checkpoint:
+                    self.checkpoint.note_printed(id, violation.check)
         for id in list(islice(printed, max(0, len(printed) - MAX_PRINTED))):
             del printed[id]
 
@@ -260,30 +293,20 @@ class Follower:
 
     def _tell_limits(self) -> None:
         for log in self.logs:
-            if log.lost:
+            if log.state.lost:
                 self._tell_once(_describe_loss(log))
-            if log.is_left_behind:
+            if Waiting.LEFT_BEHIND in log.state:
                 self._tell_once(
                     f"too many events are waiting for {log.name}, so they are checked without it"
                 )
         for group in self.checker.progress.groups:
-            if group.stopped and (
-                names := [name for name in group.names if name in self.checker.required]
-            ):
-                sums = group.findings[names[0]].sums
-                steps = "".join(f". Try: {step}" for step in sums.tried[:1])
-                what = (
-                    listed(names)
-                    if len(names) < 4
-                    else f"{names[0]} and {count(len(names) - 1, 'other check')}"
-                )
-                self._tell_once(f"{what} will be UNKNOWN from here on: {sums.reasons[0]}{steps}")
+            names = [name for name in group.names if name in self.checker.required]
+            if group.stopped and names:
+                self._tell_once(_describe_giving_up(names, group.findings[names[0]].sums))
 
     def _status(self, is_behind: bool) -> Status:
         going = {
-            log.name: self.inputs[log.name]
-            for log in self.logs
-            if not log.has_ended and not log.has_more
+            log.name: self.inputs[log.name] for log in self.logs if Reading.CAUGHT_UP in log.state
         }
         return Status(
             sum(log.events for log in self.logs),
@@ -301,36 +324,51 @@ class Follower:
     # The end
 
     def finish(self) -> RunResult:
-        """Judges the rest, prints the violations that had to wait for the end, and returns the
-        result.
-        """
-        status = self._status(False)
-        notes = [f"{name} did not exist" for name in status.missing]
-        notes += [
-            f"{name} had been silent for {seconds:,.0f} s"
-            for name, seconds in status.silent.items()
-        ]
-        is_cut_short = False
-        for log, one in zip(self.logs, self.inputs.values(), strict=True):
-            if log.has_more or (
-                one.is_being_written and not log.has_ended and not self.checker.settings.complete
-            ):
-                is_cut_short = True
-                if one.drop_unfinished_line() and not log.has_more:
-                    notes.append(f"the last line of {log.name} was only half written")
-            self.checker.receive(log, one.close(log.has_more))
+        """Judges the rest, prints the violations that had to wait, and returns the result."""
+        self.state.handle(Event.FINISHED)
+        notes = self._describe_waiting()
+        is_cut_short = self._close_inputs(notes)
+
         result = final_result(self.checker, is_cut_short)
         required = {check.check for check in result.required}
-        own = {check.check for check in result.required if check.implied_by not in required}
-        self._print(violation for violation in result.violations if violation.check in own)
-        violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
-        for name in sorted(set(self.checker.progress.printed.values()) - violated):
-            notes.append(
-                f"the violation of {name} printed above is withdrawn, because later lines explain "
-                "it or put it in doubt"
-            )
-        notes += [_describe_loss(log) for log in self.logs if log.lost]
+        not_implied = {check.check for check in result.required if check.implied_by not in required}
+        self._print(violation for violation in result.violations if violation.check in not_implied)
+
+        notes += self._describe_withdrawn(result)
+        notes += [_describe_loss(log) for log in self.logs if log.state.lost]
         for note in (*result.notes, *notes):
             self._tell_once(note)
         seconds = time.monotonic() - self._started
         return replace(with_fewer_listed(result), notes=(*result.notes, *notes), seconds=seconds)
+
+    def _describe_waiting(self) -> list[str]:
+        status = self._status(is_behind=False)
+        notes = [f"{name} did not exist" for name in status.missing]
+        for name, seconds in status.silent.items():
+            notes.append(f"{name} had been silent for {seconds:,.0f} s")
+        return notes
+
+    def _close_inputs(self, notes: list[str]) -> bool:
+        """Reads what was held back, and returns whether the run goes on beyond what was read.
+
+        Adds a note for each line that was only half written.
+        """
+        is_cut_short = False
+        for log, log_input in zip(self.logs, self.inputs.values(), strict=True):
+            is_behind = log.state.is_behind
+            may_go_on = not log.state.has_ended and not self.checker.settings.complete
+            if is_behind or (log_input.is_being_written and may_go_on):
+                is_cut_short = True
+                if log_input.drop_unfinished_line() and not is_behind:
+                    notes.append(f"the last line of {log.name} was only half written")
+            self.checker.receive(log, log_input.close(is_behind))
+        return is_cut_short
+
+    def _describe_withdrawn(self, result: RunResult) -> list[str]:
+        printed = set(self.checker.progress.printed.values())
+        violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
+        return [
+            f"the violation of {name} printed above is withdrawn, because later lines explain it "
+            "or put it in doubt"
+            for name in sorted(printed - violated)
+        ]

@@ -1,4 +1,4 @@
-"""Follows a log that cannot be read in pieces: it keeps the lines, and reads them all again when
+"""Follows a log that cannot be read in chunks: it keeps the lines, and reads them all again when
 there are more.
 """
 
@@ -13,8 +13,8 @@ from tracekit.errors import TracekitError
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import as_utf8
-from tracekit.inputs.in_pieces.kept_lines import KeptLines
-from tracekit.inputs.in_pieces.reader import is_too_early
+from tracekit.inputs.chunked.kept_lines import KeptLines
+from tracekit.inputs.chunked.reader import is_too_early
 from tracekit.trace.trace import Trace
 
 REST = 2
@@ -22,7 +22,7 @@ REST = 2
 
 
 class Rereader:
-    """Is used like a `LogReader`, but each of its pieces is the whole log so far.
+    """Is used like a `LogReader`, but each of its chunks is the whole log so far.
 
     Attributes
     ----------
@@ -39,19 +39,20 @@ class Rereader:
         path: Path,
         formats: Sequence[str],
         max_bytes: float,
-        state: Mapping[str, Any] | None = None,
+        checkpoint: Mapping[str, Any] | None = None,
     ) -> None:
         self.max_bytes = max_bytes
-        self.is_full = bool(state and state["is_full"])
-        self._lines = (
-            KeptLines.restored(path, formats, state["kept"]) if state else KeptLines(path, formats)
-        )
+        self.is_full = bool(checkpoint and checkpoint["is_full"])
+        if checkpoint:
+            self._lines = KeptLines.restored(path, formats, checkpoint["kept"])
+        else:
+            self._lines = KeptLines(path, formats)
         self._is_outdated = True
         self._due = 0.0
 
-    def state(self) -> dict[str, Any]:
+    def checkpoint(self) -> dict[str, Any]:
         """Returns plain JSON from which another can carry on."""
-        return {"kept": self._lines.state(), "is_full": self.is_full}
+        return {"kept": self._lines.checkpoint(), "is_full": self.is_full}
 
     def rotate(self, path: Path) -> None:
         """Continues in a new file."""

@@ -16,14 +16,15 @@ from tracekit.analysis.follow.checker import (
     with_open_ends,
 )
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
+from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.follow.logs import Log, require_templates, whole_run
-from tracekit.analysis.follow.shelf import WindowsByKey
+from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
-from tracekit.analysis.result import Cutting, RunResult, TraceSummary
+from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
 from tracekit.analysis.weighing import weigh
 from tracekit.analysis.whole import conclude, describe_unchecked
 from tracekit.base.statements import Statement, Why, has_code
@@ -42,39 +43,42 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     is_cut_short: whether the run goes on beyond what has been read.
     """
     progress = checker.progress
-    logs = checker.progress.logs
+    logs = progress.logs
     for log in logs:
-        log.lost = log.lost or log.maybe_lost
+        log.state.handle(Event.GAP_POSSIBLE)
     require_templates(logs, checker.config)
     if not any(log.events for log in logs):
         return _without_events(logs)
+
     is_whole = not is_cut_short and all(
-        log.summary and log.sample.complete and not log.lost for log in logs
+        log.summary and log.sample.complete and not log.state.lost for log in logs
     )
-    result = _analyze_whole(checker, is_cut_short) if progress.past.sample is None else None
-    if (
-        result is not None
-        and is_whole
-        and all(violation.check != LINEARIZABLE for violation in result.violations)
-    ):
-        return result
-    backlog = checker.backlog()
-    job = checker.plan(backlog)
+    result = None
+    if progress.past.sample is None:  # No window was made, so all rows are still there.
+        result = _analyze_whole(checker, is_cut_short)
+        may_hide_culprits = any(violation.check == LINEARIZABLE for violation in result.violations)
+        if is_whole and not may_hide_culprits:
+            return result
+
     # An end marker that is missing excuses more than it can explain, so what is certain without one
     # is noted first.
+    backlog = checker.backlog()
+    job = checker.plan(backlog)
     groups = [group for group in progress.groups if not is_whole or isinstance(group, WindowsByKey)]
     ahead = checker.judge_ahead(groups, backlog, job)
     running = {name for group in progress.groups if not group.stopped for name in group.names}
     certain = {
-        name: found
-        for name, found in progress.certain.items()
+        name: earlier
+        for name, earlier in progress.certain.items()
         if not is_whole or name not in running
     }
-    result = _finish_windows(checker, backlog, job, is_cut_short) if result is None else result
-    checks = (_doubt_pass(_with_certain(check, certain), logs) for check in result.checks)
-    return replace(
-        result, checks=tuple(_with_all_culprits(check, ahead, progress) for check in checks)
-    )
+
+    if result is None:
+        result = _finish_windows(checker, backlog, job, is_cut_short)
+    checks = (_with_certain(check, certain) for check in result.checks)
+    checks = (_doubt_pass(check, logs) for check in checks)
+    checks = (_with_all_culprits(check, ahead, progress) for check in checks)
+    return replace(result, checks=tuple(checks))
 
 
 def _without_events(logs: Sequence[Log]) -> RunResult:
@@ -89,7 +93,7 @@ def _as_it_stands(run: Trace, logs: Sequence[Log], is_cut_short: bool) -> Trace:
     absent = {
         log.name: {"start": False, "end": False}
         for log in logs
-        if not log.summary and not log.has_ended
+        if not log.summary and not log.state.has_ended
     }
     run = replace(run, run=replace(run.run, coverage={**run.run.coverage, **absent}))
     if not is_cut_short:
@@ -117,7 +121,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     outline = replace(
         backlog.outline, sample=_as_it_stands(backlog.outline.sample, logs, is_cut_short)
     )
-    job = with_open_ends(replace(job, outline=outline), [log for log in logs if log.has_more])
+    job = with_open_ends(
+        replace(job, outline=outline), [log for log in logs if log.state.is_behind]
+    )
     for group in groups:
         feed(group, backlog.rows, job, True)
     sample = Execution(replace(outline.sample, outline=outline), settings.options)
@@ -147,7 +153,9 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     result = conclude(request, sample, request.label(results, required, sample), not_checked, "")
     events = sum(log.events for log in logs)
     return replace(
-        result, trace=replace(result.trace, events=events), cuts=tuple(map(_cutting, groups))
+        result,
+        trace=replace(result.trace, events=events),
+        cuts=tuple(map(_summarize_split, groups)),
     )
 
 
@@ -180,10 +188,12 @@ def _weigh_again(results: Mapping[str, CheckResult], sample: Execution) -> dict[
     }
 
 
-def _cutting(group: Group) -> Cutting:
+def _summarize_split(group: Group) -> SplitSummary:
     parts = max((merged.parts for merged in group.findings.values()), default=0)
     horizon = group.horizon if isinstance(group, Windows) else None
-    return Cutting(group.cut.name, tuple(sorted(group.names)), parts, group.largest, horizon)
+    return SplitSummary(
+        group.splitter.name, tuple(sorted(group.names)), parts, group.largest, horizon
+    )
 
 
 def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> CheckResult:
@@ -226,15 +236,15 @@ def _with_all_culprits(
 def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
     """No check holds for a run of which some lines have not been read."""
     reasons = [
-        Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.lost}")
+        Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.state.lost}")
         for log in logs
-        if log.lost
+        if log.state.lost
     ]
-    if unread := [log.name for log in logs if log.has_more]:
+    if unread := [log.name for log in logs if log.state.is_behind]:
         reasons.append(
             Statement(Why.INTERRUPTED, f"interrupted before the end of {listed(unread)} was read")
         )
-    if absent := [log.name for log in logs if not log.summary and not log.has_ended]:
+    if absent := [log.name for log in logs if not log.summary and not log.state.has_ended]:
         reasons.append(Statement(Why.EVENTS_MISSING, f"no event was read from {listed(absent)}"))
     if check.verdict is not Verdict.HOLDS or not reasons:
         return check

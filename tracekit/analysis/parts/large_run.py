@@ -1,4 +1,4 @@
-"""A run that is read piece by piece, and what is decided once for all its parts."""
+"""A run that is read chunk by chunk, and what is decided once for all its parts."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.analysis.parts.census import Census, by_row, largest, untriable
-from tracekit.analysis.parts.linking import Meanings, find_meanings, link_piece
+from tracekit.analysis.parts.linking import Meanings, find_meanings, link_chunk
 from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
-from tracekit.analysis.parts.survey import Log, Stretch
+from tracekit.analysis.parts.scanning import Log, Scan
+from tracekit.analysis.parts.stats import ChunkStats, by_row, largest, untriable
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
@@ -31,60 +31,67 @@ LOG = "tracekit.log"
 
 @immutable
 class Source:
-    """A stretch of a log as a stretch of its run.
+    """A scanned range of a log, as a range of its run.
 
     Attributes
     ----------
     first_row: the number of the log's first row in the run.
-    positions: for each piece, how many events of each process come before it. None if `seq` says
+    positions: for each chunk, how many events of each process come before it. None if `seq` says
         that.
     shared_name: the log's path, if another log has the same file name.
     """
 
-    stretch: Stretch
+    scan: Scan
     first_row: int
     positions: Sequence[Int64] | None
     shared_name: str | None
     meanings: Meanings
 
-    def pieces(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
-        """Yields the pieces with the run's processes, types and numbers."""
-        stretch = self.stretch
+    def chunks(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
+        """Yields the chunks with the run's processes, types and numbers."""
+        scan = self.scan
         names = [name for name in outline.sample.columns if name in columns]
-        for number, piece in enumerate(
-            stretch.split.pieces(None if stretch.has_repeats else names)
-        ):
-            assert piece.kept is not None, "splits number their rows"
-            if (
-                number >= len(stretch.censuses)
-                or len(piece) != stretch.censuses[number].events.sum()
-            ):
-                at = piece.path or outline.sample.path
-                hint = "analyze a copy of it, or use --follow"
-                raise TracekitError(
-                    "TK101", "the file changed while it was being read", at=at, help=hint
-                )
-            processes = stretch.censuses[number].processes
-            piece = replace(piece, kept=piece.kept + self.first_row) if self.first_row else piece
-            if stretch.offsets is not None:
-                piece = replace(
-                    piece, seq=piece.seq + by_row(piece, processes, stretch.offsets[number])
-                )
-            piece = in_folder(replace(piece, path=self.shared_name)) if self.shared_name else piece
-            piece = replace(
-                conform(link_piece(piece, self.meanings), outline.sample, names), outline=outline
-            )
+        # Only a reader of all columns drops the repeated rows.
+        chunks = scan.reader.chunks(None if scan.has_repeats else names)
+        for number, chunk in enumerate(chunks):
+            assert chunk.kept is not None, "readers number their rows"
+            self._require_unchanged(number, chunk, outline)
+            processes = scan.chunk_stats[number].processes
+
+            if self.first_row:
+                chunk = replace(chunk, kept=chunk.kept + self.first_row)
+            if scan.offsets is not None:
+                offsets = scan.offsets[number]
+                chunk = replace(chunk, seq=chunk.seq + by_row(chunk, processes, offsets))
+            if self.shared_name:
+                chunk = in_folder(replace(chunk, path=self.shared_name))
+
+            chunk = conform(link_chunk(chunk, self.meanings), outline.sample, names)
+            chunk = replace(chunk, outline=outline)
             if self.positions is not None:
-                position = ProgramOrder.of(piece).index + by_row(
-                    piece, processes, self.positions[number]
-                )
-                piece = with_columns(piece, **{LOST: Column(piece.seq - position)})
-            yield piece
+                chunk = with_lost_counts(chunk, processes, self.positions[number])
+            yield chunk
+
+    def _require_unchanged(self, number: int, chunk: Trace, outline: Outline) -> None:
+        stats = self.scan.chunk_stats
+        if number >= len(stats) or len(chunk) != stats[number].events.sum():
+            raise TracekitError(
+                "TK101",
+                "the file changed while it was being read",
+                at=chunk.path or outline.sample.path,
+                help="analyze a copy of it, or use --follow",
+            )
+
+
+def with_lost_counts(chunk: Trace, processes: Sequence[str], earlier_events: Int64) -> Trace:
+    """Adds the column `LOST`, given how many events of each process come before the chunk."""
+    position = ProgramOrder.of(chunk).index + by_row(chunk, processes, earlier_events)
+    return with_columns(chunk, **{LOST: Column(chunk.seq - position)})
 
 
 @immutable
 class LargeRun:
-    """A run that has been surveyed.
+    """A run that has been scanned.
 
     Attributes
     ----------
@@ -109,13 +116,13 @@ class LargeRun:
     @classmethod
     def of(cls, sample: Trace, logs: Sequence[Log]) -> LargeRun:
         """sample: the samples of the logs, joined, and with all that is declared about the run."""
-        stretches = [stretch for log in logs for stretch in log.stretches]
-        censuses = [census for stretch in stretches for census in stretch.censuses]
-        numbering = Numbering(censuses)
+        scans = [scan for log in logs for scan in log.scans]
+        chunk_stats = [stats for scan in scans for stats in scan.chunk_stats]
+        numbering = Numbering(chunk_stats)
         weights = sample.columns[WEIGHT]
         assert isinstance(weights, Column)
         sample = without_columns(sample, [WEIGHT, LOG])
-        turns = sum(census.turns for census in censuses)
+        turns = sum(stats.turns for stats in chunk_stats)
         concatenated = len(logs) > 1 or (
             len(numbering.events) > 1 and turns < len(numbering.events)
         )
@@ -128,10 +135,10 @@ class LargeRun:
         first_row = 0
         positions = iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
-            for stretch in log.stretches:
-                own = [next(positions) for _ in stretch.censuses] if numbering.positions else None
+            for scan in log.scans:
+                own = [next(positions) for _ in scan.chunk_stats] if numbering.positions else None
                 shared_name = log.sample.path if names.count(name) > 1 else None
-                sources.append(Source(stretch, first_row, own, shared_name, meanings))
+                sources.append(Source(scan, first_row, own, shared_name, meanings))
             first_row += 0 if log.sample.kept is None else int(log.sample.kept.max(initial=-1)) + 1
         return cls(outline, weights.values, sources, numbering.in_order)
 
@@ -160,59 +167,72 @@ def outline_of(
 
 
 class Numbering:
-    """What the pieces say about each process's `seq`.
+    """What the chunks say about each process's `seq`.
 
     Attributes
     ----------
     events: by process, how many there are.
     missing: see `Outline`.
-    in_order: whether the pieces list each process's events in program order.
+    in_order: whether the chunks list each process's events in program order.
     is_known: whether each event's position among those of its process is known.
-    total: one census that can take the place of all, apart from its `turns` and `overlap`.
+    total: stats that can take the place of all, apart from `turns` and `overlap`.
     positions: see `Source`. It is empty if every position equals its `seq`, or if they are not
         known.
     """
 
-    def __init__(self, censuses: Sequence[Census]) -> None:
+    def __init__(self, chunk_stats: Sequence[ChunkStats]) -> None:
         self.events = Counter[str]()
-        squares = Counter[str]()
-        first: dict[str, int] = {}
-        last: dict[str, int] = {}
-        self.in_order = all(census.in_order for census in censuses)
+        self.in_order = all(stats.in_order for stats in chunk_stats)
+        self._first: dict[str, int] = {}
+        self._last: dict[str, int] = {}
+        self._squares = Counter[str]()
+
         positions = []
-        for census in censuses:
-            positions.append(np.array([self.events[name] for name in census.processes], np.int64))
-            numbers = (
-                array.tolist()
-                for array in (census.events, census.first, census.last, census.checksum)
-            )
-            for name, events, low, high, checksum in zip(census.processes, *numbers, strict=True):
-                self.in_order &= low > last.get(name, -1) or name == NEMESIS
-                self.events[name] += events
-                first[name] = min(low, first.get(name, low))
-                last[name] = max(high, last.get(name, high))
-                squares[name] += checksum
-        counts = {name: events for name, events in self.events.items() if name != NEMESIS}
-        start = 1 if min(first.values(), default=0) == 1 else 0
-        self.missing = {
-            name: lost for name, n in counts.items() if (lost := last[name] + 1 - start - n) > 0
-        }
-        is_counted = all(
-            last[name] == n - 1 and (squares[name] - (n - 1) * n * (2 * n - 1) // 6) % 2**64 == 0
-            for name, n in counts.items()
-        )
-        sums = (
-            self.events,
-            first,
-            last,
-            {name: (n + 2**63) % 2**64 - 2**63 for name, n in squares.items()},
-        )
-        events, low, high, checksum = (
-            np.array(list(numbers.values()), np.int64) for numbers in sums
-        )
-        self.total = Census(tuple(self.events), events, low, high, checksum, self.in_order, 0, {})
+        for stats in chunk_stats:
+            positions.append(np.array([self.events[name] for name in stats.processes], np.int64))
+            self._add(stats)
+
+        names = [name for name in self.events if name != NEMESIS]
+        is_counted = all(map(self._counts_from_zero, names))
+        self.missing = self._count_missing(names)
+        self.total = self._total()
         self.is_known = is_counted or self.in_order
         self.positions = positions if self.in_order and not is_counted else []
+
+    def _add(self, stats: ChunkStats) -> None:
+        arrays = (stats.events, stats.first, stats.last, stats.checksum)
+        columns = (array.tolist() for array in arrays)
+        for name, events, first, last, checksum in zip(stats.processes, *columns, strict=True):
+            self.in_order &= first > self._last.get(name, -1) or name == NEMESIS
+            self.events[name] += events
+            self._first[name] = min(first, self._first.get(name, first))
+            self._last[name] = max(last, self._last.get(name, last))
+            self._squares[name] += checksum
+
+    def _counts_from_zero(self, name: str) -> bool:
+        """Whether a process has each `seq` from 0 on once, going by the sum of their squares."""
+        n = self.events[name]
+        expected_squares = (n - 1) * n * (2 * n - 1) // 6
+        return self._last[name] == n - 1 and (self._squares[name] - expected_squares) % 2**64 == 0
+
+    def _count_missing(self, names: Sequence[str]) -> dict[str, int]:
+        start = 1 if min(self._first.values(), default=0) == 1 else 0  # A run may count from 1.
+        missing = {name: self._last[name] + 1 - start - self.events[name] for name in names}
+        return {name: events for name, events in missing.items() if events > 0}
+
+    def _total(self) -> ChunkStats:
+        # The checksums wrap around, like int64.
+        checksums = [(squares + 2**63) % 2**64 - 2**63 for squares in self._squares.values()]
+        return ChunkStats(
+            processes=tuple(self.events),
+            events=np.array(list(self.events.values()), np.int64),
+            first=np.array(list(self._first.values()), np.int64),
+            last=np.array(list(self._last.values()), np.int64),
+            checksum=np.array(checksums, np.int64),
+            in_order=self.in_order,
+            turns=0,
+            overlap={},
+        )
 
 
 def has_moved_times(joined: Trace, samples: Sequence[Trace]) -> bool:

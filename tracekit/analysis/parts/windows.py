@@ -1,4 +1,5 @@
-"""Cuts in time. Each window is the rows that the last one handed on, followed by the next events.
+"""Splits a run into windows. Each window is the rows that the last one handed on, followed by the
+next events.
 
 The kept rows are no whole run, so they may seem to break rules, and they have been examined before.
 Whatever they show on their own is therefore subtracted from what the window shows.
@@ -12,7 +13,6 @@ from fnmatch import fnmatchcase
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, Forgotten, InTime, Window
 from tracekit.analysis.parts.judging import (
     Findings,
     Job,
@@ -33,6 +33,7 @@ from tracekit.analysis.parts.rows import (
     with_columns,
     without_columns,
 )
+from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Statement, Why, facts_of
@@ -64,7 +65,7 @@ class Windows:
     ids: what is known of the message ids that have been forgotten.
     """
 
-    cut: InTime
+    splitter: Windower
     names: Sequence[str]
     horizon: int
     max_kept: int
@@ -76,16 +77,18 @@ class Windows:
     last_seq: dict[str, int] = field(default_factory=dict)
     ids: SentIds = field(default_factory=SentIds)
 
-    def feed(self, piece: Trace, job: Job, final: bool) -> list[Violation]:
+    def feed(self, chunk: Trace, job: Job, final: bool) -> list[Violation]:
         """Judges the next rows of the run, and returns the violations that are new.
 
-        piece: has the processes and columns of the job's sample, which may grow from one call to
+        chunk: has the processes and columns of the job's sample, which may grow from one call to
             the next.
         """
         if self.stopped:
             return []
-        columns = {LOST, *self.cut.columns(job.outline.sample)}
-        new = where(without_columns(piece, piece.columns.keys() - columns), self.cut.rows(piece))
+        columns = {LOST, *self.splitter.columns(job.outline.sample)}
+        new = where(
+            without_columns(chunk, chunk.columns.keys() - columns), self.splitter.rows(chunk)
+        )
         if not self._follows(new) or (not len(new) and (self.kept is None or not final)):
             return []
         new = with_columns(new, **{STATE: Column(np.full(len(new), NEW))})
@@ -167,15 +170,15 @@ class Windows:
             self.horizon,
             not job.events,
         )
-        carry = self.cut.carry(window)
-        if self.cut.forgets_messages and self.ids.note(window, carry.keep):
+        carry = self.splitter.carry(window)
+        if self.splitter.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
-        # A cut need not doubt anything in a window that is the whole run, so nothing may be left to
-        # earlier ones.
+        # A splitter need not doubt anything in a window that is the whole run, so nothing may be
+        # left to earlier ones.
         deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
-        if self.cut.keeps_whole_run:
+        if self.splitter.keeps_whole_run:
             results = {
                 name: _postpone(result, execution.trace, still_open)
                 for name, result in results.items()
@@ -193,7 +196,7 @@ class Windows:
                 if fnmatchcase(name, glob):
                     results[name] = replace(results[name], reasons=(*results[name].reasons, why))
         self._retract(carry, execution.trace)
-        findings = findings_of(execution.trace, results, self.names, self.cut, job)
+        findings = findings_of(execution.trace, results, self.names, self.splitter, job)
         self._hand_on(rows, carry, still_open)
         return findings
 
@@ -215,12 +218,9 @@ class Windows:
 
     def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
         """Only the last window may be quiescent."""
-        part = as_part(without_columns(rows, [STATE]), job.outline, self.cut.closes_gaps)
-        part = (
-            part
-            if final or not part.run.quiescent
-            else replace(part, run=replace(part.run, quiescent=False))
-        )
+        part = as_part(without_columns(rows, [STATE]), job.outline, self.splitter.closes_gaps)
+        if part.run.quiescent and not final:
+            part = replace(part, run=replace(part.run, quiescent=False))
         return Execution(part, job.options)
 
     def _judge_new(
@@ -277,50 +277,47 @@ class Windows:
 
     def _judge_kept(self, kept: Trace, job: Job) -> dict[str, CheckResult]:
         execution = self._execution(kept, job, False)
-        if self.cut.count:
-            return dict.fromkeys(self.names, CheckResult(examined=self.cut.count(execution)))
+        if self.splitter.count:
+            return dict.fromkeys(self.names, CheckResult(examined=self.splitter.count(execution)))
         execution.deferred = np.ones(len(execution.trace), np.bool_)
         return judge(execution, job, self.names)
 
     def _subtract(
         self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool
     ) -> CheckResult:
+        """Takes what the kept rows show on their own (`before`) out of a window's result."""
         examined = {
             unit: max(0, number - before.examined.get(unit, 0))
             for unit, number in result.examined.items()
         }
-        result = replace(
-            result,
-            examined=examined,
-            applicable=result.applicable and not any(before.examined.values()),
-        )
+        applicable = result.applicable and not any(before.examined.values())
+        result = replace(result, examined=examined, applicable=applicable)
         if not result.violations:
             return result
-        reported = self.findings[name].sums.violations if name in self.findings else ()
-        known = set(
-            map(identity, reported if self.cut.keeps_whole_run else (*before.violations, *reported))
-        )
-        fresh = [violation for violation in result.violations if identity(violation) not in known]
+
+        known = self.findings[name].sums.violations if name in self.findings else ()
+        if not self.splitter.keeps_whole_run:
+            known = (*before.violations, *known)
+        known_identities = set(map(identity, known))
+        fresh = [one for one in result.violations if identity(one) not in known_identities]
+
         # If only old rows show a violation now, and did not before, forgotten rows may be what is
         # missing.
-        old = [
-            v
-            for v in fresh
-            if not self.cut.keeps_whole_run and (rows := _rows_of(v, part)) and settled[rows].all()
-        ]
-        certain = tuple(violation for violation in fresh if violation not in old)
+        suspects = []
+        if not self.splitter.keeps_whole_run:
+            suspects = [one for one in fresh if _has_only(settled, one, part)]
+        certain = tuple(one for one in fresh if one not in suspects)
+
         unlisted = result.violations_total - len(result.violations)
-        total = max(len(certain), result.violations_total - before.violations_total - len(old))
-        result = replace(
-            result,
-            violations=certain,
-            violations_total=total if certain and unlisted else len(certain),
-        )
-        if old or (unlisted and not certain):
-            why = Statement(
-                Why.OTHER_PART, "But events in earlier parts of the run may explain it."
-            )
-            result = _suspect(result, old or before.violations, certain, why)
+        total = len(certain)
+        if certain and unlisted:
+            total = max(total, result.violations_total - before.violations_total - len(suspects))
+        result = replace(result, violations=certain, violations_total=total)
+
+        if suspects or (unlisted and not certain):
+            why = "But events in earlier parts of the run may explain it."
+            reason = Statement(Why.OTHER_PART, why)
+            result = _suspect(result, suspects or before.violations, certain, reason)
         return result
 
     def _hand_on(self, rows: Trace, carry: Carry, still_open: Bool) -> None:
@@ -356,6 +353,12 @@ def _rows_of(violation: Violation, part: Trace) -> list[int]:
     return [row for event in violation.events if (row := part.find(event.event)) is not None]
 
 
+def _has_only(chosen: Bool, violation: Violation, part: Trace) -> bool:
+    """Whether a violation has events in the part, and all of them are among the chosen rows."""
+    rows = _rows_of(violation, part)
+    return bool(rows and chosen[rows].all())
+
+
 def _suspect(
     result: CheckResult,
     suspects: Sequence[Violation],
@@ -364,11 +367,8 @@ def _suspect(
 ) -> CheckResult:
     """The result in which only the certain violations stand."""
     reason = why.after_finding(suspects[0].summary) if suspects else why
-    total = (
-        max(len(certain), result.violations_total - len(result.violations) + len(certain))
-        if certain
-        else 0
-    )
+    unlisted = max(0, result.violations_total - len(result.violations))
+    total = len(certain) + unlisted if certain else 0
     suspected = result.suspected or tuple(suspects[:1])
     return replace(
         result,
