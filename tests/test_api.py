@@ -19,11 +19,10 @@ import pyarrow as pa
 import pytest
 
 import tracekit
+from tests.histories import STALE
 from tracekit import Operation
 from tracekit.api import Settings
 from tracekit.trace.parquet import to_table
-
-STALE = [("a", "put", "x", 1, 0, 10), ("a", "put", "x", 2, 20, 30), ("b", "get", "x", 1, 40, 50)]
 
 
 def verdict(source: Any, **settings: Any) -> str:

@@ -6,11 +6,7 @@ from __future__ import annotations
 
 import ast
 import graphlib
-import os
 import re
-import subprocess
-import sys
-import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
@@ -18,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.startup import HEAVY, loaded_by
 from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
@@ -121,6 +118,17 @@ def test_tracekit_never_imports_the_reference_implementations() -> None:
     assert "tracekit" not in GRAPHS[""]
 
 
+def test_no_module_imports_from_a_test_module() -> None:
+    """Helpers that several tests share belong in a support module next to them."""
+    offenders = []
+    for path in sorted((ROOT / "tests").rglob("*.py")):
+        for node in ast.walk(syntax_of(path)):
+            is_import = isinstance(node, ast.Import | ast.ImportFrom)
+            if is_import and re.search(r"\btest_\w+", ast.unparse(node)):
+                offenders.append(f"{path.relative_to(ROOT)}:{node.lineno}")
+    assert not offenders
+
+
 def users_of(pattern: str, *packages: str) -> set[str]:
     """The modules with an attribute access, such as ``trace.run.coverage``, or an import that
     matches the pattern.
@@ -193,17 +201,6 @@ def test_kernels_use_numpy_only() -> None:
             assert name.split(".")[0] in ("__future__", "typing", "numpy", "tracekit"), (
                 f"{path}:{line}: {name}"
             )
-
-
-def loaded_by(code: str) -> set[str]:
-    command = [sys.executable, "-c", f"{code}\nimport sys; print(*sys.modules)"]
-    with tempfile.TemporaryDirectory() as cache:  # Earlier runs could make it pay to compile.
-        environment = os.environ | {"TRACEKIT_CACHE": cache}
-        out = subprocess.run(command, capture_output=True, text=True, check=True, env=environment)
-    return set(out.stdout.split())
-
-
-HEAVY = {"pandas", "llvmlite", "numpy", "pyarrow", "networkx", "duckdb", "jinja2"}
 
 
 def test_help_imports_nothing_heavy() -> None:

@@ -5,20 +5,12 @@ command line.
 from __future__ import annotations
 
 import json
-import tomllib
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests.case_manifests import CASES, FOLDERS
 from tracekit.cli.main import main
-
-FOLDERS = [Path(__file__).parent / "cases", Path(__file__).parent / "released/stored"]
-CASES = [
-    case | {"folder": folder / case["folder"]}
-    for folder in FOLDERS
-    for case in tomllib.loads((folder / "MANIFEST.toml").read_text("utf-8"))["case"]
-]
 
 
 @pytest.mark.sweep(quick=50)

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.explain.queries.test_sql import printed
+from tests.explain.queries.support import printed
+from tests.histories import STALE
 from tests.manual import ROOT
-from tests.test_api import STALE
 from tracekit import CheckFailed, Recorder, TracekitError, assert_holds
 
 

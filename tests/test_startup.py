@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from tests.formats.logs import LOGS
-from tests.test_architecture import loaded_by
+from tests.startup import loaded_by
 from tracekit.formats.signatures import SIGNATURES
 from tracekit.inputs.reading import read_trace
 from tracekit.trace.parquet import write_parquet

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.analysis.blame import TERM_FALLS, TWO_LEADERS, order, sample
 from tests.analysis.parts.compare import in_parts
 from tests.examples import recording
 from tracekit.analysis.blame import causes_first, in_causal_order
@@ -17,26 +18,6 @@ from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.execution import Options
 from tracekit.results import Violation
-from tracekit.trace.parquet import read_parquet
-from tracekit.trace.trace import Trace
-
-SAMPLES = Path(__file__).parents[2] / "sample_traces"
-TERM_FALLS = "{0} raft.state raft.term=3 time_ns={1}\n{0} raft.state raft.term=2 time_ns={2}\n"
-TWO_LEADERS = (
-    "n2 raft.become_leader raft.term=5 time_ns=50\nn3 raft.become_leader raft.term=5 time_ns=60\n"
-)
-
-
-def sample(name: str) -> Trace:
-    return read_parquet(SAMPLES / f"{name}.parquet")
-
-
-def order(result: Result) -> list[tuple[str, str | None]]:
-    return [
-        (check.check, check.consequence_of)
-        for check in causes_first(result.required)
-        if check.violations
-    ]
 
 
 def first(result: Result) -> Violation:

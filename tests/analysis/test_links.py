@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pytest
 
+from tests.analysis.blame import TERM_FALLS, TWO_LEADERS, order, sample
 from tests.analysis.parts.compare import in_parts
-from tests.analysis.test_blame import TERM_FALLS, TWO_LEADERS, order, sample
 from tests.examples import recording
 from tracekit.analysis import links
 from tracekit.analysis.blame import causes_first

@@ -9,18 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.manual import ROOT
+from tests.docs.mapping_examples import EXAMPLES, PAGE, TEXT
 from tracekit.formats.times import UNITS
 from tracekit.inputs.reading import read_trace
 from tracekit.mappings.mapping import OPERATION, OPTIONS, TOP, parse_mapping
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
-
-PAGE = (ROOT / "docs/reference/mapping.md").read_text("utf-8")
-TEXT = PAGE + (ROOT / "tests/inputs/worked_examples.md").read_text("utf-8")
-EXAMPLES = re.findall(
-    r"```(?:json|text|csv)\n([^`]*)```\n(?:```toml\n([^`]*)```\n)?```events\n([^`]*)```", TEXT
-)
 
 
 @pytest.mark.sweep(quick=3)

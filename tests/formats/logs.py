@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from tests.damages import Line, text_of
 from tests.formats import spans
-from tests.formats.test_etcd_robustness import get, put
+from tests.formats.etcd.robustness import get, put
 
 
 class Log(NamedTuple):

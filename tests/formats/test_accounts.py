@@ -20,7 +20,7 @@ from tests.damages import DAMAGES, FOREIGN, Line, foreign_lines, garble, text_of
 from tests.formats import planted, sessions, spans
 from tests.formats.etcd.files import FAULTS
 from tests.formats.logs import LOGS, Log
-from tests.formats.test_zookeeper import TXNLOG, transactions, txnlog
+from tests.formats.zookeeper_files import TXNLOG, transactions, txnlog
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.inputs.reading import read_trace, read_traces

@@ -9,7 +9,7 @@ import orjson
 import pytest
 from hypothesis import given
 
-from tests.checks.raft.test_oracle import results
+from tests.checks.raft.judging import results
 from tests.corpora import corpus
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples

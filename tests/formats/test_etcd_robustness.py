@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 from hypothesis import given
 
+from tests.formats.etcd.robustness import Call, get, put, txn
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
@@ -16,43 +16,12 @@ from tracekit.errors import TracekitError
 from tracekit.formats.etcd.robustness import FORMAT
 from tracekit.inputs.reading import read_trace
 
-Call = tuple[dict[str, Any], dict[str, Any]]
 LONG = "The quick brown fox jumps over the lazy dog"
 ITS_HASH = 0x048FFF90
 
 
-def txn(
-    step: dict[str, Any], revision: int, result: dict[str, Any], expects: int | None = None
-) -> Call:
-    conditions = None if expects is None else [{"Key": "x", "ExpectedRevision": expects}]
-    request = {"Conditions": conditions, "OperationsOnSuccess": [step], "OperationsOnFailure": None}
-    return {"Type": "txn", "Txn": request}, {
-        "Txn": {"Results": [result]},
-        "Revision": revision,
-        "Error": "",
-    }
-
-
-def put(value: str, revision: int, expects: int | None = None, lease: int = 0) -> Call:
-    step = {
-        "Type": "put-operation",
-        "Put": {"Key": "x", "Value": {"Value": value, "Hash": 0}, "LeaseID": lease},
-    }
-    return txn(step, revision, {}, expects)
-
-
 def delete(deleted: int, revision: int) -> Call:
     return txn({"Type": "delete-operation", "Delete": {"Key": "x"}}, revision, {"Deleted": deleted})
-
-
-def get(value: str | int | None, revision: int, **options: Any) -> Call:
-    pairs = value and [
-        {"Key": "x", "Value": {"Hash" if isinstance(value, int) else "Value": value}}
-    ]
-    return {"Type": "range", "Range": {"Start": "x", **options}}, {
-        "Range": {"KVs": pairs},
-        "Revision": revision,
-    }
 
 
 def operations(calls: list[Call], indent: int | None = None) -> list[str]:

@@ -9,44 +9,22 @@ from pathlib import Path
 
 import pytest
 
+from tests.formats.jepsen_histories import (
+    ASSIGNED,
+    HEADER,
+    SENT,
+    anomalies,
+    judge,
+    lines,
+    maps,
+    numbered,
+    polls,
+)
 from tracekit import analyze
-from tracekit.api.result import Result
 from tracekit.errors import TracekitError
 from tracekit.formats import edn
 from tracekit.formats.jepsen import log
 from tracekit.inputs.reading import read_trace, read_traces
-
-HEADER = "2025-01-02 03:04:05,678{GMT}\tINFO\t[jepsen test runner] jepsen.core: Running test:\n"
-
-
-def lines(calls: str, prefix: str = "", gap: str = "\t") -> str:
-    """``0 write 1; 1 read nil > 1``: one call after the other, each with its result if that
-    differs.
-    """
-    text = ""
-    for call in calls.split(";"):
-        process, f, values = call.strip().split(" ", 2)
-        argument, _, result = values.partition(" > ")
-        for kind, value in (("invoke", argument), ("ok", result or argument)):
-            text += prefix + gap.join([process, f":{kind}", f":{f}", value]) + "\n"
-    return text
-
-
-def maps(calls: str) -> str:
-    parts = (line.split("\t") for line in lines(calls).splitlines())
-    return "".join(
-        f"{{:process {p}, :type {kind}, :f {f}, :value {value}}}\n" for p, kind, f, value in parts
-    )
-
-
-def judge(path: Path, text: str, **options: str) -> Result:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text)
-    return analyze(path, **options)  # type: ignore[arg-type]
-
-
-def anomalies(result: Result) -> set[str]:
-    return {violation.anomaly for check in result.required for violation in check.violations}
 
 
 @pytest.mark.sweep(quick=5)
@@ -185,18 +163,6 @@ def test_the_folder_names_a_workload_that_fits_the_calls(
     assert (read_trace(path).run.model, result.exit_code) == (model, 0 if model else 1)
 
 
-SENT = "; ".join(f'0 send [[:send "k" {n}]] > [[:send "k" [{2 * n} {n}]]]' for n in (1, 2, 3))
-
-
-def polls(process: int, *batches: str) -> str:
-    """Each batch is the digits of its records, whose offsets are twice as large."""
-    records = (" ".join(f"[{2 * int(n)} {n}]" for n in batch) for batch in batches)
-    return "; ".join(f'{process} poll [[:poll]] > [[:poll {{"k" [{some}]}}]]' for some in records)
-
-
-ASSIGNED = f'{SENT}; 2 assign ["k"]; {polls(2, "123")}; 1 assign ["k"]'
-
-
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("calls", "expected"), [
     (f"{ASSIGNED}; {polls(1, '2', '', '3')}", ""),
@@ -229,12 +195,6 @@ def test_kafka_operations_that_did_not_succeed(tmp_path: Path) -> None:
         ":f :assign", ":seek-to-beginning? true :f :assign"
     )
     assert "record-skipped" in anomalies(judge(tmp_path / "h", timed_out + seeks))
-
-
-def numbered(text: str, first: int) -> str:
-    return "".join(
-        f"{{:index {index}, {line[1:]}\n" for index, line in enumerate(text.splitlines(), first)
-    )
 
 
 @pytest.mark.sweep(quick=2)

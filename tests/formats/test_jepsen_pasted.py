@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.formats.test_jepsen_as_found import (
+from tests.formats.jepsen_histories import (
     ASSIGNED,
     HEADER,
     SENT,

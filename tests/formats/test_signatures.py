@@ -18,7 +18,7 @@ from tests.damages import text_of
 from tests.formats import sessions
 from tests.formats.etcd.files import FAULTS
 from tests.formats.logs import LOGS
-from tests.formats.test_zookeeper import TXNLOG, transactions, txnlog
+from tests.formats.zookeeper_files import TXNLOG, transactions, txnlog
 from tracekit.formats.signatures import SIGNATURES
 from tracekit.registry import _import_all, find_format, format_of_folder, formats, formats_for
 

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 
 from tests.corpora import corpus
 from tests.formats.fuzz import damaged, mistyped, survives
+from tests.formats.otlp_request import REQUEST, SPANS
 from tests.formats.spans import KINDS, WRITERS, events, otlp, span, trace_of
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
@@ -23,19 +24,12 @@ from tracekit.errors import TracekitError
 from tracekit.formats.tracing import otlp_protobuf
 from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.inputs.reading import read_trace
-from tracekit.record.otlp import JSON, PROTOBUF, parse_request
+from tracekit.record.otlp import PROTOBUF, parse_request
 from tracekit.registry import exports, formats
 from tracekit.results import Verdict
 from tracekit.trace.join import join
 from tracekit.trace.trace import Trace
 
-SPANS = [
-    span(1, "client", 1, 9, **{"db.key": "x", "db.rows": 0, "cached": False}),
-    span(2, "server", 2, 8, 1, "b", failed=True),
-    span(3, "producer", 3, 4, 2, "b"),
-    span(4, "consumer", 11, 12, 0, "c", links=[3], trace=2),
-]
-REQUEST = parse_request(json.dumps(otlp(SPANS)).encode(), JSON).SerializeToString()
 FRAMED = len(REQUEST).to_bytes(4) + REQUEST
 
 

@@ -12,8 +12,8 @@ import pytest
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 
+from tests.formats.otlp_request import REQUEST, SPANS
 from tests.formats.spans import events, jaeger, otlp, span, trace_of, zipkin_v2
-from tests.formats.test_span_sources import REQUEST, SPANS
 from tracekit import analyze
 from tracekit.formats.tracing import otlp_json, otlp_protobuf
 from tracekit.inputs.reading import read_trace

@@ -6,8 +6,6 @@ from __future__ import annotations
 
 import gzip
 import shutil
-import struct
-import zlib
 from collections.abc import Callable
 from pathlib import Path
 
@@ -17,6 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.formats.fuzz import damaged, survives
+from tests.formats.zookeeper_files import ENSEMBLE, FIRST, TXNLOG, transactions, txnlog
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
@@ -27,29 +26,11 @@ from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels
 from tracekit.trace.join import join
 
-ENSEMBLE = Path(__file__).parents[2] / "docs/examples/zookeeper"
-FIRST = "zk1/version-2/log.100000001"
-TXNLOG = (ENSEMBLE / FIRST).read_bytes().rstrip(b"\0")
 LOG = gzip.decompress((ENSEMBLE / "zk3.log.gz").read_bytes())
 LEADS = (
     "Have quorum of supporters, sids: [ 1,2 ]; starting up and setting last processed zxid: "
     "0x1a00000000"
 )
-
-
-def transactions(data: bytes) -> list[bytes]:
-    found = []
-    at = 16
-    while size := int.from_bytes(data[at + 8 : at + 12]):
-        found.append(data[at + 12 : at + 12 + size])
-        at += size + 13
-    return found
-
-
-def txnlog(bodies: list[bytes]) -> bytes:
-    return TXNLOG[:16] + b"".join(
-        struct.pack(">qi", zlib.adler32(b), len(b)) + b + b"B" for b in bodies
-    )
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.history.test_operations import made, row
+from tests.history.rows import made, row
 from tracekit.errors import TracekitError
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Choice, actions_of, choose, parse_model
 from tracekit.history.operations import operations_of

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.history.rows import made, row
 from tests.selection import Search
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
@@ -29,17 +30,6 @@ from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
-
-
-def made(rows: list[dict[str, Any]], run: Run | None = None) -> Trace:
-    builder = TraceBuilder(run=run)
-    for row in rows:
-        builder.add(row)
-    return builder.build()
-
-
-def row(process: str, kind: str, f: str = "read", **more: Any) -> dict[str, Any]:
-    return {"process": process, "kind": kind, "f": f} | more
 
 
 def pairs(operations: Operations) -> list[tuple[int, int, str]]:

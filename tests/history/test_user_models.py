@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.checks.consistency.linearizability.test_linearizable import judge
+from tests.checks.consistency.linearizability.judging import judge
 from tracekit.errors import TracekitError
 from tracekit.history.models import parse_model
 from tracekit.results import Verdict

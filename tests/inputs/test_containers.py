@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import bz2
 import gzip
 import json
-import lzma
 import shutil
 from pathlib import Path
 
@@ -15,7 +13,7 @@ import pytest
 
 import tracekit
 from tests.formats.etcd.files import FAULTS
-from tests.inputs.forms import tar, zipped, zstd
+from tests.inputs.forms import PACKERS, tar, zipped, zstd
 from tests.inputs.support import ROLES, events, run, save
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -24,13 +22,6 @@ STALE, FRESH = (
     "".join(f"{json.dumps(row)}\n" for row in events(stale=stale)).encode()
     for stale in (True, False)
 )
-PACKERS = {
-    "gzip": gzip.compress,
-    "zstd": zstd,
-    "xz": lzma.compress,
-    "bzip2": bz2.compress,
-    "lz4": lambda data: pa.compress(data, "lz4", asbytes=True),
-}
 
 
 @pytest.mark.sweep(quick=1)

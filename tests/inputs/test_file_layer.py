@@ -15,9 +15,8 @@ import tracekit
 from tests.analysis.follow.logs import END, append, rounds
 from tests.analysis.follow.test_losses import follow_files
 from tests.analysis.follow.test_sources import Reader
-from tests.inputs.forms import tar, zipped
+from tests.inputs.forms import PACKERS, tar, zipped
 from tests.inputs.support import run, save
-from tests.inputs.test_containers import PACKERS
 from tests.platforms import needs_unix
 from tests.s3_server import serve_s3
 from tracekit.analysis.follow.sources import Feed

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.docs.test_mapping_page import EXAMPLES
+from tests.case_manifests import CASES
+from tests.docs.mapping_examples import EXAMPLES
 from tests.inputs.in_pieces import doubts, events, every_line, feed, metadata, random_cuts
 from tests.mappings.tables import HEADER, mapping
-from tests.test_cases import CASES
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.drafting import draft_by_kind

@@ -4,14 +4,14 @@ import gzip
 import json
 import random
 import re
-from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
 
 from tests.analysis.parts.forcing import analyze, force_parts
+from tests.inputs.consul import consul
 from tests.inputs.in_pieces import events
-from tests.mappings.test_systems import REAL, real
+from tests.mappings.system_logs import REAL, real
 from tracekit.inputs.in_pieces import kept_lines
 from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.reading import read_traces
@@ -20,7 +20,6 @@ from tracekit.trace.guesses import guesses_among
 MAPPED = sorted(
     folder.name for folder in REAL.iterdir() if folder.name not in ("etcd", "zookeeper")
 )
-START = datetime.fromisoformat("2026-03-04T10:00:00")
 
 
 @pytest.fixture(autouse=True)
@@ -32,27 +31,6 @@ def _sift_small_logs(tmp_path, monkeypatch):
 def meaning(trace):
     guesses = [guess.to_json() for guess in guesses_among(trace.inferred)]
     return events([trace]), trace.accounts, dict(trace.set_aside.counts), trace.inferred, guesses
-
-
-def consul(node, elections, draw, seconds=28):
-    """A busy server's log. elections: the term that it wins in some seconds."""
-    lines = []
-    for tick in range(100 * seconds):
-        # Threads log out of order.
-        at = START + timedelta(milliseconds=10 * tick + draw.randrange(-30, 30))
-        stamp = f"{at.isoformat(timespec='milliseconds')}Z [INFO]  agent"
-        if term := tick % 100 == 50 and elections.get(tick // 100):
-            name = (
-                f'"Node at 10.0.0.{node}:8300 [Candidate]"'
-                if node
-                else '"Node at 0.0.0.0:8300 [Candidate]"'
-            )
-            lines.append(f"{stamp}.server.raft: entering candidate state: node={name} term={term}")
-            lines.append(f"{stamp}.server.raft: election won: term={term} tally=2")
-        lines += draw.choices(
-            [[f"{stamp}.http: request {tick}"], ["", "\tat a stack frame"]], [20, 1]
-        )[0]
-    return "".join(f"{line}\n" for line in lines)
 
 
 def arrangements(logs):

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
+from tests.case_manifests import CASES
 from tests.laws.drafted import PROSE, planted
-from tests.test_cases import CASES
 from tracekit.cli.main import main
 from tracekit.inputs.logs import draft_for
 

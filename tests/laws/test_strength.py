@@ -14,7 +14,7 @@ import pytest
 import tracekit
 from tests import samples
 from tests.analysis.parts.compare import in_parts
-from tests.test_cases import CASES
+from tests.case_manifests import CASES
 from tracekit.analysis.strength import OperationCount
 from tracekit.cli.main import main
 from tracekit.registry import check_names

@@ -3,7 +3,7 @@
 import pytest
 
 import tracekit
-from tests.mappings.test_mapped import fields, read
+from tests.mappings.support import fields, read
 
 LOG = '{"p": "a", "type": "tick", "n": "ff"}\n{"p": "a", "type": "note", "n": "oops"}\n'
 EVENT = '[event]\nprocess = "p"\nkind = { constant = "internal" }\n'

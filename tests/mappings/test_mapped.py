@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, given, settings
 
 from tests.corpora import corpus
 from tests.formats.fuzz import damaged, survives
+from tests.mappings.support import fields, read
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
@@ -22,28 +23,8 @@ from tracekit.registry import Format
 from tracekit.trace.assemble import UNKNOWN_KIND
 from tracekit.trace.join import join
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
 
 MAPPINGS = Path(__file__).parents[2] / "tracekit/mappings/library"
-
-
-def read(folder: Path, log: str, mapping: str) -> Trace:
-    (folder / "node.jsonl").write_text(log)
-    (folder / "node.toml").write_text(mapping)
-    (trace,) = read_mapped(folder / "node.jsonl", folder / "node.toml")
-    return trace
-
-
-def fields(trace: Trace) -> list[dict[str, Any]]:
-    return [
-        {"kind": Kind(trace.kind[row]).label, "event": trace.event(row)}
-        | {
-            name: value
-            for name, value in trace.fields(row).items()
-            if name not in ("source", "line")
-        }
-        for row in range(len(trace))
-    ]
 
 
 @pytest.mark.slow

@@ -6,9 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.mappings.test_systems import (
+from tests.mappings.system_logs import (
     DEMOTED,
     GETS,
+    GLOG,
+    JAVA,
     KLOG,
     OVERLAP,
     PATRONI,
@@ -25,8 +27,6 @@ from tests.mappings.test_systems import (
 )
 from tracekit.cli.main import main
 
-JAVA = "2024-03-04 TIME,000 INFO TEXT"
-GLOG = "I0304 TIME.000000 16 TEXT"
 WINS = {
     "sofa-jraft": (JAVA, "Node <g{group}/h{node}:7848> become leader of group, term={term}, conf=h1:7848, oldConf=."),
     "braft": (GLOG, "node.cpp:19] node g{group}:10.0.0.{node}:8100:0 term {term} become leader of group h:1:0"),

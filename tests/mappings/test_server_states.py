@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.mappings.test_systems import PATRONI, lines
+from tests.mappings.system_logs import PATRONI, lines
 from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import LIBRARY, load_mapping
 

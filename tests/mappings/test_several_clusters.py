@@ -9,7 +9,7 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import at_random_paces, follow
-from tests.mappings.test_systems import (
+from tests.mappings.system_logs import (
     OVERLAP,
     PATRONI,
     TWO_LEADERS,

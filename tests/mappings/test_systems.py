@@ -14,47 +14,29 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tracekit.api.result import Result
+from tests.mappings.system_logs import (
+    DEMOTED,
+    GETS,
+    KLOG,
+    OVERLAP,
+    PATRONI,
+    REAL,
+    TERM_FELL,
+    TRIES,
+    TWO_LEADERS,
+    TWO_VOTES,
+    analyzed,
+    kraft,
+    leader,
+    lines,
+    outcome,
+    real,
+    tikv,
+)
 from tracekit.errors import TracekitError
 from tracekit.mappings.shipped import FOLDER, signatures
 
-REAL = Path(__file__).parent / "systems"
 HEALTHY = sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)
-TWO_LEADERS = "two-leaders-in-term"
-TWO_VOTES = "two-votes-in-term"
-TERM_FELL = "term-decreased"
-OVERLAP = "held-by-two"
-
-
-def real(name: str) -> list[str]:
-    return [path.read_text() for path in sorted((REAL / name).iterdir())]
-
-
-def analyzed(folder: Path, *logs: str) -> Result:
-    paths = [folder / f"n{number}.log" for number in range(1, len(logs) + 1)]
-    for path, text in zip(paths, logs, strict=True):
-        path.write_text(text)
-    return tracekit.analyze(paths if len(paths) > 1 else paths[0])
-
-
-def outcome(folder: Path, *logs: str) -> int | set[str]:
-    """The anomalies, or else the exit code.
-
-    Both must be the same if the logs are pasted into one file.
-    """
-    results = [analyzed(folder, *logs), analyzed(folder, "".join(logs))]
-    outcomes = [{violation.anomaly for violation in r.violations} or r.exit_code for r in results]
-    assert outcomes[0] == outcomes[1]
-    return outcomes[0]
-
-
-def lines(layout: str, *messages: str) -> str:
-    """Writes messages such as ``7 text`` into a layout, each at its second."""
-    parts = (message.partition(" ") for message in messages)
-    return "".join(
-        layout.replace("TIME", f"10:00:{int(at):02}").replace("TEXT", text) + "\n"
-        for at, _, text in parts
-    )
 
 
 @pytest.mark.sweep(quick=1)
@@ -199,13 +181,6 @@ def test_a_cluster_that_is_wiped_starts_its_terms_again(tmp_path: Path) -> None:
     assert analyzed(tmp_path, one, two + old_consul_leader("b:8300", 40, 2)).exit_code == 1
 
 
-TIKV = "[2025/07/14 TIME.000 +08:00] [INFO] [raft.rs:1000] TEXT"
-
-
-def tikv(second: int, said: str, peer: int, more: str = "") -> str:
-    return lines(TIKV, f'{second} ["{said}"] {more}[raft_id={peer}] [region_id={peer // 10}]')
-
-
 @pytest.mark.slow
 def test_raft_rs(tmp_path: Path) -> None:
     def vote(second: int, candidate: int, sort: str) -> str:
@@ -236,14 +211,6 @@ def test_raft_rs(tmp_path: Path) -> None:
         9, "newRaft", 13, '["last term"=5] [commit=5] [term=5] '
     )
     assert outcome(tmp_path, one, three + split) == 0
-
-
-def kraft(node: int, *messages: str) -> str:
-    layout = (
-        f"[2024-03-28 TIME,402] INFO [RaftManager id={node}] Completed transition to TEXT "
-        "(QuorumState)"
-    )
-    return lines(layout, *messages)
 
 
 @pytest.mark.slow
@@ -348,11 +315,6 @@ def test_a_second_win_of_a_term_is_another_server_even_if_the_time_goes_on(tmp_p
     }
 
 
-KLOG = "I0324 TIME.000000       1 leaderelection.go:245] TEXT"
-TRIES = "attempting to acquire leader lease ns/a..."
-GETS = "successfully acquired lease ns/a"
-
-
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("first", "expected"),
@@ -402,13 +364,7 @@ def test_a_log_that_begins_with_the_loss_of_a_lease(tmp_path: Path) -> None:
     )
 
 
-PATRONI = "2024-03-04 TIME,000 INFO: TEXT"
 PROMOTED = "promoted self to leader by acquiring session lock"
-DEMOTED = "demoted self because DCS is not accessible and I was a leader"
-
-
-def leader(name: str) -> str:
-    return f"no action. I am ({name}), the leader with the lock"
 
 
 @pytest.mark.slow

@@ -9,9 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from tests.mappings.test_every_line import SYSTEMS, mongodb
-from tests.mappings.test_more_systems import GLOG, JAVA
-from tests.mappings.test_systems import TWO_LEADERS, TWO_VOTES, analyzed, lines, outcome, tikv
+from tests.mappings.line_meanings import SYSTEMS, mongodb
+from tests.mappings.system_logs import (
+    GLOG,
+    JAVA,
+    TWO_LEADERS,
+    TWO_VOTES,
+    analyzed,
+    lines,
+    outcome,
+    tikv,
+)
 
 
 def ratis(node: str, *messages: str) -> str:

@@ -7,15 +7,13 @@ from __future__ import annotations
 import json
 import math
 from dataclasses import replace
-from importlib import resources
 from typing import Any
 
-import jsonschema
 import numpy as np
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
+from tests.report.page_data import SCHEMA, executions
 from tests.report.runs import Script, figure8, hostile, quiet
 from tests.strategies import examples
 from tracekit.analysis.result import TraceSummary
@@ -32,10 +30,6 @@ from tracekit.report.times import Times
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.schema import Kind
-
-SCHEMA = jsonschema.Draft202012Validator(
-    json.loads(resources.files("tracekit.report.html").joinpath("page.schema.json").read_text())
-)
 
 
 def result_of(*checks: CheckResult) -> Result:
@@ -89,34 +83,6 @@ def test_values_that_javascript_would_change_are_kept_as_text() -> None:
     assert plain("x" * 3000).endswith("… (3,000 characters)")
     assert plain(list(range(1000)))[-1] == "… (1,000 entries)"
     assert visible("a\u202eb\ud800") == "a⟨U+202E⟩b⟨U+D800⟩"
-
-
-@st.composite
-def executions(draw: st.DrawFn) -> Execution:
-    """Small runs of up to four processes with messages that may be lost, doubled or overtake each
-    other.
-    """
-    processes = [f"n{i}" for i in range(draw(st.integers(1, 4)))]
-    builder = TraceBuilder(processes)
-    sent: list[int] = []
-    for _ in range(draw(st.integers(0, 24))):
-        process = draw(st.sampled_from(processes))
-        kind = draw(st.sampled_from(["internal", "send", "receive", "fault", "crash"]))
-        fields: dict[str, Any] = {
-            "process": process if kind != "fault" else "nemesis",
-            "kind": kind,
-        }
-        if kind == "send":
-            fields["message"] = len(sent)
-            sent.append(len(sent))
-        elif kind == "receive" and sent:
-            fields["message"] = draw(st.sampled_from(sent))
-        if draw(st.booleans()):
-            fields["raft.term"] = draw(st.integers(1, 3))
-        if draw(st.booleans()):
-            fields["true_time_ns"] = draw(st.integers(0, 50))
-        builder.add(fields)
-    return Execution(builder.build())
 
 
 @examples(80)

@@ -13,8 +13,8 @@ import pytest
 
 import tracekit
 from tests.report.browser import Tab
+from tests.report.page_data import SCHEMA
 from tests.report.runs import HOSTILE, end_times_only
-from tests.report.test_data import SCHEMA
 from tests.samples import result_of
 from tracekit.api.result import Result
 from tracekit.cli.main import main

@@ -13,7 +13,7 @@ import pytest
 import tracekit
 from tests.examples import recording
 from tests.report.browser import Tab
-from tests.report.test_data import SCHEMA
+from tests.report.page_data import SCHEMA
 from tracekit.api.result import Result
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects

@@ -10,7 +10,7 @@ import pytest
 
 import tracekit
 from tests.report.browser import Tab
-from tests.report.test_lines import calls, report, request_id, stamp, write
+from tests.report.logs import calls, report, request_id, stamp, write
 from tracekit.report.html import lines
 from tracekit.report.html.data import Report
 from tracekit.report.html.server import ReportServer

@@ -13,8 +13,8 @@ from hypothesis import find, settings
 from hypothesis.errors import NoSuchExample
 
 from tests.report.browser import Tab
+from tests.report.page_data import executions
 from tests.report.runs import Script, quiet
-from tests.report.test_data import executions
 from tracekit.execution import Execution
 from tracekit.report.html.bands import phases
 from tracekit.report.html.columns import Columns

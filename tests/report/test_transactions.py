@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.checks.isolation.test_examples import history
+from tests.checks.isolation.examples import history
 from tests.report.browser import Tab
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution

@@ -13,8 +13,8 @@ import tracekit
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.follow.logs import append, rounds
 from tests.analysis.follow.test_command import following
-from tests.inputs.test_kept_lines import consul
-from tests.mappings.test_systems import REAL, real
+from tests.inputs.consul import consul
+from tests.mappings.system_logs import REAL, real
 from tracekit.analysis.follow import rereading
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict

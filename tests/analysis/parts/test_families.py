@@ -13,7 +13,7 @@ from tests.analysis.parts.verdicts import really_cut, verdicts, written
 from tests.checks.dht import runs as dht
 from tests.checks.partition import runs as partition
 from tests.checks.paxos.machine import trace_of
-from tests.checks.smr.test_oracle import copies
+from tests.checks.smr.runs import copies
 from tests.deletions import selections, shorter, without
 from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation, protocols

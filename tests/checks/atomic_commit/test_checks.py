@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
+from tests.checks.atomic_commit.judging import results
 from tests.checks.atomic_commit.runs import Row, demonstration
-from tests.checks.atomic_commit.test_oracle import results
 from tracekit.base.pages import HEADINGS
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks

@@ -13,14 +13,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.checks.atomic_commit.judging import results
 from tests.checks.atomic_commit.runs import NAMES, Row, demonstration, play, trace
 from tests.oracle import atomic_commit as oracle
 from tests.strategies import examples, with_seq
-from tracekit.execution import Execution, Options
+from tracekit.execution import Execution
 from tracekit.kernels import engine
-from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.trace import Trace
 
 SEEDS = st.integers(0, 2**32)
 
@@ -32,16 +31,6 @@ NEEDS = {
     "pre-commit": {"commit.decision", "commit.committable"},
     "termination": {"commit.decision", "commit.vote"},
 }
-
-
-def results(judged: Trace) -> dict[str, CheckResult]:
-    execution = Execution(judged)
-    names = [name for name in checks() if name.startswith("atomic-commit.")]
-    return {
-        n.partition(".")[2]: checks()[n].run(execution, Options())
-        for n in names
-        if checks()[n].applies(execution)
-    }
 
 
 def compare(rows: list[Row]) -> dict[str, CheckResult]:

@@ -4,50 +4,25 @@ convention.
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 from hypothesis import HealthCheck, assume, given
 from hypothesis import strategies as st
 
+from tests.checks.clock.recorders import EVIDENCE, RECORDERS, WHOLE, Row, run, stamps
 from tests.oracle import order
 from tests.oracle.clocks import Fault, Recorder, recorded, vectors
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
-from tracekit.execution import Execution, Options
+from tests.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.kernels import engine
-from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import Run
 
-Row = dict[str, Any]
 BOTH = ("clock.lamport", "clock.vector")
-WHOLE = Run(coverage={p: {"start": True, "end": True} for p in PROCESSES})
-RECORDERS = [
-    *(Recorder(start=start) for start in (-1, 0, 1)),
-    *(Recorder(internal=False, start=start) for start in (0, 1)),
-    *(Recorder(internal=False, receive=False, start=start) for start in (0, 1)),
-    Recorder(receive=False),
-]
-EVIDENCE: list[Row] = [
-    {"process": p, **event}
-    for p, events in {
-        "a": [{"kind": "send", "message": m} for m in range(5)] + [{"kind": "internal"}] * 4,
-        "b": [{"kind": "send", "message": m} for m in range(10, 30)] + [{"kind": "internal"}] * 4,
-        "c": [{"kind": "send", "message": m} for m in range(30, 50)] + [{"kind": "internal"}] * 4,
-    }.items()
-    for event in events
-] + [{"process": p, "kind": "receive", "message": m} for m in range(5) for p in "bc"]
-"""Enough events of each class to tell the convention; one mistake does not change it."""
 
 
 @st.composite
 def runs(draw: st.DrawFn) -> list[Row]:
     """Executions of a, b and c that end with the evidence; places are written out."""
     return with_seq([*draw(executions(12, 3)), *EVIDENCE])
-
-
-def run(rows: list[Row], check: str, said: Run | None = None) -> CheckResult:
-    return checks()[check].run(Execution(trace_of(rows, run=said or Run())), Options())
 
 
 def only(
@@ -295,10 +270,6 @@ def test_first_events_of_a_whole_recording(
     vector[PROCESSES.index(rows[row]["process"])] += more
     wrong[row] = {**wrong[row], "vclock": vector}
     only(wrong, "clock.vector", "own-component-jumped", row, WHOLE)
-
-
-def stamps(process: str, *values: int) -> list[Row]:
-    return [{"process": process, "kind": "internal", "lamport": v} for v in values]
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.checks.clock.test_clock_doctor import EVIDENCE, RECORDERS, WHOLE, run, stamps
+from tests.checks.clock.recorders import EVIDENCE, RECORDERS, WHOLE, run, stamps
 from tests.deletions import blank, correct_run, selections, shorter, violated, without
 from tests.oracle.clocks import Recorder, recorded
 from tests.strategies import PROCESSES, examples, executions, with_seq

@@ -12,7 +12,7 @@ import pytest
 
 import tracekit
 from tests.checks.consistency.histories import by_definition, object_history, trace_of
-from tests.checks.consistency.linearizability.test_linearizable import judge, relevant
+from tests.checks.consistency.linearizability.judging import judge, relevant
 from tests.checks.consistency.programs import program
 from tests.checks.consistency.programs import trace_of as trace_of_program
 from tests.oracle.causal import Op as Step

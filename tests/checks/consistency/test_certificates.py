@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.checks.consistency.causal.test_causal import judge
+from tests.checks.consistency.causal.judging import judge
 from tests.checks.consistency.many_sessions import ORACLES, draw
 from tests.checks.consistency.programs import Call, program, trace_of, trace_of_calls
 from tests.oracle.certificates import refuted

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.checks.consistency.linearizability.test_workloads import DURABLE, Call, judged
+from tests.checks.consistency.linearizability.workloads import DURABLE, Call, judged
 from tracekit.base.statements import Why, code_of
 from tracekit.checks.consistency import durability
 from tracekit.history.canonical import json_text

@@ -12,7 +12,7 @@ import pytest
 import tracekit
 from tests.checks.consistency.histories import vacuous
 from tests.checks.consistency.programs import trace_of
-from tests.checks.consistency.sessions.test_session_guarantees import CHECKS
+from tests.checks.consistency.sessions.guarantees import CHECKS
 from tests.oracle.causal import Op
 from tests.oracle.sessions import MW, satisfiable
 from tracekit.execution import Execution, Options

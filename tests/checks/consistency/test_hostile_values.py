@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import text, trace_of
-from tests.checks.consistency.linearizability.test_linearizable import judge
+from tests.checks.consistency.linearizability.judging import judge
 from tests.oracle.linearizability import Op
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.checks.consistency.linearizability.test_workloads import Call, judged
+from tests.checks.consistency.linearizability.workloads import Call, judged
 from tracekit.results import Verdict
 
 HOLDS = Verdict.HOLDS

@@ -14,7 +14,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from tests.checks.consistency.histories import vacuous
-from tests.checks.isolation.test_examples import WRITE_SKEW, history, judged
+from tests.checks.isolation.examples import WRITE_SKEW, history, judged
 from tests.examples import recording
 from tracekit import Recorder, analyze
 from tracekit.checks.isolation import rewriting

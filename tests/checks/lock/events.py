@@ -13,6 +13,7 @@ from tracekit.trace.trace import SetAsides, Trace
 
 Row = dict[str, Any]
 PLAIN = ("message", "peer", "index", "time_ns", "true_time_ns", "op", "f", "key", "value", "seq")
+NAMES = ("mutual-exclusion", "fencing", "lease", "owner-release", "timestamp-order")
 
 
 def event(process: str, name: str, kind: str = "internal", **fields: Any) -> Row:

@@ -8,13 +8,12 @@ from typing import Any
 
 import pytest
 
-from tests.checks.lock.events import Row, anomalies, check, event, in_order
+from tests.checks.lock.events import NAMES, Row, anomalies, check, event, in_order
 from tracekit.base.pages import HEADINGS
 from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.trace import SetAside, SetAsides
 
-NAMES = ("mutual-exclusion", "fencing", "lease", "owner-release", "timestamp-order")
 ASIDE = SetAsides({"bad row": 1}, (SetAside("row 3", "bad row"),))
 MS = 1_000_000
 

@@ -9,8 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.checks.lock.events import check
-from tests.checks.lock.test_checks import NAMES
+from tests.checks.lock.events import NAMES, check
 
 EVENTS = (
     "grant",

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
+from tests.checks.paxos.judging import results
 from tests.checks.paxos.machine import trace_of
-from tests.checks.paxos.test_oracle import results
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict

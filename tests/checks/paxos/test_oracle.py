@@ -13,23 +13,16 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from tests.checks.paxos.judging import PAXOS, results
 from tests.checks.paxos.machine import PROCESSES, STEPS, Step, as_messages, play, trace_of
 from tests.oracle import paxos as oracle
 from tests.oracle import paxos_evident as evident
 from tests.strategies import examples
-from tracekit.execution import Execution, Options
+from tracekit.execution import Execution
 from tracekit.kernels import engine
-from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.trace import Trace
 
 Row = dict[str, Any]
-PAXOS = [name for name in checks() if name.startswith("paxos.")]
-
-
-def results(trace: Trace) -> dict[str, CheckResult]:
-    execution = Execution(trace)
-    return {name: checks()[name].run(execution, Options()) for name in PAXOS}
 
 
 def broken_in(result: CheckResult) -> set[tuple[Any, ...]]:

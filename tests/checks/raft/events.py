@@ -91,3 +91,25 @@ class Events:
 def anomalies(result: CheckResult) -> list[str]:
     """The anomaly codes found."""
     return [violation.anomaly for violation in result.violations]
+
+
+def three_groups() -> Events:
+    """Every rule would be broken if these were one group."""
+    events = Events()
+    for group, leader, other, term in (
+        (10, "n1", "n2", 6),
+        (20, "n2", "n1", 6),
+        (30, "n1", "n2", 2),
+    ):
+        for server in (leader, other):
+            events(server, "init", term=0, role="follower", vote="", commit=0, log=[], group=group)
+        events(leader, "become_candidate", term=term, vote=leader, group=group)
+        told = {"message_term": term, "group": group}
+        events.message(leader, other, "request_vote", told, term=term, vote=leader)
+        events.message(other, leader, "request_vote_response", told | {"message_reject": False})
+        events(leader, "become_leader", term=term, group=group)
+        events(leader, "propose", log=[(term, f"c{group}")], group=group)
+        events.message(leader, other, "append_entries", told, log=[(term, f"c{group}")])
+        events.message(other, leader, "append_entries_response", told)
+        events(leader, "commit", commit=1, group=group)
+    return events

@@ -7,10 +7,9 @@ from random import Random
 
 import pytest
 
-from tests.checks.raft.events import Events
+from tests.checks.raft.events import Events, three_groups
+from tests.checks.raft.judging import RAFT
 from tests.checks.raft.many_groups import Row, interleave, many_groups, on_other_servers, rows_of
-from tests.checks.raft.test_groups import three_groups
-from tests.checks.raft.test_oracle import RAFT
 from tracekit import read_trace
 from tracekit.checks.leaders.check import leaderships
 from tracekit.checks.raft import batches

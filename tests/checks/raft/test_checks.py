@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from tests.checks.raft.events import Events, anomalies
+from tests.checks.raft.judging import OWN_EVENTS
 from tracekit.base.pages import HEADINGS
 from tracekit.checks.raft.members import Configuration
 from tracekit.checks.rules.answers import MAYBE, NO, YES
@@ -47,14 +48,6 @@ def test_nothing_to_say_without_raft(name: str) -> None:
     builder = TraceBuilder()
     builder.add({"process": "a", "kind": "internal", "name": "other"})
     assert not checks()[name].applies(Execution(builder.build()))
-
-
-OWN_EVENTS = {
-    "raft.configuration-change": "change_configuration",
-    "raft.configuration-in-use": "change_configuration",
-    "raft.snapshot-safety": "take_snapshot",
-}
-"""Checks about what does not occur in every run of Raft, and an event that says that it does."""
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.checks.raft.test_oracle import results
+from tests.checks.raft.judging import results
 from tracekit.trace.builder import TraceBuilder
 
 NAMES = ("init", "restart", "crash", "become_leader", "become_candidate", "request_vote", "request_vote_response",

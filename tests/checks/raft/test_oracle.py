@@ -8,12 +8,12 @@ from dataclasses import replace
 import pytest
 from hypothesis import assume, given
 
+from tests.checks.raft.judging import RAFT, results
 from tests.checks.raft.machine import PROCESSES, STEPS, Step, play
 from tests.oracle import raft as oracle
 from tests.strategies import examples
-from tracekit.execution import Execution, Options
+from tracekit.execution import Execution
 from tracekit.kernels import engine
-from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace
 
@@ -23,17 +23,6 @@ LOGS = frozenset(
      "vote-up-to-date")
 )  # fmt: skip
 """Checks of what logs lack."""
-RAFT = [name for name in checks() if name.startswith("raft.")]
-
-
-def results(trace: Trace) -> dict[str, CheckResult]:
-    execution = Execution(trace)
-    return {
-        name: checks()[name].run(execution, Options())
-        if checks()[name].applies(execution)
-        else CheckResult(applicable=False)
-        for name in RAFT
-    }
 
 
 def open_questions(run: oracle.Run) -> frozenset[str]:

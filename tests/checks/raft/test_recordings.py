@@ -6,9 +6,8 @@ from __future__ import annotations
 
 import pytest
 
+from tests.checks.raft.judging import OWN_EVENTS, results
 from tests.checks.raft.recordings import etcd, pysyncobj
-from tests.checks.raft.test_checks import OWN_EVENTS
-from tests.checks.raft.test_oracle import results
 from tests.corpora import corpus
 from tracekit.results import Verdict
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.checks.paxos.machine import trace_of
-from tests.checks.smr.test_oracle import SMR, copies, results
+from tests.checks.smr.runs import SMR, copies, results
 from tests.selection import Search
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks

@@ -12,7 +12,7 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import Script, follow
-from tests.checks.snapshot.test_checks import (
+from tests.checks.snapshot.events import (
     Row,
     codes,
     event,

@@ -13,11 +13,10 @@ from typing import Any
 
 import pyarrow as pa
 import pytest
-from click.testing import CliRunner
 
 import tracekit
+from tests.explain.queries.support import printed
 from tracekit.api.sql import query_source
-from tracekit.cli.main import tracekit_command
 
 PAGE = (Path(__file__).parents[3] / "docs/guides/sql.md").read_text()
 
@@ -25,10 +24,6 @@ PAGE = (Path(__file__).parents[3] / "docs/guides/sql.md").read_text()
 def rows(source: Any, query: str) -> list[tuple[Any, ...]]:
     with query_source(source, query, {}) as answer:
         return answer.fetchall()
-
-
-def printed(*arguments: str) -> str:
-    return CliRunner().invoke(tracekit_command, arguments, catch_exceptions=False).output
 
 
 def run(text: str) -> pa.Table:

@@ -8,41 +8,30 @@ import numpy as np
 import pytest
 from hypothesis import given
 
+from tests.checks.consistency.causal.judging import (
+    CC,
+    CCV,
+    CM,
+    FIGURE_2,
+    check_witness,
+    judge,
+)
 from tests.checks.consistency.programs import program, programs, rows_of, trace_of
 from tests.oracle.causal import Op, Program, is_cc, is_ccv, is_cm
 from tests.strategies import examples
-from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.causal.order import ALL, chains_of, chains_with_clocks, lists
 from tracekit.checks.consistency.causal.saturation import saturate
-from tracekit.execution import Budget, Execution, Options
+from tracekit.execution import Budget, Execution
 from tracekit.kernels.engine import kernels
-from tracekit.results import CheckResult, Verdict
+from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
-from tracekit.trace.trace import Trace
 
-CC = "consistency.causal"
-CCV = "consistency.causal-convergence"
-CM = "consistency.causal-memory"
 ORACLES = {CC: is_cc, CCV: is_ccv, CM: is_cm}
-
-
-def judge(trace: Trace, name: str, **options: object) -> CheckResult:
-    result = analyze(trace, check=[name], options=Options(**options))  # type: ignore[arg-type]
-    return next(c for c in result.checks if c.check == name)
 
 
 def anomalies(text: str, name: str) -> set[str]:
     return {v.anomaly for v in judge(trace_of(program(text)), name).violations}
-
-
-FIGURE_2 = {
-    "a": ("w(x1) r(x2) | w(x2) r(x1)", {CC, CM}),
-    "b": ("w(z1) w(x1) w(y1) | w(x2) r(z0) r(y1) r(x2)", {CC, CCV}),
-    "c": ("w(x1) | w(x2) r(x1) r(x2)", {CC}),
-    "d": ("w(x1) r(y0) w(y1) r(x1) | w(x2) r(y0) w(y2) r(x2)", {CC, CCV, CM}),
-    "e": ("w(x1) w(y1) | r(y1) w(x2) | r(x2) r(x1)", set[str]()),
-}
 
 
 @pytest.mark.parametrize("case", FIGURE_2)
@@ -82,27 +71,6 @@ def compare(sessions: Program) -> None:
         wanted = Verdict.HOLDS if holds(sessions) else Verdict.VIOLATED
         assert found.verdict == wanted, (name, found.reasons, found.violations)
         check_witness(found)
-
-
-def check_witness(found: CheckResult) -> None:
-    """Edges tie events of the witness; a cycle pattern's edges go round."""
-    for violation in found.violations:
-        names = {e.event for e in violation.events}
-        assert len(names) == len(violation.events)
-        assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
-        if violation.anomaly.startswith("Cyclic"):
-            after = {e: {edge.end for edge in violation.edges if edge.start == e} for e in names}
-            assert any(e in reached(after, e) for e in names)
-
-
-def reached(after: dict[str, set[str]], start: str) -> set[str]:
-    seen: set[str] = set()
-    todo = [start]
-    while todo:
-        for other in after[todo.pop()] - seen:
-            seen.add(other)
-            todo.append(other)
-    return seen
 
 
 @examples(100)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 
-from tests.checks.consistency.causal.test_causal import FIGURE_2, check_witness, judge
+from tests.checks.consistency.causal.judging import FIGURE_2, check_witness, judge
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op, is_pram
 from tests.strategies import examples

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.checks.consistency.causal.test_causal import FIGURE_2, check_witness, judge
+from tests.checks.consistency.causal.judging import FIGURE_2, check_witness, judge
 from tests.checks.consistency.many_sessions import draw
 from tests.checks.consistency.programs import program, program_of, programs, trace_of
 from tests.oracle.causal import Op, Program, is_sequential

@@ -11,7 +11,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from tests.checks.consistency.causal.test_causal import CC, CCV, CM, check_witness
+from tests.checks.consistency.causal.judging import CC, CCV, CM, check_witness
 from tests.checks.consistency.many_sessions import sessions_problem
 from tests.checks.consistency.programs import trace_of
 from tests.oracle.causal import Op

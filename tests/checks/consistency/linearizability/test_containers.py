@@ -14,7 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.consistency.histories import cells_of_ops, trace_of
-from tests.checks.consistency.linearizability.test_linearizable import judge
+from tests.checks.consistency.linearizability.judging import judge
 from tests.checks.consistency.many import judged, wrong_object
 from tests.corpora import corpus, manifest
 from tests.oracle.linearizability import Op, linearizable_object

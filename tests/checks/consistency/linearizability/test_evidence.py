@@ -15,7 +15,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.checks.consistency.histories import histories, trace_of
-from tests.checks.consistency.linearizability.test_linearizable import judge, relevant
+from tests.checks.consistency.linearizability.judging import judge, relevant
 from tests.corpora import corpus, manifest, verdict_of
 from tests.oracle.linearizability import Op
 from tests.strategies import examples

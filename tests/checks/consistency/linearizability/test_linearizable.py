@@ -19,41 +19,24 @@ from tests.checks.consistency.histories import (
     histories,
     trace_of,
 )
+from tests.checks.consistency.linearizability.judging import judge, relevant
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
-from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.findings import Undecided
 from tracekit.checks.consistency.linearizability.search import exhaustive, refinement
 from tracekit.checks.consistency.linearizability.search.sweep import Precision, Sweep
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once
 from tracekit.checks.consistency.subhistories import without_unobserved
-from tracekit.execution import Budget, Options
+from tracekit.execution import Budget
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.trace import Trace
 
 MANY = examples(250)
 
 
-def judge(trace: Trace, model: str | None = None, **options: Any) -> CheckResult:
-    result = analyze(
-        trace, check=["consistency.linearizable"], options=Options(model=model, **options)
-    )
-    [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
-    return found
-
-
 def verdict_of(holds: bool) -> Verdict:
     return Verdict.HOLDS if holds else Verdict.VIOLATED
-
-
-def relevant(ops: list[Op]) -> bool:
-    """Whether the check can decide: without an invocation it does not apply, without any value it
-    knows nothing, and where nobody was answered it judges nothing.
-    """
-    answered = any(op.outcome != "info" and op.end is not None for op in ops)
-    return answered and any(op.start is not None for op in ops) and "value" in trace_of(ops)
 
 
 def compare(ops: list[Op], model: str, **oracle: Any) -> None:

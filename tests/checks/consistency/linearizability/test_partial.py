@@ -10,14 +10,13 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import cells_of_ops, object_history, text
-from tests.checks.consistency.linearizability.test_linearizable import judge
+from tests.checks.consistency.linearizability.judging import judge
+from tests.checks.consistency.linearizability.transitions import follows
 from tests.oracle.linearizability import Op
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
 from tracekit.checks.consistency.linearizability.search.timeline import timeline
-from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
-from tracekit.history.models import ANY, COMPUTED
 from tracekit.kernels import linearizability_layout as layout
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
@@ -51,21 +50,6 @@ def one_step_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
             return int(self.run.advance(progress, *others))
 
     monkeypatch.setattr(sweep, "kernels", lambda name, work: Slow(real(name, work=1)))
-
-
-def follows(subhistories: Subhistories, state: int, entry: int) -> set[int]:
-    """The states after an operation, by its guard and effect."""
-    a = subhistories.actions
-    if a.calls is not None:
-        after = a.values.successors(state, int(a.argument[entry]))
-        if a.effect[entry] == COMPUTED:
-            return set(after)
-        if after:
-            return {state}
-        return set()
-    if a.equals[entry] not in (ANY, state):
-        return set()
-    return {state if a.effect[entry] == ANY else int(a.effect[entry])}
 
 
 def crowded(rng: random.Random) -> list[Op]:

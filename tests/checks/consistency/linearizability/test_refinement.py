@@ -13,8 +13,8 @@ import pytest
 
 from benchmarks.workloads.timeouts import BUGS, RegisterTest
 from tests.checks.consistency.histories import OBJECT_CALLS, cells_of_ops, empty, object_history
-from tests.checks.consistency.linearizability.test_linearizable import judge
-from tests.checks.consistency.linearizability.test_partial import follows
+from tests.checks.consistency.linearizability.judging import judge
+from tests.checks.consistency.linearizability.transitions import follows
 from tests.checks.consistency.many import FAMILIES, draw
 from tests.oracle.linearizability import Op, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS

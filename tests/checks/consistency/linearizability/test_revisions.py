@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import by_definition, empty, text
-from tests.checks.consistency.linearizability.test_skew import register
+from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, explains_object, linearizable_object, precedes
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check

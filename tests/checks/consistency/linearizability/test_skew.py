@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import ANSWERED, by_definition, empty, text
+from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tests.selection import Search
@@ -29,15 +30,6 @@ class Call(Op):
 
     client: int = 0
     turn: int = 0
-
-
-def register(state: Any, f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
-    if f == "read":
-        return [state] if answers is None or answers[0] == state else []
-    if f == "cas":
-        old, new = argument
-        return [new] if state == old else []
-    return [argument]
 
 
 def precedes(skew: int) -> Any:

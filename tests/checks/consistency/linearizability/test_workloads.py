@@ -3,42 +3,14 @@
 from __future__ import annotations
 
 import random
-from typing import Any
 
 import pytest
 
+from tests.checks.consistency.linearizability.workloads import DURABLE, Call, judged
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Options
-from tracekit.results import CheckResult, Verdict
+from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
-
-Call = tuple[Any, ...]
-"""Client, call, argument, answer; a fifth is the kind of the completion, a sixth says that the read
-is final."""
-
-
-def judged(
-    calls: list[Call], model: str | None = None, name: str = "consistency.linearizable", **more: Any
-) -> CheckResult:
-    """One call after another; with `together`, all of them at once."""
-    builder = TraceBuilder()
-    together = more.pop("together", False)
-    rows: tuple[list[dict[str, Any]], list[dict[str, Any]]] = ([], [])
-    for number, (client, f, argument, answer, *others) in enumerate(calls):
-        common = {"process": client, "f": f, "op": number} | (
-            {"final?": "true"} if others[1:] else {}
-        )
-        said, told = (None if value is None else str(value) for value in (argument, answer))
-        rows[0].append(common | {"kind": "invoke", "value": said})
-        rows[1].append(common | {"kind": others[0] if others else "ok", "value": told})
-    ordered = (
-        rows[0] + rows[1] if together else [row for pair in zip(*rows, strict=True) for row in pair]
-    )
-    for row in ordered:
-        builder.add({name: value for name, value in row.items() if value is not None})
-    result = analyze(builder.build(), options=Options(model=model), **more)
-    return next(found for found in result.checks if found.check == name)
-
 
 PUT = [("a", "enqueue", n, None) for n in (1, 2, 3)]
 
@@ -148,9 +120,6 @@ def test_answers_tell_a_set_from_a_counter() -> None:
         "model: counter (inferred)"
         in judged([("a", "add", 1, None), ("a", "read", None, 1)]).rests_on
     )
-
-
-DURABLE = "consistency.durability"
 
 
 def test_what_was_broadcast_arrives_late_but_arrives() -> None:

@@ -12,8 +12,9 @@ from hypothesis import strategies as st
 
 from tests.checks.consistency.histories import by_definition, vacuous
 from tests.checks.consistency.programs import program, programs, trace_of
+from tests.checks.consistency.sessions.guarantees import CHECKS
 from tests.oracle.causal import Op, Program
-from tests.oracle.sessions import MR, MW, RYW, WFR, satisfiable
+from tests.oracle.sessions import satisfiable
 from tests.strategies import examples
 from tracekit.checks.consistency.session_checks import (
     monotonic_reads,
@@ -27,12 +28,6 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 
-CHECKS = {
-    read_your_writes: frozenset({RYW}),
-    monotonic_reads: frozenset({MR}),
-    monotonic_writes: frozenset({MR, MW}),
-    writes_follow_reads: frozenset({WFR}),
-}
 NAMES = {
     read_your_writes: "ryw",
     monotonic_reads: "mr",
