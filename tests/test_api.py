@@ -29,7 +29,9 @@ def verdict(source: Any, **settings: Any) -> str:
     return tracekit.analyze(source, checks="consistency.linearizable", **settings).verdict
 
 
-def test_a_session(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_example_session_passes_as_a_doctest(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     flags = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
     failed, tried = doctest.testfile("api_session.txt", optionflags=flags, verbose=False)
@@ -113,7 +115,9 @@ def test_histories_in_every_form_against_the_definition() -> None:
         ([], "unknown"),
     ],
 )
-def test_values_and_outcomes(calls: list[tuple[Any, ...]], expected: str) -> None:
+def test_values_and_outcomes_get_the_same_verdict_from_lists_and_data_frames(
+    calls: list[tuple[Any, ...]], expected: str
+) -> None:
     history = [Operation(k, *call[:3], 2 * k, 2 * k + 1, *call[3:]) for k, call in enumerate(calls)]
     assert verdict(history) == verdict(pd.DataFrame(history, columns=Operation._fields)) == expected
 
@@ -139,7 +143,7 @@ def test_a_table_of_events_made_by_hand(values: tuple[Any, Any]) -> None:
 
 
 @pytest.mark.parametrize("skew", ["1us", 1e-6, timedelta(microseconds=1)])
-def test_durations(skew: Any) -> None:
+def test_a_skew_may_be_given_in_several_forms(skew: Any) -> None:
     assert verdict(STALE, skew=skew) != verdict(STALE) == "violated"
 
 
@@ -161,7 +165,7 @@ def test_durations(skew: Any) -> None:
         ([("a", "get", "x", 1, 1, 2, "timeout")], {}, "not ok, fail or info"),
     ],
 )
-def test_mistakes(source: Any, settings: Any, message: str) -> None:
+def test_bad_arguments_are_explained(source: Any, settings: Any, message: str) -> None:
     with pytest.raises(tracekit.TracekitError, match=message):
         tracekit.analyze(source, **settings)
 

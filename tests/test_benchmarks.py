@@ -95,7 +95,7 @@ def test_the_causal_store_has_overlapping_calls_and_is_not_linearizable(tmp_path
         ("", "is not set"),
     ],
 )
-def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
+def test_a_benchmark_line_shows_the_result_of_a_peer(tmp_path, monkeypatch, peer, shown):
     for format in ("parquet", "porcupine"):
         small(f"register-1.{format}", tmp_path, 100)
     monkeypatch.setenv("PORCUPINE", peer)

@@ -17,14 +17,14 @@ def execution() -> Execution:
     return Execution(TraceBuilder().build())
 
 
-def test_assuming_a_value(execution: Execution) -> None:
+def test_assuming_a_value_overrides_it_only_in_the_copy(execution: Execution) -> None:
     assert execution.assuming(original, "other").derive(original) == "other"
     assert execution.assuming(function=original, value="other").derive(original) == "other"
     assert execution.assuming(original, value=len).derive(original) is len
     assert execution.derive(original) == "original"
 
 
-def test_assuming_a_function_of_the_copy(execution: Execution) -> None:
+def test_an_assumed_function_receives_the_copy(execution: Execution) -> None:
     for copy in (
         execution.assuming(original, lambda e: e),
         execution.assuming(original, instead=lambda e: e),

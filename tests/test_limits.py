@@ -119,7 +119,7 @@ LATE_READ = [
 class TestExpansion:
     @pytest.mark.slow
     @pytest.mark.parametrize("pack", [zstd, bz2.compress])
-    def test_one_byte_past_the_limit(self, pack: Callable[[bytes], bytes]) -> None:
+    def test_one_byte_past_the_limit_is_refused(self, pack: Callable[[bytes], bytes]) -> None:
         save({"log": pack(STALE) + repeated(pack, SMALL + 1 - len(STALE), b" ", 1 << 22)})
         assert_refused(
             capped("analyze log"), "TK117", "compression ratio", f"{MAX_RATIO:,} times", "unpack it"
@@ -139,7 +139,7 @@ class TestExpansion:
         assert Path("log").stat().st_size * 1000 < len(text.read_binary(Path("log")))
 
     @pytest.mark.slow
-    def test_spans_which_are_streamed(self) -> None:
+    def test_streamed_spans_obey_the_limit(self) -> None:
         request = json.dumps(spans.otlp([spans.span(1, "server", 1, 2)])).encode() + b"\n"
         save({"spans": zstd(request) + repeated(zstd, SMALL + 1 - len(request), b" ")})
         assert_refused(capped("analyze spans"), "TK117", "compression ratio")
@@ -236,7 +236,7 @@ def bzip2_of_zeros() -> bytes:
 
 class TestArchives:
     @pytest.mark.slow
-    def test_entries(self) -> None:
+    def test_too_many_entries_are_refused(self) -> None:
         folder = tarfile.TarInfo("folder")
         folder.type = tarfile.DIRTYPE
         save({"logs.tar": folder.tobuf() * MAX_MEMBERS + tar({"run.jsonl": STALE})})
@@ -244,7 +244,7 @@ class TestArchives:
 
     @pytest.mark.slow
     @pytest.mark.parametrize("pack", [tar, zipped])
-    def test_depth(self, pack: Callable[[dict[str, bytes]], bytes]) -> None:
+    def test_too_deep_a_path_is_refused(self, pack: Callable[[dict[str, bytes]], bytes]) -> None:
         save(
             {
                 name: pack({"a/" * depth + "run.jsonl": STALE})
@@ -254,7 +254,7 @@ class TestArchives:
         assert run("analyze at")[0] == 1
         assert_refused(capped("analyze past"), "TK117", f"{MAX_DEPTH} levels")
 
-    def test_a_header(self) -> None:
+    def test_a_huge_tar_header_is_refused(self) -> None:
         save({"logs.tar": tar({"x" * MAX_TAR_HEADER: STALE})})
         assert_refused(capped("analyze logs.tar"), "TK117", "header")
 
@@ -264,7 +264,7 @@ class TestLines:
     @pytest.mark.parametrize(
         "start", [FRESH, b"process,kind\n" + b"a,internal\n" * 5], ids=["jsonl", "csv"]
     )
-    def test_one_byte_too_long(self, start: bytes) -> None:
+    def test_a_line_one_byte_too_long_is_refused(self, start: bytes) -> None:
         # a skippable frame, for the limit on expansion
         padding = struct.pack("<II", 0x184D2A50, MB) + bytes(MB)
         save({"log": zstd(start) + padding + repeated(zstd, MAX_LINE + 1)})
@@ -313,9 +313,7 @@ class TestLines:
 
     @pytest.mark.sweep(quick=5)
     @pytest.mark.parametrize("name", LOGS)
-    def test_an_event_at_the_end_of_a_long_line_counts_as_at_that_of_a_short_one(
-        self, name: str
-    ) -> None:
+    def test_an_event_at_the_end_of_a_long_line_counts_as_in_a_short_one(self, name: str) -> None:
         log = LOGS[name]
         lines = text_of(log.write(Random(1), False)).splitlines()
         _, format = log.store([], Path())
@@ -353,7 +351,7 @@ def edn(rows: list[dict[str, object]], last: str = "") -> str:
 class TestNesting:
     @pytest.mark.slow
     @pytest.mark.parametrize("ending", [b"", b"\n", b'\n{"process": "c", "kind": "crash"}\n'])
-    def test_a_deep_line_of_json_is_not_taken_for_torn(self, ending: bytes) -> None:
+    def test_a_deep_line_of_json_is_not_mistaken_for_torn(self, ending: bytes) -> None:
         start = FRESH + jsonl(LATE_READ)[:-2] + b', "x": '
         save(
             {
@@ -365,7 +363,7 @@ class TestNesting:
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
     @pytest.mark.slow
-    def test_edn(self) -> None:
+    def test_too_deep_edn_prevents_a_pass(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
         save(
             {
@@ -413,7 +411,9 @@ class TestNesting:
             ("run.jsonl", "", "TK107", '{{"tracekit.run": {}}}\n'),
         ],
     )
-    def test_settings_and_metadata(self, name: str, option: str, code: str, form: str) -> None:
+    def test_too_deep_settings_and_metadata_are_refused(
+        self, name: str, option: str, code: str, form: str
+    ) -> None:
         line = f"analyze run.jsonl {option} {name if option else ''}"
         for depth, analyze in ((MAX_DEPTH, capped), (MB, run)):
             save({"run.jsonl": STALE})
@@ -425,7 +425,7 @@ class TestNesting:
             )
 
     @pytest.mark.slow
-    def test_protobuf(self) -> None:
+    def test_too_deep_protobuf_prevents_a_pass(self) -> None:
         from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
         def field(number: int, data: bytes) -> bytes:
@@ -474,7 +474,7 @@ class TestNesting:
         assert len(read_trace("spans.json").columns["a.b"].texts) == 2
 
     @pytest.mark.slow
-    def test_predicates_and_regular_expressions(self) -> None:
+    def test_oversized_predicates_and_regular_expressions_are_refused(self) -> None:
         deep = "not " * (predicates.MAX_DEPTH + 1) + "x"
         long = "x" * (predicates.MAX_LENGTH + 1)
         pattern = "(?P<p>" + "x" * (expressions.MAX_LENGTH - 6) + ")"
@@ -494,7 +494,7 @@ class TestNesting:
 class TestFields:
     @pytest.mark.slow
     @pytest.mark.parametrize("format", ["csv", "parquet"])
-    def test_columns(self, format: str) -> None:
+    def test_the_number_of_columns_is_limited(self, format: str) -> None:
         def write(columns: int) -> None:
             names = ["process", "kind", *(f"a_long_name_{k}" for k in range(columns - 2))]
             if format == "csv":
@@ -531,7 +531,7 @@ class TestFields:
         assert capped("analyze run.jsonl")[0] in (2, 3)
 
     @pytest.mark.slow
-    def test_keys_of_a_history(self) -> None:
+    def test_too_many_keys_in_a_history_prevent_a_pass(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
         at, past = (
             " ".join(f":a{k} 1" for k in range(keys - 4)) for keys in (MAX_KEYS, MAX_KEYS + 1)
@@ -571,7 +571,7 @@ class TestFields:
 
 class TestProcesses:
     @pytest.mark.slow
-    def test_one_too_many(self) -> None:
+    def test_one_process_too_many_is_refused(self) -> None:
         names = pa.array(np.arange(MAX_PROCESSES + 1))
         kinds = pa.DictionaryArray.from_arrays(np.zeros(len(names), np.int8), ["internal"])
         table = pa.table({"process": names, "kind": kinds})

@@ -120,7 +120,7 @@ class TestManyProcesses:
             read_trace("raft-healthy")
 
 
-class TestHostileTexts:
+class TestHostileStrings:
     """Each of the long ones would take far more time than a test has."""
 
     @pytest.mark.slow
@@ -201,7 +201,7 @@ class TestOutputs:
         )
 
     @pytest.mark.slow
-    def test_so_do_other_outputs(self, tmp_path: Path) -> None:
+    def test_other_outputs_survive_a_full_disk(self, tmp_path: Path) -> None:
         done = shell(
             "tracekit analyze raft-figure8 --format sarif=/dev/full --format junit=/dev/stdout",
             tmp_path,
@@ -211,7 +211,7 @@ class TestOutputs:
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("redirected", [">/dev/full", "&>/dev/full"])
     @needs_linux
-    def test_a_full_disk_is_no_violation(self, tmp_path: Path, redirected: str) -> None:
+    def test_a_full_disk_is_not_a_violation(self, tmp_path: Path, redirected: str) -> None:
         assert shell(f"tracekit analyze raft-healthy {redirected}", tmp_path).returncode == 2
 
     def test_a_private_file_with_a_long_name_stays_private(self, tmp_path: Path) -> None:
@@ -239,5 +239,5 @@ class TestOutputs:
         assert '{"mean":"NaN"}' in recorder.path.read_text()
 
 
-def test_only_holds_is_true() -> None:
+def test_only_holds_is_truthy() -> None:
     assert list(filter(None, Verdict)) == [Verdict.HOLDS]

@@ -50,7 +50,7 @@ def test_correct_clocks_do_not_pass_for_an_expected_model(model: str, tmp_path: 
         assert_holds(tmp_path, expect=expect)
 
 
-def test_the_reasons_of_a_cycle_are_told_everywhere(tmp_path: Path) -> None:
+def test_the_reasons_of_a_cycle_are_reported_everywhere(tmp_path: Path) -> None:
     skew = [
         (c, "txn", None, [("r", read, None), ("w", written, 1)], 0, 1)
         for c, read, written in ("axy", "byx")

@@ -56,7 +56,7 @@ def test_no_other_command_runs_it(model: str, line: str) -> None:
     assert not Path("ran").exists()
 
 
-def test_nor_does_a_mapping_or_an_excerpt() -> None:
+def test_no_mapping_or_excerpt_runs_a_model() -> None:
     mark = {
         "check": "monitor.own",
         "anomaly": "own",
@@ -120,13 +120,13 @@ def test_a_source_in_a_trace_is_not_opened() -> None:
 
 class TestFoundSettings:
     @pytest.mark.parametrize("name", ["../.profile", "link.json"])
-    def test_create_no_script_elsewhere(self, name: str) -> None:
+    def test_settings_cannot_create_a_script_elsewhere(self, name: str) -> None:
         save({"tracekit.toml": f'baseline = "{name}"'})
         Path("link.json").symlink_to("../.profile")
         code, output = run("analyze run.jsonl --update-baseline")
         assert code == 2 and "TK342" in output and not Path("../.profile").exists()
 
-    def test_overwrite_only_a_baseline(self) -> None:
+    def test_settings_can_overwrite_only_a_baseline(self) -> None:
         save({"tracekit.toml": 'baseline = "../notes.json"', "../notes.json": "{}"})
         assert (
             run("analyze run.jsonl --update-baseline")[0] == 2
@@ -134,13 +134,13 @@ class TestFoundSettings:
         )
 
     @pytest.mark.parametrize("name", ["../baseline.json", "known"])
-    def test_write_a_baseline_only_when_asked(self, name: str) -> None:
+    def test_settings_write_a_baseline_only_when_asked(self, name: str) -> None:
         save({"tracekit.toml": f'baseline = "{name}"'})
         assert run("analyze run.jsonl")[0] == 2 and not Path(name).exists()
         assert run("analyze run.jsonl --update-baseline")[0] == 0 and Path(name).exists()
 
     @pytest.mark.parametrize("key", ["baseline", "from"])
-    def test_read_no_device(self, key: str) -> None:
+    def test_settings_cannot_read_a_device(self, key: str) -> None:
         save({"tracekit.toml": f'{key} = "device.toml"'})
         Path("device.toml").symlink_to(os.devnull)
         code, output = run("analyze run.jsonl")

@@ -46,7 +46,7 @@ def required(result: Result) -> set[str]:
 
 
 class TestVerdictOfACheck:
-    def test_is_derived(self) -> None:
+    def test_the_verdict_is_derived_from_what_a_check_examined_and_found(self) -> None:
         assert CheckResult(examined={"x": 1}).verdict is Verdict.HOLDS
         assert CheckResult(examined={"x": 1}, reasons=("why",)).verdict is Verdict.UNKNOWN
         assert (
@@ -62,7 +62,7 @@ class TestVerdictOfACheck:
 
 
 class TestVerdictOfARun:
-    def test_a_file_is_judged_and_only_what_holds_is_true(self, tmp_path: Path) -> None:
+    def test_a_result_is_truthy_only_if_it_holds(self, tmp_path: Path) -> None:
         verdicts = []
         for name, rows in (("good", CLOCKED), ("bad", BROKEN), ("empty", [])):
             write_parquet(built(rows), tmp_path / name)
@@ -101,7 +101,7 @@ class TestVerdictOfARun:
         assert (result.verdict, result.exit_code) == (verdict, code)
 
 
-class TestWhichAreRequired:
+class TestRequiredChecks:
     def test_defaults_where_columns_are_recorded(self) -> None:
         result = analyze(built(CLOCKED))
         assert required(result) == {"clock.lamport"}
@@ -120,14 +120,14 @@ class TestWhichAreRequired:
             "measured breaches never fail, but nothing required was examined"
         )
 
-    def test_a_claim_that_names_no_check_is_no_pass(self) -> None:
+    def test_a_claim_that_names_no_check_does_not_pass(self) -> None:
         result = analyze(built(CLOCKED, Run(claims=("clock.lamport", "clock.lamprot"))))
         verdicts = {c.check: c.verdict for c in result.required}
         assert verdicts == {"clock.lamport": Verdict.HOLDS, "clock.lamprot": Verdict.UNKNOWN}
         assert result.exit_code == 3
         jsonschema.validate(json.loads(json.dumps(result.to_json())), SCHEMA)
 
-    def test_no_claims_at_all_is_not_the_same_as_claiming_nothing(self) -> None:
+    def test_an_empty_list_of_claims_gives_unknown(self) -> None:
         assert analyze(built(CLOCKED, Run(claims=()))).exit_code == 3
 
     def test_named_checks_replace_the_claims(self) -> None:
@@ -146,16 +146,16 @@ class TestWhichAreRequired:
             "clock.lamport",
         } and everything
 
-    def test_a_named_check_without_events_is_no_pass(self) -> None:
+    def test_a_named_check_without_events_does_not_pass(self) -> None:
         assert analyze(built(CLOCKED), check=["raft.*"]).exit_code == 3
 
-    def test_unknown_names_are_answered_with_the_nearest(self) -> None:
+    def test_an_unknown_check_name_gets_a_suggestion(self) -> None:
         with pytest.raises(TracekitError) as caught:
             analyze(built(CLOCKED), check=["clock.lamprt"])
         assert caught.value.code == "TK301"
         assert "clock.lamport" in str(caught.value)
 
-    def test_a_family_is_a_name(self) -> None:
+    def test_a_family_name_selects_all_its_checks(self) -> None:
         assert select_checks("clock") == select_checks("clock.*")
 
 
@@ -177,7 +177,7 @@ def test_a_check_that_is_interrupted_is_unknown_and_the_rest_is_kept(
     assert result.exit_code == 3
 
 
-def test_a_column_of_a_wrong_type_is_a_reason_and_no_traceback() -> None:
+def test_a_column_of_the_wrong_type_gives_a_reason_and_not_a_traceback() -> None:
     rows = [
         {
             "process": "a",
@@ -192,7 +192,7 @@ def test_a_column_of_a_wrong_type_is_a_reason_and_no_traceback() -> None:
     assert any("raft.term" in reason for c in result.checks for reason in c.reasons)
 
 
-def test_events_that_share_a_place_are_told() -> None:
+def test_duplicate_sequence_numbers_are_reported() -> None:
     twice = [{**row, "seq": 4} for row in CLOCKED]
     assert any(
         "1 event has the same process and seq" in phrase
@@ -228,7 +228,7 @@ def test_the_json_is_the_contract(rows: list[dict[str, Any]]) -> None:
     jsonschema.validate(out, SCHEMA)
 
 
-def test_how_messages_were_joined_is_told_even_where_none_were() -> None:
+def test_the_result_says_how_messages_were_matched_even_if_none_were() -> None:
     sent: dict[str, Any] = {"process": "a", "kind": "send", "peer": "b", "lamport": 1}
     rows = [sent, {"process": "b", "kind": "receive", "peer": "a", "lamport": 2}]
     assert any("within processes only" in phrase for phrase in analyze(built(rows)).rests_on)

@@ -209,7 +209,7 @@ class TestNoFalseStatements:
         assert not [phrase for phrase in tracekit.analyze(path).rests_on if "(declared)" in phrase]
 
     @pytest.mark.parametrize("calls", [["c2 read 9 9"], ["c2 read 9 9", "c3 read 9 9"]])
-    def test_a_read_is_no_write(self, calls: list[str]) -> None:
+    def test_a_read_does_not_count_as_a_write(self, calls: list[str]) -> None:
         violation = first(analyze(recording(history("c1 write 1 1", *calls))))
         assert (
             violation.summary == "c2 read 9 from the register, but no recorded operation wrote it."

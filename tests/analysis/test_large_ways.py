@@ -25,7 +25,7 @@ def findings(result: tracekit.Result) -> list[Any]:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
-def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
+def test_the_optimizations_for_large_runs_change_no_finding(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     usual = findings(result_of(name))
@@ -40,5 +40,5 @@ def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
     assert findings(tracekit.analyze(FOLDER / f"{name}.parquet")) == usual
 
 
-def test_checks_are_known_by_their_pages() -> None:
+def test_check_names_listed_from_the_pages_match_the_registry() -> None:
     assert check_names() == list(checks())

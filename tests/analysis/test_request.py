@@ -129,7 +129,7 @@ def test_a_claim_or_glob_of_only_undeclared_checks_is_unknown(declared, checks, 
     assert tracekit.analyze(recording(f"run {declared}{overtaken}"), check=checks).exit_code == code
 
 
-def test_a_rule_without_events_does_not_deny_those_of_its_protocol():
+def test_a_rule_without_events_does_not_claim_that_its_protocol_has_none():
     (reason,) = tracekit.analyze("raft-healthy", check="raft.snapshot-safety")[
         "raft.snapshot-safety"
     ].reasons

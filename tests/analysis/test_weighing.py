@@ -47,12 +47,12 @@ def otherwise(trace=None, **more):
         ((1, 1), (2, 2), "violated"),
     ],
 )
-def test_a_verdict_stands_only_if_the_other_reading_agrees(chosen, other, verdict):
+def test_a_verdict_holds_only_if_the_alternative_reading_agrees(chosen, other, verdict):
     result = tracekit.analyze(guessing(leaders(*chosen), otherwise(leaders(*other))), check=SAFETY)
     assert result.verdict == verdict
 
 
-def test_an_open_verdict_spells_out_both_options_and_keeps_the_suspect():
+def test_an_undecided_verdict_lists_both_options_and_keeps_the_suspect():
     check = tracekit.analyze(guessing(leaders(1, 1), otherwise(leaders(1, 2))), check=SAFETY)[
         SAFETY
     ]
@@ -61,7 +61,7 @@ def test_an_open_verdict_spells_out_both_options_and_keeps_the_suspect():
     assert [violation.anomaly for violation in check.suspected] == ["two-leaders-in-term"]
 
 
-def test_a_guess_without_alternatives_stands_and_is_listed():
+def test_a_guess_without_alternatives_is_accepted_and_listed():
     result = tracekit.analyze(guessing(leaders(1, 2)), check=SAFETY)
     assert result.exit_code == 0
     assert "the number is the term (drafted)" in str(result)
@@ -83,7 +83,9 @@ def test_a_violation_that_only_the_other_reading_has_events_for_blocks_the_pass(
 @pytest.mark.parametrize(
     ("reverses", "verdicts"), [(PASS, ("unknown", "violated")), (VIOLATION, ("holds", "unknown"))]
 )
-def test_a_reading_reverses_only_what_it_says(tried, reverses, verdicts):
+def test_an_alternative_reading_changes_only_the_verdict_that_it_contradicts(
+    tried, reverses, verdicts
+):
     runs = [(leaders(1, 2), leaders(1, 1)), (leaders(1, 1), leaders(1, 2))]
     guessed = [
         guessing(run, otherwise(other if tried else None, reverses=(reverses,)))

@@ -16,7 +16,7 @@ NUMBERS = st.lists(st.integers(-3, 3) | st.sampled_from([-(2**63), 2**63 - 1]))
 
 
 @given(NUMBERS, NUMBERS)
-def test_against_sets(one: list[int], other: list[int]) -> None:
+def test_set_operations_agree_with_python_sets(one: list[int], other: list[int]) -> None:
     first = np.array(one, np.int64)
     second = np.array(other, np.int64)
     assert unique(first).tolist() == sorted({*one})
@@ -50,7 +50,7 @@ def columns(n: int) -> st.SearchStrategy[Any]:
 
 @examples(300)
 @given(st.integers(0, 9).flatmap(lambda n: st.lists(columns(n), min_size=1, max_size=4)))
-def test_against_sorted_lists(keys: list[Any]) -> None:
+def test_sorting_and_lookups_agree_with_python_lists(keys: list[Any]) -> None:
     rows = list(zip(*(key.tolist() for key in keys), strict=True))
     first = keys[0].tolist()
     last = keys[-1].tolist()

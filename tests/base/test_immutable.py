@@ -35,7 +35,7 @@ ALL = pytest.mark.parametrize(
 
 
 @ALL
-def test_fields(vote: Any) -> None:
+def test_fields_are_frozen_and_behave_like_those_of_a_dataclass(vote: Any) -> None:
     assert (
         asdict(vote(4)) == {"at": 4, "term": 1, "notes": []} and vote(4).notes is not vote(4).notes
     )
@@ -58,7 +58,9 @@ def test_amending_equals_replacing(vote: Any) -> None:
 @pytest.mark.parametrize(
     ("positional", "named"), [((), {}), ((1, 2, 3, 4), {}), ((1,), {"at": 1}), ((1,), {"x": 1})]
 )
-def test_wrong_arguments(vote: Any, positional: tuple[int, ...], named: dict[str, int]) -> None:
+def test_wrong_arguments_raise_a_type_error(
+    vote: Any, positional: tuple[int, ...], named: dict[str, int]
+) -> None:
     with pytest.raises(TypeError):
         vote(*positional, **named)
 
@@ -67,7 +69,7 @@ def test_wrong_arguments(vote: Any, positional: tuple[int, ...], named: dict[str
     ("decorator", "distinct"),
     [(immutable, 3), (immutable_value, 2), (public_value, 2), (dataclass(frozen=True), 2)],
 )
-def test_equality(decorator: Any, distinct: int) -> None:
+def test_equality_and_hashing_follow_the_compared_fields(decorator: Any, distinct: int) -> None:
     vote = votes(decorator)
     assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(
         1

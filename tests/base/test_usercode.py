@@ -61,11 +61,11 @@ def test_a_model_may_be_a_dataclass_and_import_a_sibling(folder_with):
     assert tracekit.analyze(DRAW, model=f"{folder_with(1)}/m.py:Tickets").verdict == "holds"
 
 
-def test_so_may_a_monitor(folder_with):
+def test_a_monitor_may_be_a_dataclass_and_import_a_sibling(folder_with):
     assert "monitor.anything" in tracekit.analyze(DRAW, monitors=f"{folder_with(1)}/m.py:anything")
 
 
-def test_so_may_a_client(folder_with):
+def test_a_client_may_be_a_dataclass_and_import_a_sibling(folder_with):
     assert user.load(f"{folder_with(1)}/m.py:Client").workloads
 
 
@@ -103,5 +103,5 @@ def test_an_error_in_a_model_names_its_line(folder_with):
         ("kv:nil=any", ("kv:nil=any", "")),
     ],
 )
-def test_splitting_a_name(text, parts):
+def test_a_name_is_split_into_its_file_and_its_object(text, parts):
     assert usercode.split_name(text) == parts

@@ -104,7 +104,7 @@ def measure(trace: Trace) -> CheckResult:
 
 @examples(100)
 @given(st.integers(0, 2**32))
-def test_definition(seed: int) -> None:
+def test_the_check_agrees_with_the_definition(seed: int) -> None:
     rows = run(seed)
     facts = measure(trace(rows)).facts
     if not facts:
@@ -131,7 +131,7 @@ def test_the_runs_have_everything_that_is_measured() -> None:
     ("name", "given_up"),
     [("raft", "availability"), ("abd", "availability"), ("eventual-kv", "consistency")],
 )
-def test_stores_give_up_what_they_say(name: str, given_up: str) -> None:
+def test_each_store_gives_up_the_property_that_it_documents(name: str, given_up: str) -> None:
     found = set()
     for seed in range(4):
         simulation = Simulation(nodes=3, seed=seed, faults=("partition",), operations=300)
@@ -159,7 +159,7 @@ def test_clients_without_messages_may_have_asked_any_side() -> None:
     assert result.facts["longest"][0]["sides"][0]["processes"] is None
 
 
-def test_a_failed_compare_and_set_is_an_answer() -> None:
+def test_a_failed_compare_and_set_is_a_response() -> None:
     text = """
         run model=cas-register
         nemesis fault fault.partition  index=0 fault.groups=["c1 n1","n2"]

@@ -102,7 +102,7 @@ def wrong(rows: list[Row], whole: bool) -> bool:
 
 @examples(150)
 @given(recordings(), st.booleans())
-def test_against_the_definition(rows: list[Row], whole: bool) -> None:
+def test_the_check_agrees_with_the_definition(rows: list[Row], whole: bool) -> None:
     if not any(r["kind"] in ("send", "receive") for r in rows):
         return
     trace = trace_of(
@@ -124,7 +124,7 @@ def test_loss_duplication_multicast_and_reordering_are_facts(rows: list[Row]) ->
         )
 
 
-def test_what_carries_no_id_excuses_and_is_not_passed() -> None:
+def test_a_message_without_an_id_gives_unknown() -> None:
     sent, received = message()
     settled = {"quiescent": True, "channels": {"reliable": True}}
     for rows, declared, why in (
@@ -154,7 +154,7 @@ def test_wrong_receiver_wrong_sender_other_contents_never_sent() -> None:
         ]
 
 
-def test_contents_that_are_lists_or_no_numbers() -> None:
+def test_changed_contents_are_found_in_lists_and_non_numeric_values() -> None:
     for sent, came, changed in (
         ([1, 2], [1, 2], False), ([1, 2], [1, 3], True), ([1], [1, 2], True), ([], [], False), ([], None, False),
         ([1, None], [1, None], False), ([1, None], [1, 2], True),
@@ -170,7 +170,7 @@ def test_contents_that_are_lists_or_no_numbers() -> None:
     assert run(built(again)).verdict is Verdict.HOLDS, "the second copy may have arrived"
 
 
-def test_a_cycle_is_told_with_its_messages() -> None:
+def test_a_cycle_is_reported_with_its_messages() -> None:
     rows = [
         {"process": "a", "kind": "receive", "message": 2},
         {"process": "a", "kind": "send", "message": 1},

@@ -81,7 +81,7 @@ def names(rows: list[Row], chosen: set[int]) -> set[str]:
 @pytest.mark.usefixtures("mode")
 @examples(120, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(executions(max_processes=2) | executions(), st.randoms(use_true_random=False))
-def test_against_the_definition(rows: list[Row], random: Any) -> None:
+def test_the_check_agrees_with_the_definition(rows: list[Row], random: Any) -> None:
     rows = with_seq(rows)
     random.shuffle(rows)
     wanted = overtaken(rows)
@@ -128,7 +128,7 @@ def test_the_example_of_the_page() -> None:
     ], "causes first"
 
 
-def test_undeclared_it_is_measured() -> None:
+def test_reordering_is_only_measured_unless_fifo_is_declared() -> None:
     found = run(pair(8, 7))
     assert found.verdict is Verdict.NOT_APPLICABLE
     assert found.remark == "1 message overtaken"
@@ -137,7 +137,7 @@ def test_undeclared_it_is_measured() -> None:
     assert analyze(built(pair(8, 7), fifo=True)).verdict is Verdict.VIOLATED
 
 
-def test_copies_and_losses() -> None:
+def test_duplicates_and_losses_do_not_violate_fifo() -> None:
     again = [*pair(7, 8), {"process": "b", "kind": "receive", "message": 7}]
     assert run(again, fifo=True).verdict is Verdict.HOLDS, "a later copy is a duplicate"
     lost = [row for row in pair(7, 8) if not (row["kind"] == "receive" and row["message"] == 7)]
@@ -170,7 +170,7 @@ def test_a_message_sent_again_is_left_out() -> None:
     assert found.facts["left out, sent several times"] == 1 and found.verdict is Verdict.HOLDS
 
 
-def test_without_ids() -> None:
+def test_fifo_is_unknown_without_message_ids() -> None:
     rows = [{k: v for k, v in row.items() if k != "message"} for row in pair(7, 8)]
     assert run(rows, fifo=True).verdict is Verdict.UNKNOWN
     assert run(rows, fifo=True, reliable=True).verdict is Verdict.UNKNOWN, (

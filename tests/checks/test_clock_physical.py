@@ -63,7 +63,9 @@ def contradictions(rows: list[Row], skew: int) -> set[int]:
 @pytest.mark.usefixtures("mode")
 @examples(150)
 @given(executions(), st.data(), st.integers(0, 6))
-def test_against_the_definition(rows: list[Row], data: st.DataObject, skew: int) -> None:
+def test_the_check_agrees_with_the_definition(
+    rows: list[Row], data: st.DataObject, skew: int
+) -> None:
     times = st.none() | st.integers(0, 15)
     rows = [{**row, "time_ns": data.draw(times)} for row in with_seq(rows)]
     if all(row["time_ns"] is None for row in rows):
@@ -84,7 +86,7 @@ def test_against_the_definition(rows: list[Row], data: st.DataObject, skew: int)
 
 @examples(100)
 @given(executions(), st.lists(st.integers(-5, 5), min_size=4, max_size=4))
-def test_clocks_within_the_bound_are_silent(rows: list[Row], offsets: list[int]) -> None:
+def test_clocks_within_the_bound_raise_no_alarm(rows: list[Row], offsets: list[int]) -> None:
     stamped = [
         {**row, "time_ns": 100 + at + offsets[PROCESSES.index(row["process"])]}
         for at, row in enumerate(with_seq(rows))
@@ -101,7 +103,7 @@ def chain(*times: int) -> list[Row]:
     ]
 
 
-def test_a_message_and_a_chain_of_messages() -> None:
+def test_skew_is_found_over_one_message_and_over_a_chain() -> None:
     one = run(chain(20, 13, 30, 31), bounds={"skew_ns": 5})
     assert (one.violations_total, one.violations[0].anomaly) == (1, "skew-beyond-bound")
     assert [e.event for e in one.violations[0].events] == ["a:0", "b:0"]
@@ -134,7 +136,7 @@ def test_a_bound_makes_the_check_count() -> None:
     assert not next(c for c in result.checks if c.check == "clock.physical").required
 
 
-def test_what_may_be_declared() -> None:
+def test_skew_may_be_declared_per_host_or_per_process() -> None:
     trace = built(
         chain(0, 0, 0, 0),
         clocks={"a": "host1", "b": "host1", "c": {"skew_ns": 7}, "d": {"skew_ns": 9}},

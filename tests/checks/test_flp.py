@@ -42,7 +42,7 @@ def check(rows: Trace, name: str) -> CheckResult:
 
 @examples(100)
 @given(st.integers(0, 2**32))
-def test_definitions(seed: int) -> None:
+def test_checks_agree_with_the_definitions(seed: int) -> None:
     draw = Random(seed)
     rows = []
     for instance in (1, 2):

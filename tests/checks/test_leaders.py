@@ -72,7 +72,7 @@ def test_a_failed_election_has_only_its_recorded_reason(rest: str, reason: str |
     assert result.remarkable
 
 
-def test_losing_to_another_candidate_or_still_waiting_is_no_failed_election() -> None:
+def test_losing_to_another_candidate_or_still_waiting_is_not_a_failed_election() -> None:
     lost = measure(ASKS + "n2 raft.become_leader raft.term=2\nn1 raft.become_follower raft.term=2")
     assert (lost.remark, lost.remarkable) == ("led by n2 (term 2)", False)
     assert not measure(ASKS).facts

@@ -32,7 +32,7 @@ def two_leaders(told: bool) -> Trace:
 TWO = 'count(raft.role == "leader") >= 2'
 
 
-def test_a_state_that_may_have_been_violates_never() -> None:
+def test_a_possible_state_violates_a_never_predicate() -> None:
     result = analyze(two_leaders(told=False), check=["clock"], options=Options(never=(TWO,)))
     found = next(c for c in result.required if c.check == "predicate.never")
     assert found.verdict is Verdict.VIOLATED
@@ -42,13 +42,13 @@ def test_a_state_that_may_have_been_violates_never() -> None:
     assert violation.facts["cut"] == {"n1": 1, "n2": 1}
 
 
-def test_a_state_that_messages_exclude_does_not() -> None:
+def test_a_state_that_messages_exclude_does_not_violate_a_never_predicate() -> None:
     result = analyze(two_leaders(told=True), check=["clock"], options=Options(never=(TWO,)))
     assert next(c for c in result.required if c.check == "predicate.never").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize("never", [True, False])
-def test_a_message_that_is_not_known_as_one_excuses(never: bool) -> None:
+def test_an_unmatched_message_may_explain_a_violation(never: bool) -> None:
     """Without ids nobody knows that n2 was told: an order that would avoid the state, or one in
     which it may be.
     """
@@ -65,7 +65,7 @@ def test_a_message_that_is_not_known_as_one_excuses(never: bool) -> None:
         assert verdict is Verdict.HOLDS or "n2:0" in found.reasons[0]
 
 
-def test_receives_of_others_excuse_nothing() -> None:
+def test_receives_from_other_processes_explain_no_violation() -> None:
     """Each send of the two has its receive: what n2 received from elsewhere is none of them."""
     builder = TraceBuilder(["n1", "n2", "n3"])
     builder.add({"process": "n2", "kind": "receive"})
@@ -112,14 +112,16 @@ def test_a_later_copy_that_may_have_arrived_excuses() -> None:
         (TWO, Verdict.VIOLATED),  # n1 may have stepped down before n2 led
     ],
 )
-def test_inevitable(expression: str, verdict: Verdict) -> None:
+def test_an_inevitable_predicate_gets_the_expected_verdict(
+    expression: str, verdict: Verdict
+) -> None:
     result = analyze(
         two_leaders(told=False), check=["clock"], options=Options(inevitable=(expression,))
     )
     assert next(c for c in result.required if c.check == "predicate.inevitable").verdict is verdict
 
 
-def test_what_cannot_be_decided_is_unknown() -> None:
+def test_an_undecidable_predicate_is_unknown() -> None:
     builder = TraceBuilder([f"n{i}" for i in range(8)])
     for step in range(10):
         for i in range(8):
@@ -132,7 +134,7 @@ def test_what_cannot_be_decided_is_unknown() -> None:
     assert result.exit_code == 3
 
 
-def test_without_an_expression_the_checks_are_not_there() -> None:
+def test_predicate_checks_are_absent_without_an_expression() -> None:
     result = analyze(two_leaders(told=True))
     assert not [c for c in result.checks if c.check.startswith("predicate.")]
     assert "predicate" not in " ".join(result.not_checked)
@@ -144,7 +146,7 @@ def test_a_mistake_points_at_its_column() -> None:
     assert caught.value.code == "TK304"
 
 
-def test_what_was_set_aside_or_not_recorded_decides_nothing() -> None:
+def test_skipped_or_unrecorded_events_leave_a_predicate_undecided() -> None:
     bad_row = SetAside("row 9", "the row has no known kind", "x")
     bad_field = SetAside("row 9", "raft.role is no text", "x", "raft.role")
     other_field = SetAside(

@@ -30,7 +30,7 @@ def remark(trace: Trace) -> str:
          "n2 crash true_time_ns=3"), "synchronous (by its delays) network; 1 of 2 processes crashed"),
     ],
 )  # fmt: skip
-def test_a_recording(events: str, said: str) -> None:
+def test_the_remark_describes_the_system_model_of_a_recording(events: str, said: str) -> None:
     assert remark(recording(events)) == said
 
 

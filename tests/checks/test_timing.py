@@ -54,7 +54,7 @@ def late(rows: list[Row], clock: str, bound: int, stable: int, skew: int) -> set
 
 @examples(150)
 @given(executions(), st.data())
-def test_against_the_definition(rows: list[Row], data: st.DataObject) -> None:
+def test_the_check_agrees_with_the_definition(rows: list[Row], data: st.DataObject) -> None:
     clock = data.draw(st.sampled_from(["true_time_ns", "time_ns"]))
     times = st.sampled_from([*range(21), None])
     rows = [{**row, clock: data.draw(times)} for row in with_seq(rows)]
@@ -145,7 +145,7 @@ def test_a_copy_of_unknown_age_is_not_judged() -> None:
     assert run([*rows, *message(2, 200, 201)], bounds={"delay_ns": 20}).verdict is Verdict.HOLDS
 
 
-def test_what_would_do_is_measured() -> None:
+def test_the_timing_model_that_fits_is_measured() -> None:
     early = [row for k in range(20) for row in message(k, 100 * k, 100 * k + 90)]
     later = [row for k in range(20, 60) for row in message(k, 100 * k, 100 * k + 10)]
     facts = run(early + later).facts
@@ -166,7 +166,7 @@ def test_what_would_do_is_measured() -> None:
     )
 
 
-def test_clocks_by_which_all_arrives_before_it_is_sent_tell_no_bound() -> None:
+def test_no_bound_is_inferred_if_every_message_arrives_before_it_is_sent() -> None:
     rows = with_seq(
         [
             {"process": "a", "kind": "send", "message": 1, "time_ns": 90},
@@ -176,7 +176,7 @@ def test_clocks_by_which_all_arrives_before_it_is_sent_tell_no_bound() -> None:
     assert "every message is stamped as received before it was sent" in run(rows).remark
 
 
-def test_hints_are_hints() -> None:
+def test_possible_crashes_and_losses_are_reported_only_as_hints() -> None:
     rows = [
         *message(1, 0, 5, **{"raft.message_term": 1}),
         *message(2, 10, None),
@@ -234,7 +234,7 @@ def test_an_earlier_receipt_that_may_be_missing_excuses_a_late_one() -> None:
     )
 
 
-def test_times_and_bounds_as_far_apart_as_there_are() -> None:
+def test_extreme_times_and_bounds_do_not_overflow() -> None:
     far = 2**62 - 1
     for clock in ("true_time_ns", "time_ns"):
         sent = {"process": "a", "kind": "send", "message": 1, "peer": "b", clock: far}

@@ -69,7 +69,9 @@ class TestExitCodes:
             (["good.parquet", "cut.parquet", "bad.parquet"], 2),
         ],
     )
-    def test_analyze(self, tracekit: Run, arguments: list[str], code: int) -> None:
+    def test_analyze_exits_with_the_expected_code(
+        self, tracekit: Run, arguments: list[str], code: int
+    ) -> None:
         done = tracekit("analyze", *arguments)
         assert done.returncode == code, done.stderr
         assert "Traceback" not in done.stdout + done.stderr
@@ -79,7 +81,7 @@ class TestExitCodes:
 
 @pytest.mark.usefixtures("traces")
 class TestOutput:
-    def test_results_to_stdout_nothing_else_anywhere(self, tracekit: Run) -> None:
+    def test_results_go_to_stdout_and_stderr_stays_empty(self, tracekit: Run) -> None:
         done = tracekit("analyze", "good.parquet")
         assert done.stderr == ""
         lines = done.stdout.splitlines()
@@ -160,14 +162,14 @@ class TestOutput:
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("wrong", ["--model", "--never", "--check", "--expect"])
-    def test_a_wrong_argument_is_told_once_whatever_the_traces_hold(
+    def test_a_wrong_argument_is_reported_once_whatever_the_traces_hold(
         self, tracekit: Run, wrong: str
     ) -> None:
         done = tracekit("analyze", "good.parquet", "bad.parquet", wrong, "no such =")
         assert (done.returncode, done.stderr.count("error["), done.stdout) == (2, 1, "")
 
     @pytest.mark.slow
-    def test_report(self, tracekit: Run, traces: Path) -> None:
+    def test_the_report_option_writes_an_html_page(self, tracekit: Run, traces: Path) -> None:
         done = tracekit("analyze", "bad.parquet", "--report", "out.html")
         assert done.returncode == 1
         assert (traces / "out.html").read_text().lower().startswith("<!doctype html>")
@@ -179,7 +181,9 @@ class TestOutput:
         assert "error[TK" in done.stderr
 
     @pytest.mark.slow
-    def test_a_report_that_finds_no_room_costs_no_verdict(self, tracekit: Run) -> None:
+    def test_the_verdict_is_printed_even_if_the_disk_is_too_full_for_the_report(
+        self, tracekit: Run
+    ) -> None:
         done = tracekit("analyze", "bad.parquet", "--report", "/dev/full")
         assert done.returncode == 2
         assert "VIOLATED" in done.stdout and "error[TK109]" in done.stderr
@@ -206,7 +210,7 @@ class TestOutput:
         assert "CyclicCO" in {v["anomaly"] for c in out["checks"] for v in c["violations"]}
 
     @pytest.mark.slow
-    def test_a_reader_that_went_away_is_no_verdict(self, traces: Path) -> None:
+    def test_a_closed_pipe_exits_with_141(self, traces: Path) -> None:
         reader, writer = os.pipe()
         os.close(reader)
         try:
@@ -233,7 +237,7 @@ class TestOutput:
 
 class TestMistakes:
     @pytest.mark.slow
-    def test_unknown_kinds_are_told(self, tracekit: Run, traces: Path) -> None:
+    def test_unknown_kinds_are_reported(self, tracekit: Run, traces: Path) -> None:
         (traces / "go.jsonl").write_text(
             '{"process": "a", "kind": "Internal"}\n{"process": "a", "kind": "nap"}\n'
         )
@@ -242,7 +246,7 @@ class TestMistakes:
         assert "1 × the row has no known kind (internal, send, receive" in done.stdout
 
     @pytest.mark.slow
-    def test_a_file_that_is_no_text(self, tracekit: Run, traces: Path) -> None:
+    def test_a_binary_file_is_reported(self, tracekit: Run, traces: Path) -> None:
         (traces / "blob").write_bytes(bytes(range(128, 256)) * 4)
         done = tracekit("analyze", "blob")
         assert done.stderr.splitlines()[1].endswith("blob, line 1:  binary data")
@@ -252,25 +256,27 @@ class TestMistakes:
         assert done.returncode == 2
         assert "analyze" in done.stderr
 
-    def test_nearest_check(self, tracekit: Run, traces: Path) -> None:
+    def test_a_misspelled_check_gets_a_suggestion(self, tracekit: Run, traces: Path) -> None:
         assert (
             "clock.lamport" in tracekit("analyze", "good.parquet", "--check", "clock.lampot").stderr
         )
 
     @pytest.mark.slow
-    def test_nearest_page(self, tracekit: Run) -> None:
+    def test_a_misspelled_page_gets_a_suggestion(self, tracekit: Run) -> None:
         done = tracekit("explain", "comit-current-term")
         assert done.returncode == 2
         assert "raft.commit-current-term" in done.stderr
 
-    def test_nearby_file(self, tracekit: Run, traces: Path) -> None:
+    def test_a_misspelled_file_gets_a_suggestion(self, tracekit: Run, traces: Path) -> None:
         assert "good.parquet" in tracekit("analyze", "god.parquet").stderr
 
 
 class TestListsAndPages:
     @pytest.mark.slow
     @pytest.mark.parametrize("what", ["checks", "formats", "protocols", "models"])
-    def test_lists(self, tracekit: Run, what: str) -> None:
+    def test_lists_have_the_same_entries_as_text_and_as_json(
+        self, tracekit: Run, what: str
+    ) -> None:
         entries = json.loads(tracekit("list", what, "--format", "json").stdout)
         assert entries and all(entry["name"] and entry["summary"] for entry in entries)
         text = tracekit("list", what).stdout

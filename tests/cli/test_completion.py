@@ -15,7 +15,7 @@ from tracekit.cli.main import tracekit_command
     (["simulate"], "raf", "raft"), (["simulate", "raft", "--mutant"], "commit-o", "commit-older-term"),
     (["explain"], "stale-r", "stale-read"), (["list"], "prot", "protocols"),
 ])  # fmt: skip
-def test_names(words: list[str], begun: str, want: str) -> None:
+def test_names_are_completed(words: list[str], begun: str, want: str) -> None:
     found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(
         words, begun
     )
@@ -23,7 +23,7 @@ def test_names(words: list[str], begun: str, want: str) -> None:
 
 
 @pytest.mark.parametrize("words", [["analyze"], ["analyze", "--from"], ["convert"], ["show"]])
-def test_files(words: list[str]) -> None:
+def test_files_are_completed(words: list[str]) -> None:
     found = ShellComplete(tracekit_command, {}, "tracekit", "_TRACEKIT_COMPLETE").get_completions(
         words, "n1.l"
     )

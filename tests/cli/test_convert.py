@@ -62,7 +62,7 @@ class TestJoining:
     @pytest.mark.parametrize(
         "name", ["run.jsonl", "run.csv", "run.shiviz", "run.log", "run.ndjson"]
     )
-    def test_there_and_back(self, tracekit: Run, logs: Path, name: str) -> None:
+    def test_a_round_trip_keeps_the_trace(self, tracekit: Run, logs: Path, name: str) -> None:
         tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
         done = tracekit("convert", "run.parquet", "-o", name)
         assert done.returncode == 0, done.stderr
@@ -74,7 +74,7 @@ class TestJoining:
         assert tracekit("analyze", "again.parquet").returncode == 0
 
     @pytest.mark.slow
-    def test_to_overrides_the_ending(self, tracekit: Run, logs: Path) -> None:
+    def test_the_to_option_overrides_the_file_extension(self, tracekit: Run, logs: Path) -> None:
         assert tracekit("convert", "n1.jsonl", "--to", "shiviz", "-o", "run.csv").returncode == 0
         assert (logs / "run.csv").read_text().startswith("send request n1:0 n2\nn1 {")
 
@@ -95,7 +95,9 @@ class TestMistakes:
             (["-o", "run.parquet"], "IN"),
         ],
     )
-    def test_told(self, tracekit: Run, logs: Path, arguments: list[str], words: str) -> None:
+    def test_bad_arguments_are_reported_and_nothing_is_written(
+        self, tracekit: Run, logs: Path, arguments: list[str], words: str
+    ) -> None:
         before = (logs / "n1.jsonl").read_bytes()
         (logs / "copy.jsonl").write_bytes(before)
         done = tracekit("convert", *arguments)
@@ -115,7 +117,7 @@ message = "id"
 
 
 @pytest.mark.slow
-def test_a_mapping(tracekit: Run, tmp_path: Path) -> None:
+def test_convert_accepts_a_mapping(tracekit: Run, tmp_path: Path) -> None:
     rows = ['{"node":"a","what":"out","id":"m1"}', '{"node":"b","what":"in","id":"m1"}']
     (tmp_path / "node.log").write_text("\n".join(rows) + "\n")
     (tmp_path / "node.toml").write_text(MAPPING)

@@ -113,7 +113,7 @@ def verdicts(found: dict[str, Any]) -> dict[str, str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SET_ASIDE)
-def test_what_is_malformed_is_set_aside_counted_and_located(
+def test_malformed_rows_are_skipped_counted_and_located(
     name: str, tracekit: Run, tmp_path: Path
 ) -> None:
     columns, reasons, places = SET_ASIDE[name]
@@ -128,7 +128,9 @@ def test_what_is_malformed_is_set_aside_counted_and_located(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DECIDED)
-def test_odd_values_are_judged_as_they_stand(name: str, tracekit: Run, tmp_path: Path) -> None:
+def test_odd_values_are_checked_without_being_skipped(
+    name: str, tracekit: Run, tmp_path: Path
+) -> None:
     columns, expected = DECIDED[name]
     found = analyze(tracekit, write(tmp_path / "t.parquet", {**BASE, **columns}))
     assert found["trace"]["set_aside"]["count"] == 0
@@ -182,7 +184,7 @@ def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(
     ],
     ids=["no rows", "faults only", "one row", "no row of a known kind"],
 )
-def test_nothing_examined_is_no_pass(
+def test_a_run_with_nothing_examined_does_not_pass(
     columns: dict[str, Any], tracekit: Run, tmp_path: Path
 ) -> None:
     found = analyze(tracekit, write(tmp_path / "t.parquet", columns))
@@ -191,7 +193,7 @@ def test_nothing_examined_is_no_pass(
 
 
 @pytest.mark.slow
-def test_a_receive_that_was_set_aside_may_have_delivered_the_message(
+def test_a_receive_that_was_skipped_may_have_delivered_the_message(
     tracekit: Run, tmp_path: Path
 ) -> None:
     run = {
@@ -215,7 +217,7 @@ def test_a_receive_that_was_set_aside_may_have_delivered_the_message(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("values", [pa.float64(), pa.string()])
-def test_clocks_by_name_that_are_no_numbers(
+def test_non_numeric_vector_clocks_are_refused(
     values: pa.DataType, tracekit: Run, tmp_path: Path
 ) -> None:
     clocks = pa.array(
@@ -227,7 +229,7 @@ def test_clocks_by_name_that_are_no_numbers(
 
 
 @pytest.mark.slow
-def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
+def test_bad_json_lines_are_skipped_and_located(tracekit: Run, tmp_path: Path) -> None:
     good = [
         {"process": "a", "seq": 0, "kind": "send", "message": 1, "lamport": 1},
         {"process": "b", "seq": 0, "kind": "receive", "message": "1", "lamport": 2},
@@ -255,7 +257,7 @@ def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
     assert "violated" not in verdicts(found).values()
 
 
-def test_what_does_not_fit_into_memory_is_refused_before_it_is_read(
+def test_a_trace_too_large_for_memory_is_refused_before_it_is_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     small = tmp_path / "small.parquet"
@@ -271,7 +273,7 @@ def test_what_does_not_fit_into_memory_is_refused_before_it_is_read(
             read_trace(path, "tracekit-jsonl" if path is packed else None)
 
 
-def test_clocks_by_name_of_one_process_a_request(tmp_path: Path) -> None:
+def test_named_vector_clocks_with_one_process_per_request_are_refused(tmp_path: Path) -> None:
     names = [f"request-{i}" for i in range(30_000)]
     clocks = pa.array([[(name, 1)] for name in names], pa.map_(pa.string(), pa.int64()))
     table = pa.table({"process": names, "kind": ["internal"] * len(names), "vclock": clocks})

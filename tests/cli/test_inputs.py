@@ -37,7 +37,7 @@ ELECTIONS = ("--check", "raft.election-safety")
 
 
 @pytest.mark.slow
-def test_logs_that_speak_of_each_other_are_joined(tracekit: Run, tmp_path: Path) -> None:
+def test_logs_that_mention_each_other_are_joined(tracekit: Run, tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"), sent("a", "b", "1"))
     log(tmp_path / "b.jsonl", sent("b", "a", "1", "receive"), leader("b"))
     done = tracekit("analyze", "a.jsonl", "b.jsonl", *ELECTIONS)
@@ -77,7 +77,7 @@ def test_logs_of_one_name_are_told_apart_by_their_folders(tracekit: Run, tmp_pat
 
 
 @pytest.mark.slow
-def test_a_pipe(tmp_path: Path) -> None:
+def test_a_trace_is_read_from_a_pipe(tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"), leader("b"))
     command = [sys.executable, "-m", "tracekit", "analyze", "-", "--format", "json", *ELECTIONS]
     with (tmp_path / "a.jsonl").open("rb") as file:
@@ -111,7 +111,9 @@ def test_a_duration_needs_its_unit(tracekit: Run, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("choice", "coloured"), [("always", True), ("never", False), ("auto", False)]
 )
-def test_colours(tracekit: Run, tmp_path: Path, choice: str, coloured: bool) -> None:
+def test_the_color_option_controls_escape_codes(
+    tracekit: Run, tmp_path: Path, choice: str, coloured: bool
+) -> None:
     log(tmp_path / "a.jsonl", leader("a"))
     assert (
         "\x1b[" in tracekit("analyze", "a.jsonl", "--color", choice, *ELECTIONS).stdout

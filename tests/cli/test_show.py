@@ -23,7 +23,7 @@ HEALTHY = str(Path(__file__).parents[2] / "sample_traces" / "raft-healthy.parque
 
 
 @pytest.mark.slow
-def test_the_whole_has_a_line_a_process(tracekit: Run) -> None:
+def test_the_overview_has_one_line_per_process(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY)
     assert done.returncode == 0, done.stderr
     for name in read_parquet(HEALTHY).processes:
@@ -32,7 +32,7 @@ def test_the_whole_has_a_line_a_process(tracekit: Run) -> None:
 
 
 @pytest.mark.slow
-def test_around_an_event(tracekit: Run) -> None:
+def test_around_marks_the_event_and_shows_its_past(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY, "--around", "n1:20")
     assert done.returncode == 0, done.stderr
     marked = [line for line in done.stdout.splitlines() if "◆" in line]
@@ -41,7 +41,7 @@ def test_around_an_event(tracekit: Run) -> None:
 
 
 @pytest.mark.slow
-def test_causes_stand_above_their_effects() -> None:
+def test_causes_appear_above_their_effects() -> None:
     execution = Execution(read_parquet(HEALTHY))
     order = execution.happens_before
     for row in range(0, len(execution.trace), 7):
@@ -81,7 +81,7 @@ def test_an_impossible_state(tracekit: Run) -> None:
     assert 'raft.role is never "king" in this run' in done.stdout
 
 
-def test_one_question_at_a_time(tracekit: Run) -> None:
+def test_conflicting_options_are_refused(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY, "--around", "n1:3", "--possibly", 'up["n1"]')
     assert done.returncode == 2
     assert "cannot be combined" in done.stderr
@@ -100,7 +100,9 @@ def test_one_question_at_a_time(tracekit: Run) -> None:
         (["--where", "count(up) > 1"], "TK304"),
     ],
 )
-def test_mistakes(tracekit: Run, arguments: list[str], code: str) -> None:
+def test_bad_arguments_give_an_error_code_and_no_traceback(
+    tracekit: Run, arguments: list[str], code: str
+) -> None:
     done = tracekit("show", HEALTHY, *arguments)
     assert done.returncode == 2
     assert f"error[{code}]" in done.stderr
@@ -158,7 +160,7 @@ LEADERS = [
 
 
 @pytest.mark.slow
-def test_events_by_what_they_record(tracekit: Run, tmp_path: Path) -> None:
+def test_where_selects_events_by_their_fields(tracekit: Run, tmp_path: Path) -> None:
     builder = TraceBuilder(["a", "b"])
     for second, (process, role) in enumerate(LEADERS):
         event = {
@@ -184,7 +186,7 @@ def test_events_by_what_they_record(tracekit: Run, tmp_path: Path) -> None:
     )
 
 
-def test_many_events_are_told_by_their_stretches() -> None:
+def test_many_matching_events_are_summarized_as_ranges() -> None:
     builder = TraceBuilder(["a", "b"])
     for k in range(3 * SHOWN):
         builder.add({"process": "ab"[k % 2], "kind": "crash" if k == SHOWN else "internal"})

@@ -20,7 +20,7 @@ def run(*words: str) -> tuple[int, str]:
     return done.return_value, done.output
 
 
-def test_one_run(tmp_path: Path) -> None:
+def test_one_run_writes_a_trace_and_suggests_analyzing_it(tmp_path: Path) -> None:
     path = str(tmp_path / "x.parquet")
     code, output = run("raft", "--nodes", "3", "--operations", "20", "-o", path)
     assert code == 0
@@ -72,7 +72,7 @@ def test_many_runs_that_hold(tmp_path: Path) -> None:
         (["abd", "-o", "no/such/folder/x.parquet"], "TK109"),
     ],
 )
-def test_what_cannot_be_run(words: list[str], code: str) -> None:
+def test_invalid_settings_give_an_error_code(words: list[str], code: str) -> None:
     with pytest.raises(TracekitError) as caught:
         run(*words)
     assert caught.value.code == code

@@ -66,7 +66,7 @@ def test_windows_gets_quotes_that_both_its_shells_know(monkeypatch: pytest.Monke
 
 
 @pytest.mark.slow
-def test_after_show(tracekit: Run, tmp_path: Path) -> None:
+def test_the_command_suggested_after_show_can_be_pasted(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / NAME).write_text(
         json.dumps({"process": NAME + "\n", "kind": "internal", "name": "hello"}) + "\n"
     )
@@ -84,13 +84,17 @@ def test_after_show(tracekit: Run, tmp_path: Path) -> None:
         ("simulate raft --operations 3", 0),
     ],
 )
-def test_after_writing_a_trace(tracekit: Run, tmp_path: Path, arguments: str, code: int) -> None:
+def test_the_command_suggested_after_writing_a_trace_can_be_pasted(
+    tracekit: Run, tmp_path: Path, arguments: str, code: int
+) -> None:
     line = suggested(tracekit(*arguments.split(), "-o", f"-{NAME}.parquet").stdout)
     assert paste(line, tmp_path).returncode == code
 
 
 @pytest.mark.slow
-def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
+def test_the_command_suggested_after_a_seed_search_can_be_pasted(
+    tracekit: Run, tmp_path: Path
+) -> None:
     arguments = (
         "simulate raft --mutant commit-older-term --nodes 5 --seed 2915 --clients 1 --operations 2 "
         "--runs 1"
@@ -103,7 +107,7 @@ def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_after_a_draft(tracekit: Run, tmp_path: Path) -> None:
+def test_the_command_suggested_after_a_draft_can_be_pasted(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / f"{NAME}.csv").write_text(
         "client,op,value,start,end\na,write,1,1,2\na,read,1,3,4\n"
     )

@@ -36,7 +36,9 @@ def test_the_page_shows_commands() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
-def test_a_command(command: str, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_each_command_on_the_page_succeeds(
+    command: str, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     for words, fewer in SMALLER.items():
         command = f"{command}\n".replace(words, fewer).rstrip()
     command = command.replace("> mutants.md", f"> {tmp_path_factory.mktemp('page')}/mutants.md")

@@ -10,7 +10,7 @@ from tracekit.checks.consistency.ladder import IMPLIES
 PAGE = (Path(__file__).parents[2] / "docs/guides/transactions.md").read_text()
 
 
-def test_the_hierarchy() -> None:
+def test_the_documented_hierarchy_matches_the_code() -> None:
     rows = [
         [re.findall("`(.+?)`", cell) for cell in row]
         for row in re.findall(r"(?m)^\| (`.*`) \| (`.*`) \|$", PAGE)

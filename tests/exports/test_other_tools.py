@@ -195,7 +195,7 @@ PAGE = (Path(__file__).parents[2] / "docs/guides/inspecting.md").read_text("utf-
     ("channel-overtaken -o none.edn", "TK242"),
     ("raft-lost-entry --around n1:40 -o part.edn", "TK304"),
 ])  # fmt: skip
-def test_commands(
+def test_convert_writes_each_format_or_explains_why_not(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],

@@ -40,7 +40,7 @@ def table(trace: Trace) -> tuple[Any, Any, str]:
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl"])
-def test_everything_comes_back(
+def test_a_round_trip_loses_nothing(
     tmp_path_factory: pytest.TempPathFactory, name: str, trace: Trace
 ) -> None:
     again, left_out = written(trace, name, tmp_path_factory.mktemp("r"))
@@ -55,7 +55,7 @@ def test_everything_comes_back(
 
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
-def test_csv_brings_every_value_that_cells_can_tell(
+def test_a_csv_round_trip_keeps_every_value_that_cells_can_hold(
     tmp_path_factory: pytest.TempPathFactory, trace: Trace
 ) -> None:
     again, left_out = written(trace, "tracekit-csv", tmp_path_factory.mktemp("r"))
@@ -148,7 +148,7 @@ def test_shiviz_refuses_what_it_cannot_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl", "tracekit-csv", "shiviz"])
-def test_a_place_that_cannot_be_written(name: str, tmp_path: Path) -> None:
+def test_an_unwritable_path_is_an_error(name: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError) as error:
         exports()[name].write(
             trace_of([{"process": "a", "kind": "internal"}]), tmp_path / "no" / "file"
@@ -156,7 +156,7 @@ def test_a_place_that_cannot_be_written(name: str, tmp_path: Path) -> None:
     assert error.value.code == "TK109"
 
 
-def test_batches_meet(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_round_trip_works_across_batches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rows = [
         {
             "process": f"n{k % 3}",
@@ -189,5 +189,5 @@ def trace_of_names(rows: list[dict[str, Any]]) -> Trace:
     return builder.build()
 
 
-def test_names_of_the_strategy_are_unusual() -> None:
+def test_the_strategy_draws_unusual_names() -> None:
     assert any("\n" in name for name in NAMES)

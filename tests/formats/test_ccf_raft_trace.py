@@ -261,7 +261,9 @@ def test_a_leap_takes_no_memory(tmp_path: Path) -> None:
 
 @examples(100)
 @given(damaged(failover("tla").text().encode(), failover("raft_trace").text().encode()))
-def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(
+    tmp_path_factory: pytest.TempPathFactory, data: bytes
+) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)
 
 

@@ -114,7 +114,7 @@ def test_a_conflict_cuts_the_log_and_a_longer_log_stays(tmp_path: Path) -> None:
     assert terms(read(tmp_path, appended(follower=3, log=3)), 7) == (1, [2, None, None], None)
 
 
-def test_what_the_answer_does_not_confirm_is_unknown(tmp_path: Path) -> None:
+def test_entries_that_the_response_does_not_confirm_are_unknown(tmp_path: Path) -> None:
     assert terms(read(tmp_path, appended(answer=7)), 7) == (1, [None], None)
 
 
@@ -162,7 +162,7 @@ def test_a_message_to_oneself(tmp_path: Path) -> None:
         (line("Ready", "1", 2**63), "log"),
     ],
 )  # fmt: skip
-def test_bad_lines_are_set_aside_with_their_place(tmp_path: Path, bad: Any, reason: str) -> None:
+def test_bad_lines_are_skipped_with_their_location(tmp_path: Path, bad: Any, reason: str) -> None:
     trace = read(tmp_path, [line("Ready", "1", 0), bad, b""])
     assert len(trace) == 1
     [entry] = trace.set_aside.first
@@ -199,7 +199,9 @@ def test_a_long_log_takes_no_memory(tmp_path: Path) -> None:
 
 @examples(100)
 @given(damaged(b"\n".join(map(orjson.dumps, appended() * 2))))
-def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(
+    tmp_path_factory: pytest.TempPathFactory, data: bytes
+) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)
 
 

@@ -71,7 +71,7 @@ AFTER_A_PUT = {
 
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("case", AFTER_A_PUT)
-def test_requests(tmp_path: Path, case: str) -> None:
+def test_each_kind_of_request_gets_its_verdict(tmp_path: Path, case: str) -> None:
     calls, exit_code = AFTER_A_PUT[case]
     for k, text in enumerate(operations([put("a", 2), *calls], indent=2)):
         (tmp_path / f"client-{k}").mkdir()
@@ -93,12 +93,16 @@ RECORDS = operations([put("a", 2), delete(1, 3), put("b", 4, expects=0), get("b"
     ],
     ids=["dirt", "a deletion is not reported", "a write is cut off"],
 )
-def test_one_file(tmp_path: Path, lines: list[str], exit_code: int) -> None:
+def test_operations_in_one_file_get_their_verdict(
+    tmp_path: Path, lines: list[str], exit_code: int
+) -> None:
     (tmp_path / "all.json").write_text("\n".join(lines))
     assert analyze(tmp_path / "all.json").exit_code == exit_code
 
 
 @examples(100)
 @given(damaged("\n".join([*RECORDS, watch(2, 3), *operations([REVOKE, REFUSED], 2)]).encode()))
-def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(
+    tmp_path_factory: pytest.TempPathFactory, data: bytes
+) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)

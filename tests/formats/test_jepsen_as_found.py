@@ -42,7 +42,7 @@ def test_keys_are_split_in_every_layout(
     assert judge(tmp_path / "out", lines(calls, prefix, gap)).exit_code == code
 
 
-def test_a_log_is_recognised_by_its_start_or_by_any_operation(tmp_path: Path) -> None:
+def test_a_log_is_recognized_by_its_start_or_by_any_operation(tmp_path: Path) -> None:
     setup = "2025-01-02 03:04:05,678{GMT}\tINFO\t[jepsen node n1] jepsen.db: Setting up n1\n" * 600
     assert log.can_read(tmp_path, (HEADER + setup).encode())
     assert log.can_read(tmp_path, (setup + lines("0 read nil")).encode())
@@ -97,7 +97,7 @@ def test_independent_keys_start_empty_if_the_test_is_whole(
     '#error {\n :cause "no"\n :via\n [{:type java.io.IOException\n   :at [a.B$c_fn__1 <init> "B.java" -2]}]}',
     "#<Atom@1f2e: #{}>", "##NaN", "{:a 1, ...}",
 ])  # fmt: skip
-def test_what_clojure_prints_is_a_remark(printed: str, tmp_path: Path) -> None:
+def test_printed_clojure_objects_are_not_skipped(printed: str, tmp_path: Path) -> None:
     text = maps("0 write 1; 0 read nil > 1").replace(":type :ok,", f":error {printed}, :type :ok,")
     result = judge(tmp_path / "h.edn", text)
     assert (result.exit_code, result.trace.set_aside) == (0, 0)

@@ -106,7 +106,7 @@ def test_maps_become_events(tmp_path: Path) -> None:
     JSON.replace(b"},", b"}")[1:-2], LINES.replace(b":process 0", b':process 0 #_:node #_"n1"'),
     LINES.replace(b"\n", b"\r\n"), b"\xef\xbb\xbf" + LINES,
 ])  # fmt: skip
-def test_one_history_in_many_clothes(tmp_path: Path, other: bytes) -> None:
+def test_every_layout_of_a_history_gives_the_same_events(tmp_path: Path, other: bytes) -> None:
     assert events(read(tmp_path, other)) == events(read(tmp_path, LINES))
 
 
@@ -118,7 +118,7 @@ def test_line_order_is_the_index_where_an_operation_has_none(tmp_path: Path) -> 
     )
 
 
-def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
+def test_unusable_maps_are_skipped_with_their_line(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
         LINES
@@ -138,7 +138,7 @@ def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
     assert trace.set_aside.count == 7
 
 
-def test_a_list_that_is_cut_off_is_told(tmp_path: Path) -> None:
+def test_a_list_that_is_cut_off_is_reported(tmp_path: Path) -> None:
     trace = read(tmp_path, b"[" + LINES)
     assert trace.set_aside.counts == {
         "the list of operations is not closed, so its end may be missing": 1
@@ -177,7 +177,7 @@ def test_pairs_are_no_keys_unless_the_whole_history_says_so(
     assert "key" not in read(tmp_path, INDEPENDENT.replace(*change))
 
 
-def test_cas_alone_is_never_taken_for_keys(tmp_path: Path) -> None:
+def test_cas_alone_is_never_mistaken_for_keys(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
         "{:process 0 :type :invoke :f :cas :value [1 2]}\n"
@@ -213,7 +213,7 @@ def test_transactions_are_taken_apart(tmp_path: Path) -> None:
     ]
 
 
-def test_numbers_and_texts_as_keys_are_not_confused(tmp_path: Path) -> None:
+def test_numbers_and_strings_as_keys_are_not_confused(tmp_path: Path) -> None:
     line = "{{:process 0 :type :invoke :f :get :key {} :value nil}}\n"
     assert [
         f["key"] for _, _, f in events(read(tmp_path, line.format("1") + line.format('"1"')))
@@ -255,7 +255,7 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     assert caught.value.code == "TK201"
 
 
-def test_what_is_no_plainer_when_written_plainly_is_set_aside(tmp_path: Path) -> None:
+def test_a_line_with_a_null_byte_is_skipped_and_located(tmp_path: Path) -> None:
     path = tmp_path / "history.edn"
     path.write_bytes(
         b"{:process 0 :type :ok\0 :f :read :value 3}\n"

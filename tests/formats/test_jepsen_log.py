@@ -77,7 +77,7 @@ def test_lines_become_events(tmp_path: Path) -> None:
     }
 
 
-def test_other_lines_are_set_aside_with_their_place(tmp_path: Path) -> None:
+def test_other_lines_are_skipped_with_their_location(tmp_path: Path) -> None:
     aside = read(tmp_path, SAMPLE).set_aside
     assert aside.counts == {"not a history line": 1, "the value is not EDN": 1}
     assert [(a.place, a.text[:20]) for a in aside.first] == [

@@ -72,7 +72,9 @@ MISSED = "[:r 3 [10]]", "[:append 3 17]"
     (explained("[:w 5 1] [:r 6 3]", "[:w 5 2] [:w 6 3]", f"T1 set key 5 to 1, {LATER}"), "G1c"),
     (explained("[:r 3 [17]]", "[:append 3 17]", "other transactions matter"), ""),
 ])  # fmt: skip
-def test_what_elle_cites_is_violated_or_unknown(text: str, expected: str, tmp_path: Path) -> None:
+def test_operations_that_elle_cites_are_violated_or_unknown(
+    text: str, expected: str, tmp_path: Path
+) -> None:
     in_results = (
         '{:valid? false,\n :cycles ["' + text.replace(",\n", ",").replace("\n", "\\n") + '"]}'
     )
@@ -136,7 +138,7 @@ APPENDS = "0 txn [[:append 5 1]]; 0 txn [[:append 5 2]]; 0 txn [[:append 5 3]]"
     (lines("0 write 1; 0 write 2; 1 read nil > 1", TERMINAL), 1),
     (maps(f"{SENT}; {polls(2, '123')}; {polls(1, '1', '3')}"), 3),
 ])  # fmt: skip
-def test_excerpts(text: str, code: int, tmp_path: Path) -> None:
+def test_pasted_excerpts_get_the_expected_exit_code(text: str, code: int, tmp_path: Path) -> None:
     assert judge(tmp_path / "paste", text).exit_code == code
 
 

@@ -41,7 +41,7 @@ def kernels(request: pytest.FixtureRequest) -> Iterator[None]:
         max_size=4,
     )
 )
-def test_json(objects: list[dict[str, Any]]) -> None:
+def test_json_messages_are_read_field_by_field(objects: list[dict[str, Any]]) -> None:
     for text in (
         json.dumps(objects, indent=1),
         json.dumps(objects, ensure_ascii=False, separators=(",", ":")),
@@ -57,13 +57,13 @@ def test_json(objects: list[dict[str, Any]]) -> None:
 @pytest.mark.parametrize(
     "text", [b'[{"a"}]', b'[{"a":}]', b"[{1:2}]", b'[{"a":1 "b":2}]', b"[{]}", b"[]]", b"[,]"]
 )
-def test_broken_json(text: bytes) -> None:
+def test_broken_json_is_rejected(text: bytes) -> None:
     assert JsonMessages.parse(text) is None
 
 
 @examples(50)
 @given(st.lists(st.tuples(TEXT, st.binary(max_size=200), NUMBER), max_size=4))
-def test_protobuf(drawn: list[tuple[str, bytes, int]]) -> None:
+def test_protobuf_messages_are_read_field_by_field(drawn: list[tuple[str, bytes, int]]) -> None:
     data = ScopeSpans(
         spans=[
             {

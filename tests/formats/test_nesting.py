@@ -32,7 +32,7 @@ def read_and_analyze(path: Path, mapping: Path | None = None) -> None:
 @pytest.mark.parametrize(
     "entry", ["version", "run", "processes", "columns", "set_aside", "complete"]
 )
-def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> None:
+def test_deep_nesting_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> None:
     (tmp_path / "run.jsonl").write_text(
         f'{{"tracekit.{entry}":{{"notes":{nested(depth)}}}}}\n{EVENT}'
     )
@@ -49,7 +49,9 @@ def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> 
         ("set_aside", '{"counts":{"x":1},"first":[{"place":"","reason":%s}]}'),
     ],
 )
-def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth: int) -> None:
+def test_deep_nesting_in_the_metadata_of_parquet(
+    tmp_path: Path, entry: str, form: str, depth: int
+) -> None:
     table = pa.table({"process": ["a"], "kind": ["internal"]})
     pq.write_table(
         table.replace_schema_metadata({f"tracekit.{entry}": form % nested(depth)}),
@@ -60,7 +62,7 @@ def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth
 
 @pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("field", ["value", "vclock", "txn", "lamport", "other"])
-def test_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
+def test_deep_nesting_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
     (tmp_path / "run.jsonl").write_text(
         f'{EVENT}{{"process":"a","kind":"internal","{field}":{nested(depth)}}}\n'
     )
@@ -69,14 +71,14 @@ def test_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
     read_and_analyze(tmp_path / "run.csv")
 
 
-def test_in_the_header_of_csv(tmp_path: Path, depth: int) -> None:
+def test_deep_nesting_in_the_header_of_csv(tmp_path: Path, depth: int) -> None:
     (tmp_path / "run.csv").write_text(f"process,kind,{nested(depth)}\na,internal,1\n")
     read_and_analyze(tmp_path / "run.csv")
 
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("table", ["run", "event"])
-def test_in_a_mapping(tmp_path: Path, table: str, depth: int) -> None:
+def test_deep_nesting_in_a_mapping(tmp_path: Path, table: str, depth: int) -> None:
     (tmp_path / "run.log").write_text(EVENT)
     for line in (f"notes = {nested(depth)}", "notes" + ".a" * min(depth, 2000) + " = 1"):
         (tmp_path / "m.toml").write_text(f"[{table}]\n{line}\n")

@@ -88,7 +88,7 @@ def test_a_huge_time_with_a_zero_fraction_keeps_its_digits(mapping):
 @pytest.mark.parametrize(
     "value", [True, 1.5, "1,5", "1,23", "0x10", "", "1e999", "9" * 20, "1.23457E+18", [1]]
 )
-def test_what_is_not_exactly_an_integer_is_refused(value):
+def test_an_inexact_integer_is_refused(value):
     assert parse_integer(value) is None
 
 

@@ -40,7 +40,9 @@ def read(folder: Path, events: list[dict[str, Any]]) -> Trace:
     ([event("s", 1, 1, id2={"local": 1}), event("f", 2, 2, id2={"local": 1})], []),
     ([event("X", 1, 1, dur=5, bind_id=1, flow_out=True), event("X", 2, 2, dur=1, bind_id=1, flow_in=True)], ["12"]),
 ])  # fmt: skip
-def test_flows(tmp_path: Path, events: list[dict[str, Any]], arrows: list[str]) -> None:
+def test_flows_become_happens_before_edges(
+    tmp_path: Path, events: list[dict[str, Any]], arrows: list[str]
+) -> None:
     trace = read(tmp_path, events)
     edges = Execution(trace).happens_before.edges()
     assert [

@@ -75,7 +75,9 @@ def file_of(data: bytes) -> Path:
     ("read", "write"),
     [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)],
 )
-def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) -> None:
+def test_bulk_reading_equals_reading_value_by_value(
+    read: Reader, write: Callable[[int], bytes]
+) -> None:
     for seed in SEEDS:
         path = file_of(write(seed))
         piece = (1500, pieces.PIECE)[seed % 2]
@@ -91,7 +93,9 @@ def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) 
         (history.read, odd_texts.history),
     ],
 )
-def test_in_pieces_is_whole(read: Reader, write: Callable[[int], bytes]) -> None:
+def test_reading_in_pieces_equals_reading_the_whole(
+    read: Reader, write: Callable[[int], bytes]
+) -> None:
     for seed in SEEDS:
         data = write(seed)
         whole = outcome(read, file_of(data))
@@ -160,7 +164,7 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
     assert sum("{" in form and form not in left for form in forms) > 100
 
 
-def test_only_odd_lines_and_their_neighbours_are_parsed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_odd_lines_and_their_neighbors_are_parsed(monkeypatch: pytest.MonkeyPatch) -> None:
     event = '{"process":"n1","kind":"ok","value":{"b":[1.5],"a":"\\n"},"vclock":{"n1":%d},"txn":[["r",1,null]]}'
     lines = [event % number for number in range(1000)]
     lines[300], lines[600] = lines[300][:20], lines[600].replace('"kind"', '"process":"n1","kind"')
@@ -209,7 +213,7 @@ class TestText:
 
     @pytest.mark.parametrize("start", [b"", b"\xef\xbb\xbf", b"\xef\xbb\xbf" * 2, b"\xff\xfe"])
     @pytest.mark.parametrize("pack", [bytes, gzip.compress])
-    def test_the_pieces_are_the_contents(
+    def test_the_pieces_add_up_to_the_contents(
         self, tmp_path: Path, start: bytes, pack: Callable[[bytes], bytes]
     ) -> None:
         path = tmp_path / "text"

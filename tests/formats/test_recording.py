@@ -43,7 +43,7 @@ def event(seq: int | None = None, **fields: Any) -> dict[str, Any]:
 
 
 class TestReading:
-    def test_the_least(self, tmp_path: Path) -> None:
+    def test_process_and_kind_are_enough_for_an_event(self, tmp_path: Path) -> None:
         trace = read(
             log(
                 tmp_path / "t.jsonl",
@@ -57,7 +57,7 @@ class TestReading:
         assert not trace.complete
         assert trace.inferred == ("schema version 1 (not declared)",)
 
-    def test_types(self, tmp_path: Path) -> None:
+    def test_json_types_become_column_types(self, tmp_path: Path) -> None:
         rows = [
             event(
                 0,
@@ -131,7 +131,7 @@ class TestReading:
         path.write_text(path.read_text() + "\n")
         assert read(path).set_aside.counts == {recording.TORN: 1, recording.NOT_JSON: 1}
 
-    def test_complete_is_the_last_line_of_every_log(self, tmp_path: Path) -> None:
+    def test_a_trace_is_complete_only_if_every_log_has_an_end_marker(self, tmp_path: Path) -> None:
         path = tmp_path / "t.jsonl"
         assert read(log(path, HEAD, event(0), END)).complete
         assert read(log(path, HEAD, event(0), END, "")).complete
@@ -199,7 +199,7 @@ class TestReading:
         assert trace.set_aside.count == 1
 
     @pytest.mark.slow
-    def test_names_without_end_are_refused(self, tmp_path: Path) -> None:
+    def test_too_many_clock_component_names_are_refused(self, tmp_path: Path) -> None:
         rows = [event(k, vclock={f"p{k}": 1}) for k in range(30_000)]
         with pytest.raises(TracekitError) as error:
             read(log(tmp_path / "t.jsonl", *rows))
@@ -220,7 +220,7 @@ class TestOneLogOfSeveral:
         # only the silence of a process that records says something
         assert tracekit.analyze(whole).exit_code == 1
 
-    def test_joined(self, tmp_path: Path) -> None:
+    def test_joined_logs_form_one_complete_run(self, tmp_path: Path) -> None:
         n1 = log(
             tmp_path / "n1.jsonl",
             HEAD,
@@ -304,7 +304,7 @@ class TestOneLogOfSeveral:
 
 
 class TestCsv:
-    def test_cells(self, tmp_path: Path) -> None:
+    def test_csv_cells_are_parsed_and_located(self, tmp_path: Path) -> None:
         path = tmp_path / "t.csv"
         path.write_text(
             "process,kind,message,name,x.flag,vclock,lamport\n"
@@ -324,7 +324,7 @@ class TestCsv:
         assert trace.fields(1)["name"] == "" and "name" not in trace.fields(2)
         assert {s.place for s in trace.set_aside.first} == {"t.csv:5", "t.csv:6"}
 
-    def test_no_table(self, tmp_path: Path) -> None:
+    def test_a_csv_file_without_a_valid_header_is_refused_or_empty(self, tmp_path: Path) -> None:
         path = tmp_path / "t.csv"
         for text in ("", "a,b\n", "process,kind,kind\n", 'process,kind\n"'):
             path.write_text(text)
@@ -414,7 +414,7 @@ def test_a_line_delivered_twice_is_one_event(tmp_path: Path) -> None:
     assert "1 duplicate line counted once" in trace.inferred
 
 
-def test_two_events_of_one_place_that_differ_stay_two(tmp_path: Path) -> None:
+def test_different_events_with_one_sequence_number_stay_separate(tmp_path: Path) -> None:
     event = '{"process":"a","kind":"internal","name":"%s","index":1}'
     assert len(log_of(tmp_path / "a.jsonl", event % "tick", event % "tock")) == 2
 
@@ -427,7 +427,7 @@ def test_a_first_line_of_any_length(tmp_path: Path, suffix: str) -> None:
     assert len(read_traces(path)[0]) == 1
 
 
-def test_what_a_log_declares_needs_no_version(tmp_path: Path) -> None:
+def test_run_metadata_needs_no_version(tmp_path: Path) -> None:
     trace = log_of(
         tmp_path / "a.jsonl",
         '{"tracekit.run":{"system":"shop"}}',

@@ -58,7 +58,7 @@ def read(folder: Path, data: bytes) -> Trace:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
-def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) -> None:
+def test_written_sessions_are_recognized_and_read_back(name: str, tmp_path: Path) -> None:
     random = Random(name)
 
     def txn(largest: int) -> Any:
@@ -97,7 +97,7 @@ def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) 
     ],
     ids=[*FILES, "members in a different order"],
 )
-def test_other_ways_to_write_the_same(data: bytes, tmp_path: Path) -> None:
+def test_alternative_spellings_give_the_same_sessions(data: bytes, tmp_path: Path) -> None:
     assert sessions_of(read(tmp_path, data)) == SKEW
 
 
@@ -113,7 +113,7 @@ def test_json_may_be_one_line_of_megabytes(tmp_path: Path) -> None:
     assert len(read(tmp_path, dbcop_json([SKEW[0] * 5_000]))) == 10_000
 
 
-def test_a_step_that_failed_is_no_part_of_a_commit(tmp_path: Path) -> None:
+def test_a_failed_step_is_not_part_of_a_commit(tmp_path: Path) -> None:
     (tmp_path / "history.bincode").write_bytes(dbcop_bincode(SKEW)[:-2] + b"\0\1")
     assert sessions_of(read_trace(tmp_path)) == [SKEW[0], [(True, [("r", 1, 1)])]]
 
@@ -151,7 +151,7 @@ MALFORMED = [
 @pytest.mark.parametrize(
     ("data", "code", "says"), MALFORMED, ids=[says for _, _, says in MALFORMED]
 )
-def test_what_is_malformed_is_located(data: bytes, code: str, says: str, tmp_path: Path) -> None:
+def test_malformed_input_is_located(data: bytes, code: str, says: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError, match=says) as caught:
         read(tmp_path, data)
     assert caught.value.code == code

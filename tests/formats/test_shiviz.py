@@ -145,7 +145,7 @@ def test_executions_are_told_apart_by_the_delimiter(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("event", ["(b|.)*", "( ?\\w*)*", "((b+)+)+"])
-def test_no_expression_takes_for_ever(tmp_path: Path, event: str) -> None:
+def test_no_expression_takes_forever(tmp_path: Path, event: str) -> None:
     text = (
         f"(?<event>{event})\\n(?<host>\\S*) (?<clock>{{.*}})\n\n"
         + ("b" * 5000 + "!\n") * 40
@@ -201,13 +201,13 @@ def test_clocks_in_every_writing(tmp_path: Path) -> None:
     assert trace.processes == ("a", "b", "é")
 
 
-def test_events_stand_in_the_order_of_their_own_clocks(tmp_path: Path) -> None:
+def test_events_are_ordered_by_their_own_clocks(tmp_path: Path) -> None:
     trace = read(tmp_path, 'c\na {"a":2}\nb\na {"a":1}\na\na {"a":0}\n')
     assert [trace.event(row) for row in range(3)] == ["a:2", "a:1", "a:0"]
     assert "vector clocks start at 0" in trace.inferred
 
 
-def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
+def test_bad_clocks_are_skipped_with_their_line(tmp_path: Path) -> None:
     header = "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n\n"
     bad = [
         '{"b":1}',
@@ -230,7 +230,7 @@ def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
     assert trace.set_aside.first[-1].place == "some.log:5"
 
 
-def test_a_host_called_nemesis_is_no_fault(tmp_path: Path) -> None:
+def test_a_host_called_nemesis_is_not_a_fault(tmp_path: Path) -> None:
     trace = read(tmp_path, 'x\nnemesis {"nemesis":1}\ny\na {"a":1,"nemesis":1}\n')
     assert trace.processes == ("nemesis (host)", "a") and trace.components == 2
     assert trace.fields(1)["vclock"] == [1, 1]
@@ -243,7 +243,7 @@ def test_a_host_called_nemesis_is_no_fault(tmp_path: Path) -> None:
     ("(?<event>.*)\\n(?<host>\\S*) {}\n\n" + LOG, "TK203"),
     ("(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n(\n" + LOG, "TK203"),
 ])  # fmt: skip
-def test_what_cannot_be_read_says_why(tmp_path: Path, text: str, code: str) -> None:
+def test_an_unreadable_log_gets_a_reason(tmp_path: Path, text: str, code: str) -> None:
     path = tmp_path / "bad.log"
     path.write_text(text)
     with pytest.raises(TracekitError) as caught:

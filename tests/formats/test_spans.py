@@ -32,7 +32,7 @@ CALL = [
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_a_call_is_a_message_and_so_is_its_answer(tmp_path: Path, writer: str) -> None:
+def test_a_call_is_a_message_and_so_is_its_response(tmp_path: Path, writer: str) -> None:
     trace = trace_of(tmp_path, CALL, writer)
     assert events(trace) == [
         "shop (s1", "shop (s2 to bank", "bank (s3 from shop", "bank (s4",
@@ -42,16 +42,14 @@ def test_a_call_is_a_message_and_so_is_its_answer(tmp_path: Path, writer: str) -
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_a_server_that_goes_on_after_its_caller_sent_no_answer_that_counts(
-    tmp_path: Path, writer: str
-) -> None:
+def test_a_server_that_outlives_its_caller_sends_no_response(tmp_path: Path, writer: str) -> None:
     trace = trace_of(
         tmp_path, [span(1, "client", 0, 50, service="a"), span(2, "server", 10, 60, 1, "b")], writer
     )
     assert events(trace) == ["a (s1 to b", "b (s2 from a", "a )s1", "b )s2"]
 
 
-def test_a_caller_that_gave_up_got_no_answer(tmp_path: Path) -> None:
+def test_a_caller_that_gave_up_got_no_response(tmp_path: Path) -> None:
     call = [span(1, "client", 0, 50, service="a", failed=True), span(2, "server", 10, 40, 1, "b")]
     assert events(trace_of(tmp_path, call)) == ["a (s1 to b", "b (s2 from a", "b )s2", "a )s1"]
 
@@ -106,7 +104,7 @@ def test_several_calls_of_one_span_are_several_messages(tmp_path: Path) -> None:
     ]
 
 
-def test_clocks_that_differ_are_no_wrong_messages(tmp_path: Path) -> None:
+def test_skewed_clocks_do_not_violate_delivery(tmp_path: Path) -> None:
     early = [span(1, "client", 50, 90, service="a"), span(2, "server", 0, 20, 1, "b")]
     trace = trace_of(tmp_path, early)
     assert events(trace)[0] == "b (s2 from a"
@@ -136,7 +134,7 @@ def test_both_halves_of_a_call_may_share_an_id(tmp_path: Path) -> None:
     assert "bank (s2 from shop" in events(trace) and "bank (s4" in events(trace)
 
 
-def test_what_is_exported_twice_counts_once(tmp_path: Path) -> None:
+def test_a_span_exported_twice_counts_once(tmp_path: Path) -> None:
     trace = trace_of(tmp_path, [*CALL, CALL[2]])
     assert len(trace) == 8 and "1 span recorded more than once, counted once" in trace.inferred
 
@@ -170,7 +168,7 @@ def test_other_spellings_of_otlp_are_the_same(tmp_path: Path) -> None:
         assert events(written(tmp_path, text)) == expected
 
 
-def test_dirt_costs_only_what_is_dirty(tmp_path: Path) -> None:
+def test_only_damaged_spans_are_skipped(tmp_path: Path) -> None:
     one, two = (json.dumps(otlp([s])) for s in (CALL[0], {**CALL[1], "id": 9}))
     trace = written(tmp_path, f"{one}\nstarted\n{one[:-200]}\n{two}\n")
     assert len(trace) == 4
@@ -251,7 +249,7 @@ def test_records_are_the_objects_in_the_named_arrays(
 
 @examples(200)
 @given(st.lists(st.integers(-1, 7), max_size=8))
-def test_roots(parents: list[int]) -> None:
+def test_roots_and_depths_agree_with_following_the_parents(parents: list[int]) -> None:
     parent = np.array([p if p < len(parents) else -1 for p in parents], np.int64)
     root, depth = roots(parent)
     for node in range(len(parent)):

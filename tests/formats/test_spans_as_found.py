@@ -65,7 +65,7 @@ def test_jaeger_with_any_wrapper_and_with_times_from_zero(tmp_path: Path) -> Non
         assert events(read(tmp_path, document)) == expected
 
 
-def test_zero_is_no_start_among_dates(tmp_path: Path) -> None:
+def test_zero_is_not_a_start_time_among_dates(tmp_path: Path) -> None:
     document = jaeger(CALL)
     document["data"][0]["spans"][0]["startTime"] = 0
     (tmp_path / "spans").write_text(json.dumps(document))

@@ -70,7 +70,7 @@ def test_lines_become_events(tmp_path: Path) -> None:
     assert trace.processes == ("0", "1", "2")
 
 
-def test_bad_lines_are_set_aside(tmp_path: Path) -> None:
+def test_bad_lines_are_skipped(tmp_path: Path) -> None:
     bad = (
         b'{\n[1]\n{"event":"x"}\n'
         b'{"event":"x","node":1,"pkt":{"vc":{"1":-1}}}\n'

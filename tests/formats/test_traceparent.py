@@ -26,7 +26,7 @@ LINES = {
 
 
 @pytest.mark.parametrize(("line", "process"), LINES.items())
-def test_lines(tmp_path: Path, line: str, process: str) -> None:
+def test_lines_with_a_traceparent_become_events(tmp_path: Path, line: str, process: str) -> None:
     (tmp_path / "web.log").write_text(f"starting\n{line}\n{NONE}\nff{ONE[2:]}\n")
     trace = read_trace(tmp_path / "web.log")
     assert (len(trace), trace.processes, trace.source(0)) == (1, (process,), "web.log:2")

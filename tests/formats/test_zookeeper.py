@@ -93,7 +93,7 @@ def test_transactions_are_what_the_client_did() -> None:
         "without digests of the tree",
     ],
 )
-def test_planted_in_a_log(
+def test_bugs_planted_in_a_transaction_log_are_found(
     copy: Path, change: Callable[[list[bytes]], list[bytes]], anomalies: set[str]
 ) -> None:
     (copy / FIRST).write_bytes(txnlog(change(transactions(TXNLOG))))
@@ -116,7 +116,9 @@ def test_a_second_leader(copy: Path) -> None:
         "the leader's snapshot was never stored",
     ],
 )
-def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
+def test_missing_files_give_the_expected_exit_code(
+    copy: Path, removed: str, exit_code: int
+) -> None:
     for path in list(copy.glob(removed)):
         path.unlink()
     assert outcome(copy)[0] == exit_code
@@ -132,7 +134,7 @@ def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
     ],
     ids=["torn", "wrong checksum", "bytes missing"],
 )
-def test_damage_is_no_violation(copy: Path, data: bytes, exit_code: int) -> None:
+def test_damage_is_not_a_violation(copy: Path, data: bytes, exit_code: int) -> None:
     (copy / FIRST).write_bytes(data)
     assert read_trace(copy / "zk1").set_aside.count == 1
     assert outcome(copy) == (exit_code, set())

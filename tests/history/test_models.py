@@ -28,7 +28,7 @@ def test_options_are_parsed() -> None:
         ("kv:x=1", "the model kv has no option x=1", "fail=ignored"),
     ],
 )
-def test_unknown_names_are_answered_with_the_nearest(text: str, says: str, wants: str) -> None:
+def test_an_unknown_model_name_gets_a_suggestion(text: str, says: str, wants: str) -> None:
     with pytest.raises(TracekitError) as caught:
         parse_model(text)
     assert caught.value.code == "TK302"
@@ -91,7 +91,7 @@ def test_operations_become_guarded_assignments() -> None:
     assert actions.malformed.tolist() == [4, 5] and actions.lost.tolist() == [6]
 
 
-def test_numbers_and_texts_have_the_same_meaning() -> None:
+def test_numbers_and_strings_have_the_same_meaning() -> None:
     for write, read in ((5, 5), (-7, -7), (10**15, 10**15), ("5", "5"), ('"a"', '"a"')):
         trace = made(
             [

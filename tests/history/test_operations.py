@@ -37,7 +37,7 @@ def pairs(operations: Operations) -> list[tuple[int, int, str]]:
     return list(zip(operations.invoke.tolist(), operations.completion.tolist(), names, strict=True))
 
 
-def test_joined_by_program_order() -> None:
+def test_invocations_and_completions_are_paired_by_program_order() -> None:
     trace = made(
         [
             row("a", "invoke"),
@@ -58,7 +58,7 @@ def test_joined_by_program_order() -> None:
     ]
 
 
-def test_joined_by_op_where_it_is_recorded() -> None:
+def test_invocations_and_completions_are_paired_by_op_if_it_is_recorded() -> None:
     trace = made(
         [
             row("a", "invoke", op=7),
@@ -83,7 +83,7 @@ def test_a_completion_without_invocation_began_before_everything() -> None:
     assert not operations.doubtful.any()
 
 
-def test_a_completion_of_another_call_is_no_answer() -> None:
+def test_a_completion_of_another_call_is_not_a_response() -> None:
     trace = made(
         [
             row("a", "invoke", "write", value=1),
@@ -108,7 +108,7 @@ def test_a_call_that_its_client_gave_up_on_is_unanswered() -> None:
     assert operations.problems["call that its client gave up on without a line"].rows == (0,)
 
 
-def test_second_completions_are_problems_and_no_operations() -> None:
+def test_a_second_completion_is_a_problem_and_not_an_operation() -> None:
     trace = made(
         [
             row("a", "invoke", op=1),
@@ -150,7 +150,7 @@ def test_second_completions_are_problems_and_no_operations() -> None:
         ((), None, "real time: file order (assumed to come from one recorder)", True),
     ],
 )
-def test_what_real_time_rests_on(
+def test_real_time_order_states_its_source_and_assumptions(
     columns: tuple[str, ...], run: Run | None, text: str, assumed: bool
 ) -> None:
     rows = [row("a", "invoke"), row("b", "invoke"), row("a", "ok"), row("b", "ok")]
@@ -179,7 +179,7 @@ def test_a_missing_time_leaves_the_operation_in_doubt() -> None:
     assert operations.end.tolist() == [NEVER, 5]
 
 
-def test_no_client_rows_are_no_operations() -> None:
+def test_a_trace_without_client_rows_has_no_operations() -> None:
     assert len(operations_of(made([{"process": "a", "kind": "internal"}]))) == 0
     assert len(operations_of(made([]))) == 0
 
@@ -269,7 +269,7 @@ def test_a_client_whose_clock_contradicts_its_order_is_in_doubt(column: str, wor
     assert found.verdict is Verdict.UNKNOWN and words in found.reasons[0]
 
 
-def test_an_answer_that_stands_before_its_invocation_is_in_doubt() -> None:
+def test_a_response_before_its_invocation_is_in_doubt() -> None:
     builder = TraceBuilder()
     for kind, op in (("invoke", 1), ("ok", 1), ("ok", 2), ("invoke", 2), ("ok", 3)):
         builder.add(

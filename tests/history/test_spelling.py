@@ -26,7 +26,7 @@ def edn(f, who, value, _):
 @pytest.mark.parametrize(
     ("calls", "verdict"), [(CALLS, "violated"), (CALLS[:2] + CALLS[3:], "holds")]
 )
-def test_in_each_way_to_give_a_history(tmp_path, calls, verdict):
+def test_a_spelling_gets_the_same_verdict_in_every_input_format(tmp_path, calls, verdict):
     (tmp_path / "h.csv").write_text(
         "process,kind,f,value,index\n" + "".join(native(f, w, v, t) for w, f, v, t in calls)
     )

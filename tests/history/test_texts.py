@@ -10,7 +10,7 @@ from tracekit.history.models.texts import Texts
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_texts_agree_with_a_list(seed):
+def test_strings_agree_with_a_list(seed):
     rng = random.Random(seed)
     first, recorded, added = (
         ["".join(rng.choices("aé", k=rng.randint(0, 2))) for _ in range(rng.randint(0, most))]

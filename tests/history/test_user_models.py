@@ -53,7 +53,7 @@ def test_a_model_of_ones_own_judges() -> None:
     assert "b's" in found.violations[0].facts["possible_states"]
 
 
-def test_several_states_may_follow_and_no_answer_fits_all() -> None:
+def test_a_model_may_return_several_states_and_a_missing_response_fits_any() -> None:
     either = [("a", "take", '"a"', '"a"'), ("b", "take", '"b"', ...), ("c", "holder", None, '"b"')]
     assert judge(calls(*either), LEASE).verdict is Verdict.HOLDS
     assert judge(calls(*either[:2], ("c", "holder", None, '"a"')), LEASE).verdict is Verdict.HOLDS
@@ -91,13 +91,13 @@ def written(tmp_path: Path, text: str) -> str:
         ),
     ],
 )
-def test_what_is_wrong_with_a_file_is_told(tmp_path: Path, text: str, says: str) -> None:
+def test_an_invalid_model_file_is_reported(tmp_path: Path, text: str, says: str) -> None:
     with pytest.raises(TracekitError) as caught:
         parse_model(written(tmp_path, text))
     assert caught.value.code == "TK306" and says in caught.value.summary
 
 
-def test_a_file_that_is_not_there_is_told() -> None:
+def test_a_file_that_is_not_there_is_reported() -> None:
     with pytest.raises(TracekitError, match="does not exist"):
         parse_model("/nowhere/mine.py:M")
     with pytest.raises(TracekitError, match="the name of the model is missing"):
@@ -113,7 +113,7 @@ def test_a_file_that_is_not_there_is_told() -> None:
         ("raise SystemExit(0)", "step raised SystemExit"),
     ],
 )
-def test_a_step_that_fails_is_told_with_its_call(tmp_path: Path, step: str, says: str) -> None:
+def test_a_step_that_fails_is_reported_with_its_call(tmp_path: Path, step: str, says: str) -> None:
     text = (
         "class M:\n init = 0\n observers = ('go',)\n def step(self, state, f, argument, "
         f"answer): {step}"
@@ -177,7 +177,7 @@ def test_a_step_without_end_spends_the_budget_and_no_more(tmp_path: Path, body: 
     )
 
 
-def test_the_class_of_refusals_refuses_as_well(tmp_path: Path) -> None:
+def test_returning_the_refused_class_also_refuses(tmp_path: Path) -> None:
     text = (
         "from tracekit.history.models import Refused\nclass M:\n init = 0\n"
         " def step(self, *a): return Refused"

@@ -28,7 +28,7 @@ def plain_groups(
     return sorted(groups)
 
 
-def test_groups_are_those_of_the_plain_way(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_groups_agree_with_a_naive_grouping(monkeypatch: pytest.MonkeyPatch) -> None:
     random = Random(0)
     empty = TraceBuilder().build()
     logs = [replace(empty) for _ in range(10)]

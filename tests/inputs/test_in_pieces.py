@@ -279,7 +279,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
         "named clients",
     ],
 )
-def test_histories(lines: list[str]) -> None:
+def test_histories_read_the_same_however_they_are_cut(lines: list[str]) -> None:
     assert_same_however_cut(save("history.edn", lines))
 
 
@@ -450,7 +450,7 @@ def test_errors_name_the_line_in_the_log() -> None:
         (b'node-1  | {"process":"n1","kind":"internal"}\n' * 3, ErrorKind.NOT_IN_PIECES),
     ],
 )
-def test_what_cannot_be_read(contents: bytes, kind: ErrorKind) -> None:
+def test_unreadable_input_raises_the_expected_error(contents: bytes, kind: ErrorKind) -> None:
     Path("some.log").write_bytes(contents)
     with pytest.raises(TracekitError) as error:
         list(read_in_pieces(Path("some.log"), [], 40))

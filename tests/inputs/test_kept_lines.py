@@ -68,7 +68,7 @@ def test_busy_logs_in_any_arrangement(nodes):
         assert_same(text, [], 100_000)
 
 
-def test_little_is_kept_and_it_can_be_restored():
+def test_few_lines_are_kept_and_they_give_the_same_events():
     text = consul(1, {3: 2, 25: 3}, random.Random(2)).encode()
     lines = KeptLines(Path("n1.log"), [])
     for start in range(0, len(text), 50_000):

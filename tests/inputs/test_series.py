@@ -113,7 +113,9 @@ def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) 
 @pytest.mark.parametrize("scheme", ["kubelet", "olddir", "folders"])
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 @pytest.mark.parametrize(("cut", "option"), [(5, ""), (6, "--join")])
-def test_a_split_call_or_the_user_decides(scheme: str, reader: str, cut: int, option: str) -> None:
+def test_a_split_call_or_an_option_decides_that_files_are_joined(
+    scheme: str, reader: str, cut: int, option: str
+) -> None:
     assert analyze_halves(SCHEMES[scheme], reader, STALE, cut, option)[0] == 1
     assert analyze_halves(SCHEMES[scheme], reader, CORRECT, cut, option)[0] == 0
 

@@ -70,7 +70,7 @@ def test_a_drafted_data_frame_says_how_to_get_its_mapping() -> None:
     assert tracekit.analyze(frame, format="table.toml").exit_code == 1
 
 
-def test_a_table_that_is_no_log() -> None:
+def test_a_table_that_is_not_a_log() -> None:
     pq.write_table(pa.table({"fruit": ["fig", "pear"], "price": [1.5, 2.5]}), "prices.parquet")
     code, output = run("analyze prices.parquet")
     assert code == 2 and "columns fruit, price" in output and "explain mapping" in output

@@ -213,7 +213,7 @@ def test_a_jepsen_history_may_lose_lines(style, form):
     assert tracekit.read_trace("run.log").set_aside.codes["lost"] == 2
 
 
-def test_a_lost_release_is_no_overlap():
+def test_a_lost_release_is_not_an_overlap():
     said = [("a", "acquired"), ("b", "acquired"), ("b", "released")]
     lines = [{"_HOSTNAME": host, "MESSAGE": f"lock billing {what}"} for host, what in said]
     lines += [lines[0], lines[2] | {"_HOSTNAME": "a"}]

@@ -67,7 +67,7 @@ def random_lines(seed):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_every_template_matches_the_lines_that_it_stands_for(seed):
+def test_every_template_matches_the_lines_that_it_was_made_from(seed):
     assert_templates_match(random_lines(seed))
 
 

@@ -235,7 +235,7 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
         ("Mar  4 10:00:01 h1 raftd[1]: ", "Mar  4 10:00:02 h2 raftd[1]: "),
     ],
 )
-def test_two_sources_are_not_taken_for_one(prefixes: tuple[str, str], option: str) -> None:
+def test_two_sources_are_not_mistaken_for_one(prefixes: tuple[str, str], option: str) -> None:
     save(
         {
             "m.toml": ROLES,

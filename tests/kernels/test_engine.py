@@ -351,7 +351,7 @@ def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
 @pytest.mark.parametrize(
     ("low", "error"), [(2**63, OverflowError), (0.5, TypeError), ([1], TypeError)]
 )
-def test_what_is_no_machine_integer_is_refused(low: Any, error: type[Exception]) -> None:
+def test_a_value_that_is_not_a_machine_integer_is_refused(low: Any, error: type[Exception]) -> None:
     with pytest.raises(error):
         engine.kernels("order", MUCH).dense(VALUES, ALL, low, np.empty(4, np.int64))
 

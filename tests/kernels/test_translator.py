@@ -290,7 +290,7 @@ def test_arrays_are_freed_also_when_memory_runs_out(define):
     ("return len(np.zeros(1, np.uint64))", "uint64"), ("if a: return PAIR[0]; PAIR = 1", "above its first assignment"),
     ("return split(a, a)[0]", "number of arguments"),
 ])  # fmt: skip
-def test_what_the_language_lacks_is_refused_with_its_line(define, body, message):
+def test_unsupported_syntax_is_refused_with_its_line(define, body, message):
     with pytest.raises(Unsupported, match=message) as refusal:
         compiled(define("cells, a", body), np.zeros(2, np.int64), 0)
     assert refusal.value.__notes__[0].endswith(f"line {HEADER.count(chr(10)) + 2}")

@@ -47,7 +47,7 @@ def after_advice(arguments, folder, scratch, capsys):
 
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("case", OPEN, ids=lambda case: case["name"])
-def test_the_advice_for_a_case(case, tmp_path, monkeypatch, capsys):
+def test_following_the_advice_for_a_case_gives_its_verdict(case, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     assert after_advice(case["run"], case["folder"], tmp_path, capsys) in case["exit"]
 

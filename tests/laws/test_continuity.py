@@ -142,7 +142,7 @@ RESTARTS = {
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", RESTARTS)
-def test_a_restart_that_hides_a_stale_read_is_no_pass(name):
+def test_a_restart_that_hides_a_stale_read_does_not_pass(name):
     assert analyze(RESTARTS[name], format=mapping()).exit_code == UNKNOWN
     assert analyze(RESTARTS[name], format=mapping(top="in_order = true")).exit_code == VIOLATED
     *_, last = read_in_pieces(Path("c0.log"), [mapping()], 25)
@@ -173,7 +173,7 @@ def test_calls_that_are_sorted_by_client_keep_a_pass(sample):
     )
 
 
-def test_a_violation_that_no_restart_explains_stands():
+def test_a_violation_that_no_restart_explains_remains():
     text = RESTARTS["a slow start"] + "2020 2030 c read x 9\n"
     assert analyze(text, format=mapping()).exit_code == VIOLATED
 
@@ -319,7 +319,7 @@ def test_a_last_cell_may_be_lost_entirely():
 
 
 @pytest.mark.slow
-def test_a_torn_term_is_no_second_leader():
+def test_a_torn_term_is_not_a_second_leader():
     lines = [
         f"10:00:0{k} n{k} became leader in term {term}" for k, term in enumerate((1, 2, 12, 1), 1)
     ]
@@ -451,7 +451,7 @@ def test_a_record_may_hide_in_a_message_or_an_ignored_line(line, right):
     assert analyze(text, format="m.toml").exit_code == right
 
 
-def test_remarks_that_fit_a_loose_pattern_are_no_records():
+def test_remarks_that_fit_a_loose_pattern_are_not_records():
     text = text_of(
         [(1, 2, "a", "write", "x", 1), (3, 4, "b", "read", "x", 1)],
         " after 1 2 tries on the primary",

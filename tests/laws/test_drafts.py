@@ -39,7 +39,7 @@ def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_pa
 @pytest.mark.parametrize(
     "name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))]
 )
-def test_an_election_in_the_same_file_buys_no_pass(name, tmp_path):
+def test_an_election_in_the_same_file_does_not_hide_a_violation(name, tmp_path):
     lines = planted(name, faulty=True)
     leads = [f"{lines[-1].partition('[')[0]}[s{k}] became leader for term {k}" for k in (7, 8)]
     # The words of a queue are too common in chatter to be looked for beside another subject.
@@ -85,7 +85,7 @@ def test_the_options_say_which_of_two_subjects_is_meant(tmp_path):
 
 
 @pytest.mark.parametrize("logger", ["store", "fetch", "update"])
-def test_a_labelled_field_beats_a_word_of_prose(logger, tmp_path):
+def test_a_labeled_field_beats_a_word_of_prose(logger, tmp_path):
     style = STYLES["pairs"].replace("] ", f"] {logger} - ")
     chatter = [f"{at(k / 4)} INFO [gc] paused for {k} ms" for k in range(9)]
     assert analyze(tmp_path, {"run.log": sorted(calls(style, stale=True) + chatter)}).exit_code == 1

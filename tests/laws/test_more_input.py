@@ -17,7 +17,7 @@ SERVERS = [
 
 @pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize("name", [name for name in PLANTED if not name.startswith("two_leaders")])
-def test_a_violation_stays_beside_the_logs_of_servers(name, tmp_path):
+def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
     lines = planted(name, faulty=True)
     day = (
         "2025-12-31 23:59:58"

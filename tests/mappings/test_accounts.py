@@ -235,7 +235,7 @@ def test_a_table_with_two_columns_of_one_name(tmp_path: Path) -> None:
         (["write", "read"], 0, None),
     ],
 )
-def test_a_value_that_no_log_has(
+def test_a_filter_value_that_matches_no_line_is_noted(
     wanted: list[str], code: int, noted: str | None, tmp_path: Path
 ) -> None:
     rows = [as_row(call, call.ms) | {"who": call.f} for call in calls(Random(0), False)]
@@ -260,7 +260,7 @@ def test_a_value_that_no_log_has(
     ("get", "set", False),
     ("lock", "unlock", False), ("1", "-1", False),
 ])  # fmt: skip
-def test_near_misses(wanted: str, found: str, near: bool) -> None:
+def test_near_misses_are_recognized(wanted: str, found: str, near: bool) -> None:
     assert is_near_miss(wanted, found) == near
 
 

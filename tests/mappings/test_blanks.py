@@ -23,13 +23,13 @@ STALE = [*CORRECT[:3], "b,get,x,1,9,10"]
     [('argument = "value"\n', ""), ('answer = "value"\n', ""), ("argument", "arguments"), ("argument", "value"),
      ("answer", "anwser"), ("answer", "result"), ("key =", "keys ="), ("process", "proces")],
 )  # fmt: skip
-def test_a_part_that_is_missing_or_misspelled(right: str, wrong: str) -> None:
+def test_a_missing_or_misspelled_part_of_a_call_is_named(right: str, wrong: str) -> None:
     for lines in (CORRECT, STALE):
         result = check(mapping("ms", calls=CALLS.replace(right, wrong)), lines)
         assert result.exit_code == 3 and f"`{right.split()[0]}`" in str(result)
 
 
-def test_columns_of_the_users_own_are_no_question() -> None:
+def test_a_users_own_columns_raise_no_question() -> None:
     assert (
         check(
             mapping("ms", calls=CALLS + 'keys = "key"\nanswers = "op"\nhost = "client"\n'), STALE
@@ -51,7 +51,7 @@ def test_a_misspelled_setting_is_an_error(right: str, wrong: str) -> None:
 @pytest.mark.parametrize(
     ("row", "line"), [(2, "a,put,x,,6,7"), (2, "a,put,,2,6,7"), (3, "b,get,,1,9,10")]
 )
-def test_an_empty_cell(row: int, line: str) -> None:
+def test_an_empty_cell_prevents_a_pass_and_is_located(row: int, line: str) -> None:
     lines = [*CORRECT[:row], line, *CORRECT[row + 1 :]]
     result = check(mapping("ms"), lines)
     assert result.exit_code == 3 and f"0.csv:{row + 2}" in str(result)
@@ -130,7 +130,9 @@ def test_a_json_write_of_null_or_of_nothing(last: dict[str, None], expected: int
     ('outcome = { column = "how", values = { ok = "ok", done = "okk" } }', "done", 3),
     ('status = "how"', "failed", 3), ('outcom = "how"', "fail", 3),
 ])  # fmt: skip
-def test_the_outcome_of_a_write_that_nobody_saw(outcome: str, word: str, expected: int) -> None:
+def test_the_outcome_of_an_unread_write_affects_the_verdict(
+    outcome: str, word: str, expected: int
+) -> None:
     lines = [f"{line},{word if k == 2 else 'ok'}" for k, line in enumerate(STALE)]
     assert (
         check(mapping("ms", calls=f"{CALLS}{outcome}\n"), lines, header=f"{HEADER},how").exit_code

@@ -98,7 +98,7 @@ ROW = '{"node":"a","what":"send","n":{"x":[{"t":1,"u":[7]},{"t":2}]},"ms":1.5,"t
     ('{ column = "to", pattern = "^(b)" }', "b"), ('{ column = "to", pattern = "^(?<x>c)" }', None),
     ('"n.x[].u[0]"', "[7,null]"), ('"n.x[].t"', "[1,2]"),
 ])  # fmt: skip
-def test_where_a_value_may_come_from(tmp_path: Path, source: str, want: Any) -> None:
+def test_a_field_can_come_from_each_kind_of_source(tmp_path: Path, source: str, want: Any) -> None:
     (event,) = fields(read(tmp_path, ROW, BASE + f"message = {source}\n"))
     assert event.get("message") == want
 
@@ -109,7 +109,9 @@ def test_where_a_value_may_come_from(tmp_path: Path, source: str, want: Any) -> 
     ('"raft.entry_terms"', '"n.x[].t"', [1, 2]), ('"raft.message_reject"', '{ constant = true }', True),
     ('"my.own"', '"ms"', 1.5), ("peer", '"id"', "4"),
 ])  # fmt: skip
-def test_what_a_value_becomes(tmp_path: Path, target: str, source: str, want: Any) -> None:
+def test_values_are_converted_to_the_type_of_their_field(
+    tmp_path: Path, target: str, source: str, want: Any
+) -> None:
     (event,) = fields(read(tmp_path, ROW, BASE + f"{target} = {source}\n"))
     assert event[target.strip('"')] == want
 
@@ -207,7 +209,7 @@ def test_one_recorder_orders_lines_that_have_times(tmp_path: Path) -> None:
     )
 
 
-def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
+def test_run_facts_are_kept_and_bad_rows_are_skipped(tmp_path: Path) -> None:
     rows = (
         ROW
         + '{"node":"a"\n[1]\n{"what":"send"}\n{"node":"c","what":"sleeps"}\n{"node":"a","what":"ok","id":"x"}\n'
@@ -223,7 +225,7 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
     ]
 
 
-def test_values_without_translation_are_set_aside(tmp_path: Path) -> None:
+def test_values_without_translation_are_skipped(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
         ROW + ROW.replace('"b"', '"c"'),
@@ -287,7 +289,7 @@ def test_a_wrong_mapping_is_explained(tmp_path: Path, mapping: str, code: str, w
     ("time_ns", "99999999999h", 1), ("time_ns", 2**64, 1), ("lamport", 2**64, 1), ("lamport", "9" * 30, 1),
     ("vclock", {"a": 2**64}, {"a": 1}), ("raft.entry_terms", [1, 2**64], [1]),
 ])  # fmt: skip
-def test_a_number_beyond_64_bits_is_set_aside_with_its_line(
+def test_a_number_beyond_64_bits_is_skipped_with_its_line(
     tmp_path: Path, target: str, value: Any, good: Any
 ) -> None:
     log = calls({"node": "a", "what": "send", "n": value}, {"node": "a", "what": "send", "n": good})
@@ -298,7 +300,7 @@ def test_a_number_beyond_64_bits_is_set_aside_with_its_line(
     ]
 
 
-def test_a_date_beyond_64_bits_is_set_aside(tmp_path: Path) -> None:
+def test_a_date_beyond_64_bits_is_skipped(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
         calls({"node": "a", "what": "send", "n": "9999-01-01T00:00:00"}),
@@ -379,7 +381,7 @@ def calls(*rows: dict[str, Any]) -> str:
     return "".join(json.dumps(row) + "\n" for row in rows)
 
 
-def test_an_operation_becomes_a_call_and_an_answer_in_the_order_of_time(tmp_path: Path) -> None:
+def test_an_operation_becomes_a_call_and_a_response_in_the_order_of_time(tmp_path: Path) -> None:
     log = calls(
         {"who": "a", "call": "write", "v": 1, "s": 5, "e": 9},
         {"who": "b", "call": "read", "v": 1, "s": 2, "e": 12},
@@ -414,7 +416,7 @@ def test_a_time_from_a_duration_is_as_exact_as_both_are_written(
     assert any("accurate to 1 ms" in phrase for phrase in trace.inferred)
 
 
-def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:
+def test_outcomes_and_responses_that_nobody_recorded(tmp_path: Path) -> None:
     log = calls(
         *(
             {"who": "a", "call": f, "s": k, "e": k, "how": how}
@@ -443,7 +445,7 @@ def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:
     ('{ column = "hex", base = 16 }', 0x300000005), ('{ column = "hex", base = 16, bits = [32, 63] }', 3),
     ('{ column = "hex", base = 16, bits = [0, 31] }', 5), ('"{none}/x"', None),
 ])  # fmt: skip
-def test_values_put_together_and_taken_apart(tmp_path: Path, source: str, want: Any) -> None:
+def test_values_can_be_combined_and_split(tmp_path: Path, source: str, want: Any) -> None:
     row = ROW.replace('"id":4', '"id":4,"hex":"0x300000005"')
     mapping = BASE + (
         f"message = {source}\n"
@@ -454,7 +456,7 @@ def test_values_put_together_and_taken_apart(tmp_path: Path, source: str, want: 
     assert event.get("message") == want
 
 
-def test_what_is_carried_from_an_earlier_line(tmp_path: Path) -> None:
+def test_a_value_can_be_carried_over_from_an_earlier_line(tmp_path: Path) -> None:
     rows = [{"node": "a", "term": 1, "req": "x"}, {"node": "b"}, {"node": "a"}, {"node": "a", "term": 1, "req": "y"},
             {"node": "a"}, {"node": "a", "term": 2}, {"node": "a"}]  # fmt: skip
     carried = (
@@ -494,7 +496,7 @@ def test_ignored_rows_are_counted_and_put_nothing_in_doubt(tmp_path: Path, way: 
     assert not trace.set_aside.describe_relevant(lambda name: True)
 
 
-def test_numbers_stay_exact_and_ids_may_be_texts(tmp_path: Path) -> None:
+def test_numbers_stay_exact_and_ids_may_be_strings(tmp_path: Path) -> None:
     big = 123456789012345678901234567890
     log = calls(
         *(
@@ -549,7 +551,7 @@ def test_a_table_as_people_and_spreadsheets_save_it(tmp_path: Path, saved: str |
     assert not trace.set_aside.count
 
 
-def test_a_row_without_a_text_has_the_code_of_none(tmp_path: Path) -> None:
+def test_a_row_without_a_string_has_the_null_code(tmp_path: Path) -> None:
     """Whoever reads codes alone would see the last text of all in it."""
     rows = calls(
         *(
@@ -592,7 +594,7 @@ def test_a_pair_that_no_line_has_is_a_mistake(tmp_path: Path) -> None:
     ("7", [1, 2, 7]), ("-0", [1, 2, 0]), (" 7", [1, 2, 7]), ("7.0", [1, 2, 7]), ("007", [1, 2, None]),
     ("9223372036854775807", [1, 2, 2**63 - 1]), ("9223372036854775808", [1, 2, None]), ("x", [1, 2, None]),
 ])  # fmt: skip
-def test_texts_are_numbers_whether_read_at_once_or_one_by_one(
+def test_strings_parse_as_the_same_numbers_in_bulk_and_one_by_one(
     tmp_path: Path, last: str, want: list[int | None]
 ) -> None:
     mapping = (
@@ -604,7 +606,7 @@ def test_texts_are_numbers_whether_read_at_once_or_one_by_one(
 
 
 @pytest.mark.timeout(60)
-def test_an_expression_that_would_search_for_ever_does_not(tmp_path: Path) -> None:
+def test_a_pattern_with_catastrophic_backtracking_terminates(tmp_path: Path) -> None:
     event = '[event]\nprocess = "node"\nkind = { constant = "internal" }'
     mapping = f"[text]\npattern = '^(?<node>\\w+) (.|\\s)*done$'\n{event}"
     trace = read(tmp_path, "n1 all done\n" + f"n1 {'x ' * 50}\n" * 5, mapping)

@@ -82,7 +82,7 @@ def test_a_former_leader_campaigns(tmp_path: Path) -> None:
     )
 
 
-def test_members_of_unknown_groups_are_no_rivals(tmp_path: Path) -> None:
+def test_members_of_unknown_groups_are_not_rivals(tmp_path: Path) -> None:
     one, two = (lines(GLOG, f"{node} log.go:34] {node} became leader at term 2") for node in (1, 2))
     assert outcome(tmp_path, one, two) == 3
     assert outcome(tmp_path, one, two.replace("term 2", "term 3")) == 0
@@ -151,7 +151,7 @@ def test_a_sentence_between_two_logs_shows_where_the_first_ends(tmp_path: Path) 
     assert outcome(tmp_path, f"{old}And then we get this:\n{new}") == 0
 
 
-def test_two_excerpts_of_one_member_are_no_pass_if_they_conflict(tmp_path: Path) -> None:
+def test_two_excerpts_of_one_member_do_not_pass_if_they_conflict(tmp_path: Path) -> None:
     paths = [tmp_path / "before.txt", tmp_path / "after.txt"]
     for path, said in zip(
         paths, ("1 a1 became leader at term 9", "9 a1 became leader at term 4"), strict=True

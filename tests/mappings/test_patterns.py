@@ -166,7 +166,7 @@ def test_a_filter_sees_the_end_of_a_json_line(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "pattern", [r"^\x1b\[\d+m(?<node>\w+)\x1b", r"^\033\[32m(?<node>\w+)", r"^(?<node>\w+) up"]
 )
-def test_colours_stay_only_if_a_pattern_names_them(tmp_path: Path, pattern: str) -> None:
+def test_colors_stay_only_if_a_pattern_names_them(tmp_path: Path, pattern: str) -> None:
     assert read(
         tmp_path, "\x1b[32mn1\x1b[0m up\n", f"[text]\npattern = '{pattern}'\n" + EVENT
     ).processes == ("n1",)

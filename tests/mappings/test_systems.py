@@ -388,7 +388,7 @@ def test_a_verdict_does_not_rest_on_who_wrote_a_line_between_two_logs(tmp_path: 
     assert analyzed(tmp_path, text).exit_code != 0
 
 
-def test_a_traceback_that_quotes_a_message_is_no_event(tmp_path: Path) -> None:
+def test_a_traceback_that_quotes_a_message_is_not_an_event(tmp_path: Path) -> None:
     quoted = (
         "    return self.follow('demoting self because I do not have the lock and I was a "
         "leader',\n"

@@ -60,7 +60,7 @@ def rows(turn: str, *, stale: bool, at: float) -> list[str]:
 @pytest.mark.parametrize(
     "at", [3.5, 8.5, 9.5], ids=["between calls", "within a call", "before a new client"]
 )
-def test_clocks_that_turn(turn: str, at: float) -> None:
+def test_clocks_that_wrap_around_keep_the_verdict(turn: str, at: float) -> None:
     text = mapping(TURNS[turn][0])
     for stale in (False, True):
         lines = rows(turn, stale=stale, at=at)
@@ -101,7 +101,7 @@ def test_a_run_of_several_days() -> None:
         ("iso", ["2026-03-04T10:00:00Z", "2026-03-04T10:00:10Z", "2026-03-04T10:00:05Z"]),
     ],
 )
-def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> None:
+def test_any_other_backward_step_in_time_raises_a_question(unit: str, times: list[object]) -> None:
     value = 1 if unit == "s" or "10:00" in str(times[0]) else ""
     lines = [
         f"ann,{call},{t},{t}"
@@ -127,14 +127,16 @@ def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> No
         ("iso", ["2026-10-25 02:50:00", "2026-10-25 02:25:00"]),
     ],
 )
-def test_a_long_step_back_before_a_new_client_is_a_question(unit: str, times: list[str]) -> None:
+def test_a_long_backward_step_before_a_new_client_raises_a_question(
+    unit: str, times: list[str]
+) -> None:
     lines = [
         f"{call},{t},{t}" for call, t in zip(("ann,put,x,1", "bob,get,x,"), times, strict=True)
     ]
     assert check(mapping(unit), lines).exit_code == 3
 
 
-def test_a_step_back_that_changes_no_verdict_is_no_question() -> None:
+def test_a_backward_step_that_changes_no_verdict_raises_no_question() -> None:
     assert (
         check(mapping("s"), ["a,put,x,1,10,11", "a,get,x,1,20,21", "a,get,x,1,15,16"]).exit_code
         == 0
@@ -208,7 +210,7 @@ def test_calls_that_overlap_by_rounding_follow_each_other(times: str, cells: lis
         ] == result.verdict
 
 
-def test_a_process_with_several_calls_at_once_stays_so() -> None:
+def test_a_process_with_overlapping_calls_is_not_made_sequential() -> None:
     lines = ["a,put,x,1,0,10", "a,get,x,,9,12", "a,get,x,1,20,40", "a,get,x,1,25,30"]
     assert check(mapping("ms"), lines).exit_code == 0
     assert check(mapping("ms"), lines[:2]).exit_code == 1

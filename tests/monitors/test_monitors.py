@@ -53,7 +53,7 @@ def seen(run: str, *names: str, **where: object) -> list:
     return events
 
 
-def test_patterns_and_fields() -> None:
+def test_events_are_selected_by_patterns_and_fields() -> None:
     run = 'a x.put x.size=0 tags=["u"]; a x.get; a send y message=1; b receive y message=1'
     assert str(seen(run, "x.*")) == "[a:0, a:1]"
     assert str(seen(run, "x.*", size=None)) == "[a:1]"
@@ -113,7 +113,9 @@ def test_a_rule_gets_events_by_time_but_never_against_program_order() -> None:
         ("", 0, "unknown", "no event matches"),
     ],
 )
-def test_verdicts(run: str, skew: int, verdict: str, words: str) -> None:
+def test_a_monitor_gives_the_expected_verdict_and_message(
+    run: str, skew: int, verdict: str, words: str
+) -> None:
     found = judge(Mutex, run, skew=f"{skew}ns")
     assert found.verdict == verdict and words in repr(found)
 
@@ -126,7 +128,7 @@ def test_the_result_keeps_to_its_schema() -> None:
     assert found["violations"][0]["moment"]["rows"]["holder"]["state 1"]["text"] == "a"
 
 
-def test_recorded_variables() -> None:
+def test_recorded_variables_are_compared_with_the_specification() -> None:
     class Logged(Mutex):
         def recorded(self, event):
             return {"owner": self.holder}
@@ -192,7 +194,7 @@ def test_code_that_never_ends_is_stopped(monkeypatch: pytest.MonkeyPatch) -> Non
         ),
     ],
 )
-def test_a_mistake_in_an_action_is_no_verdict(body, words: str) -> None:
+def test_an_error_in_an_action_is_not_a_verdict(body, words: str) -> None:
     class Wrong(Specification):
         table: dict = {}
         step = action("e")(body)

@@ -84,7 +84,7 @@ def run(rows: list[Row], said: Run | None = None) -> CheckResult:
 
 @examples(200)
 @given(recordings())
-def test_each_send_looked_at(rows: list[Row]) -> None:
+def test_candidate_counts_agree_with_checking_each_send(rows: list[Row]) -> None:
     found = counted(rows)
     stamped = [i for i, row in enumerate(rows) if row["kind"] == "receive" and "lamport" in row]
     assert found.receives.tolist() == stamped
@@ -155,7 +155,7 @@ PING: list[Row] = [
 ]
 
 
-def test_what_is_said() -> None:
+def test_a_violation_gives_the_recorded_and_the_expected_time() -> None:
     result = run(
         [{**row, "name": "m"} for row in PING],
         Run(coverage={p: {"start": True, "end": True} for p in PROCESSES}),
@@ -207,7 +207,7 @@ def test_exact_amounts_name_the_send() -> None:
     )
 
 
-def test_nothing_of_it_enters_the_order() -> None:
+def test_candidates_add_no_happens_before_edges() -> None:
     execution = Execution(trace_of(PING))
     assert run(PING).facts["receives"] == 3
     assert not len(execution.happens_before.edges())

@@ -58,7 +58,7 @@ def messages_of(
 class TestAgainstElimination:
     @examples(200)
     @given(Directions, st.sampled_from([0, EPOCH]))
-    def test_rates_offsets_and_where_no_line_fits(
+    def test_rates_and_offsets_agree_with_the_oracle(
         self, drawn: list[tuple[bool, int, int]], base: int
     ) -> None:
         pair = only_pair(messages_of(drawn, base))
@@ -93,7 +93,9 @@ class TestAgainstElimination:
 
     @examples(120)
     @given(Directions)
-    def test_offsets_at_one_rate(self, drawn: list[tuple[bool, int, int]]) -> None:
+    def test_the_offset_range_is_exactly_the_offsets_that_fit(
+        self, drawn: list[tuple[bool, int, int]]
+    ) -> None:
         low, high = only_pair(messages_of(drawn)).offset_ns
         for offset in range(-13, 14):
             fits = all(r >= s + offset if forward else r >= s - offset for forward, s, r in drawn)
@@ -109,7 +111,7 @@ class TestAgainstElimination:
         st.integers(-300, 300),
         st.integers(-(10**9), 10**9),
     )
-    def test_true_linear_clocks_are_inside(
+    def test_the_true_rate_lies_within_the_bounds(
         self, sent: list[tuple[bool, int, int]], ppm: int, beta: int
     ) -> None:
         def b(t: int) -> int:
@@ -160,7 +162,9 @@ def test_only_other_processes_with_readings_count() -> None:
 @given(
     st.lists(st.tuples(st.sampled_from("abc"), Small, st.sampled_from("abc"), Small), max_size=9)
 )
-def test_all_pairs_at_once_as_one_by_one(messages: list[tuple[str, int, str, int]]) -> None:
+def test_all_pairs_at_once_agree_with_one_pair_at_a_time(
+    messages: list[tuple[str, int, str, int]],
+) -> None:
     found = readings(messages)
     pairs = list(found.pairs())
     drifting = [

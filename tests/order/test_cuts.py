@@ -51,7 +51,9 @@ def counts(cut: Cut) -> oracle.Counts:
 class TestAgainstAllCuts:
     @examples(150)
     @given(executions(max_events=11), st.data())
-    def test_consistency_and_its_neighbours(self, drawn: list[Row], data: st.DataObject) -> None:
+    def test_consistency_and_the_nearest_consistent_cuts_agree_with_the_oracle(
+        self, drawn: list[Row], data: st.DataObject
+    ) -> None:
         rows, hb, _, consistent = prepared(drawn)
         at = any_cut(data, rows)
         cut = Cut.of(hb, at)
@@ -210,7 +212,7 @@ def test_faults_are_outside() -> None:
     assert count_consistent_cuts(Cut.of(hb, {}), Cut.whole(hb)) == 4
 
 
-def test_what_is_not_known_is_told() -> None:
+def test_a_cut_lists_its_doubtful_events() -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "receive", "message": 2},
         {"process": "a", "kind": "send", "message": 1},

@@ -165,7 +165,7 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
         assert closure.has_edge(a, b) == bool(execution.happens_before.precedes(i, j))
 
 
-def test_a_cycle_is_told_with_its_messages() -> None:
+def test_a_cycle_is_reported_with_its_messages() -> None:
     rows = [
         {"process": "a", "kind": "receive", "message": 2},
         {"process": "a", "kind": "send", "message": 1},
@@ -194,7 +194,7 @@ def test_one_process_a_request() -> None:
     assert hb.lamport([1, 79_999]).tolist() == [2, 80_000]
 
 
-def test_cycles_apart_are_all_told() -> None:
+def test_disjoint_cycles_are_all_reported() -> None:
     def pair(a: str, b: str, first: int) -> list[dict[str, object]]:
         return [
             {"process": a, "kind": "receive", "message": first},

@@ -37,7 +37,7 @@ def draw_run(data: st.DataObject, rows: list[Row]) -> tuple[list[int], list[Stam
 
 @examples(120)
 @given(executions(), st.data())
-def test_the_algorithm_is_silent(rows: list[Row], data: st.DataObject) -> None:
+def test_correct_hybrid_clocks_raise_no_alarm(rows: list[Row], data: st.DataObject) -> None:
     rows = with_seq(rows)
     readings, found = draw_run(data, rows)
     assert set(errors(rows, found, readings)) <= {HybridError.NONE}
@@ -45,7 +45,7 @@ def test_the_algorithm_is_silent(rows: list[Row], data: st.DataObject) -> None:
 
 @examples(150)
 @given(executions(), st.data())
-def test_any_other_timestamp_is_found(rows: list[Row], data: st.DataObject) -> None:
+def test_any_wrong_timestamp_is_found(rows: list[Row], data: st.DataObject) -> None:
     rows = with_seq(rows)
     if not rows:
         return

@@ -47,7 +47,7 @@ def channels_of(steps: list[tuple[str, str, bool]]) -> tuple[list[Row], list[int
 
 @examples(120)
 @given(STEPS)
-def test_the_kth_receive_is_of_the_kth_send(steps: list[tuple[str, str, bool]]) -> None:
+def test_the_kth_receive_matches_the_kth_send(steps: list[tuple[str, str, bool]]) -> None:
     rows, sender = channels_of(steps)
     found = execution(rows, fifo=True, reliable=True)
     assert found.messages.send_of.tolist() == sender
@@ -71,7 +71,7 @@ PAIR: list[Row] = [
     ),
     st.data(),
 )
-def test_what_is_missing_never_joins_a_receive_with_another_send(
+def test_missing_events_never_match_a_receive_with_the_wrong_send(
     steps: Any, data: st.DataObject
 ) -> None:
     """Of a recording that tells of its gaps, every join is that of the whole one."""
@@ -92,13 +92,13 @@ def test_what_is_missing_never_joins_a_receive_with_another_send(
         assert send < 0 or old[send] == sender[old[row]]
 
 
-def test_a_first_place_that_is_not_zero_leaves_its_process_out() -> None:
+def test_a_process_whose_seq_does_not_start_at_zero_is_not_matched() -> None:
     late = execution([{**PAIR[0], "seq": 1}, {**PAIR[1], "seq": 0}], fifo=True, reliable=True)
     assert late.messages.send_of.tolist() == [-1, -1]
     assert "could not be matched" in late.happens_before.words
 
 
-def test_nothing_is_matched_by_place_unless_declared() -> None:
+def test_nothing_is_matched_by_position_unless_declared() -> None:
     for channels in ({}, {"fifo": True}, {"reliable": True}):
         assert execution(PAIR, **channels).messages.send_of.tolist() == [-1, -1]
     found = execution(PAIR, fifo=True, reliable=True).happens_before

@@ -143,7 +143,7 @@ def judged(rows: list[Row], text: str, meaning: Meaning) -> None:
 class TestAgainstAllObservations:
     @examples(150)
     @given(executions(max_events=9), st.data())
-    def test_conjunctions(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_conjunctions_agree_with_the_oracle(self, rows: list[Row], data: st.DataObject) -> None:
         text, meaning = data.draw(conjunctions())
         judged(with_states(rows, data), text, meaning)
 
@@ -154,14 +154,18 @@ class TestAgainstAllObservations:
         ),
         st.data(),
     )
-    def test_two_processes_that_talk(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_a_conjunction_over_two_communicating_processes_agrees_with_the_oracle(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = with_seq([{**row, "x.n": data.draw(st.sampled_from([0, 1, 1]))} for row in rows])
         text = 'x.n["a"] == 1 and x.n["b"] == 1'
         judged(rows, text, lambda state: state["a"].get("x.n") == 1 and state["b"].get("x.n") == 1)
 
     @examples(150)
     @given(executions(max_events=8), st.data())
-    def test_anything(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_arbitrary_conditions_agree_with_the_oracle(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = with_states(rows, data)
         text, meaning = data.draw(conditions(rows))
         judged(rows, text, meaning)
@@ -208,7 +212,7 @@ def test_two_leaders_at_once() -> None:
     )
 
 
-def test_a_budget_that_does_not_suffice_is_no_answer() -> None:
+def test_an_exhausted_budget_gives_no_result() -> None:
     rows = [{"process": p, "kind": "internal", "x.n": k} for k in range(20) for p in PROCESSES]
     execution = Execution(trace_of(rows))
     for detect in (possibly, definitely):
@@ -332,7 +336,9 @@ def test_names_and_types_that_the_trace_does_not_have(text: str, column: int, wo
 @pytest.mark.parametrize(
     "text", ['x.s["a"] == "nobody wrote it"', 'count(x.s == "nobody wrote it") >= 1']
 )
-def test_a_text_that_nobody_recorded_is_told(decide: Callable[..., Detection], text: str) -> None:
+def test_a_string_that_never_occurs_is_reported(
+    decide: Callable[..., Detection], text: str
+) -> None:
     found = decide(Execution(trace_of(SETTLED)), text)
     assert found.answer is False
     assert 'x.s is never "nobody wrote it" in this run' in found.reason

@@ -120,7 +120,7 @@ def agree(found: Detection, true: set[Counts], text: str) -> None:
 class TestAgainstAllCuts:
     @examples(150)
     @given(executions(max_events=8), totals(), st.data())
-    def test_extremes_and_comparisons(
+    def test_extremes_and_comparisons_agree_with_the_oracle(
         self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject
     ) -> None:
         small = Small(drawn_rows(rows, data))
@@ -144,7 +144,7 @@ class TestAgainstAllCuts:
 
     @examples(120)
     @given(executions(max_events=7), totals(), st.integers(-2, 3), st.data())
-    def test_with_other_conditions(
+    def test_totals_with_other_conditions_agree_with_the_oracle(
         self, rows: list[Row], total: tuple[str, Meaning], number: int, data: st.DataObject
     ) -> None:
         small = Small(drawn_rows(rows, data))
@@ -165,7 +165,7 @@ class TestAgainstAllCuts:
 
     @examples(120)
     @given(executions(max_events=9), st.data())
-    def test_up(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_up_follows_crashes_and_restarts(self, rows: list[Row], data: st.DataObject) -> None:
         kinds = st.sampled_from(["internal", "crash", "restart"])
         rows = [
             {**row, "kind": data.draw(kinds)} if row["kind"] == "internal" else row for row in rows
@@ -208,7 +208,7 @@ class TestAgainstAllCuts:
 
     @examples(150)
     @given(executions(max_events=9), totals(), st.data())
-    def test_windows(
+    def test_windows_agree_with_the_oracle(
         self, rows: list[Row], total: tuple[str, Meaning], data: st.DataObject
     ) -> None:
         small = Small(drawn_rows(rows, data))
@@ -234,7 +234,7 @@ class TestAgainstAllCuts:
 
     @examples(100)
     @given(executions(max_events=8), totals(), st.integers(0, 6), st.data())
-    def test_clocks(
+    def test_clock_bounds_agree_with_the_oracle(
         self, rows: list[Row], total: tuple[str, Meaning], skew: int, data: st.DataObject
     ) -> None:
         rows = drawn_rows(rows, data)
@@ -308,10 +308,10 @@ def _less(small: Small, cut: Counts) -> bool:
 
 
 @pytest.mark.usefixtures("mode")
-class TestWhateverWasRecorded:
+class TestArbitraryRecordings:
     @examples(150)
     @given(recordings(max_events=9), totals(), st.integers(-2, 3), st.data())
-    def test_an_answer_is_right_or_none(
+    def test_a_result_is_correct_or_absent_on_damaged_runs(
         self, rows: list[Row], total: tuple[str, Meaning], number: int, data: st.DataObject
     ) -> None:
         """Cycles, orphans, ids sent twice, messages without ids: the totals of these may have no
@@ -350,7 +350,7 @@ def messages(*rows: tuple[str, str, int | str | None], **more: Any) -> Execution
     return Execution(trace_of(built, **more))
 
 
-def test_what_was_sent_or_received_again_counts_once() -> None:
+def test_a_message_sent_or_received_again_counts_once() -> None:
     twice = messages(
         ("a", "send", 1), ("b", "receive", 1), ("b", "receive", 1), ("c", "receive", 1)
     )
@@ -363,7 +363,7 @@ def test_what_was_sent_or_received_again_counts_once() -> None:
     assert definitely(lost, "in_flight() == 1").answer, "it stays in flight from its send on"
 
 
-def test_messages_that_cannot_be_told_apart_are_no_answer() -> None:
+def test_indistinguishable_messages_give_no_result() -> None:
     both = messages(("a", "send", 1), ("b", "send", 1), ("c", "receive", 1))
     assert "several processes sent" in possibly(both, "in_flight() > 1").reason
     unnamed = messages(("a", "send", 1), ("a", "send", None), ("b", "receive", 1))
@@ -383,7 +383,7 @@ def test_messages_that_cannot_be_told_apart_are_no_answer() -> None:
     assert "message ids" in possibly(Execution(trace_of(clocks)), "in_flight() > 0").reason
 
 
-def test_messages_matched_by_their_places() -> None:
+def test_messages_matched_by_position() -> None:
     rows = [
         {"process": "a", "kind": "send", "peer": "b"},
         {"process": "a", "kind": "send", "peer": "b"},
@@ -393,7 +393,7 @@ def test_messages_matched_by_their_places() -> None:
     assert [end.value for end in extremes(execution, 'in_flight("a", "b")')] == [0, 2]
 
 
-def test_totals_too_large_or_no_numbers() -> None:
+def test_large_totals_are_exact_and_non_numeric_ones_are_refused() -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "send", "message": 1, "x.n": 3 * 10**9 + 1, "x.f": 0.5},
         {"process": "b", "kind": "receive", "message": 1, "x.n": 4 * 10**9 + 2},
@@ -413,7 +413,7 @@ def test_totals_too_large_or_no_numbers() -> None:
     assert "too large" in caught.value.summary
 
 
-def test_a_step_that_leaps_over_the_number() -> None:
+def test_a_sum_that_skips_a_value_never_equals_it() -> None:
     rows = [{"process": p, "kind": "internal", "x.n": n} for n in (3, 0, 5) for p in "abc"]
     execution = Execution(trace_of(rows))
     assert possibly(execution, "sum(x.n) == 7").answer is False
@@ -465,7 +465,7 @@ BUSY = (
 )
 
 
-def test_the_time_is_asked_before_each_piece_of_a_minimum_cut(
+def test_the_budget_is_checked_before_each_piece_of_a_minimum_cut(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     total = 'in_flight() - 2 * in_flight("b", "a")'
@@ -484,7 +484,7 @@ def test_the_time_is_asked_before_each_piece_of_a_minimum_cut(
     assert "time ran out" in possibly(messages(*BUSY), f"{total} > 5", budget_s=-1).reason
 
 
-def test_the_time_is_asked_between_conjunctions() -> None:
+def test_the_budget_is_checked_between_conjunctions() -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "internal", "x.n": 1},
         {"process": "a", "kind": "send", "message": 1, "x.n": 2},
@@ -500,7 +500,7 @@ def test_the_time_is_asked_between_conjunctions() -> None:
         assert ask(execution, neither).answer is False
 
 
-def test_windows_that_are_none() -> None:
+def test_an_invalid_or_empty_window_is_reported() -> None:
     execution = messages(("a", "send", 1), ("b", "receive", 1))
     hb = execution.happens_before
     with pytest.raises(ValueError, match="first contained in the second"):
@@ -548,7 +548,7 @@ def test_clocks_exclude_what_messages_allow() -> None:
     assert not definitely(execution, 'x.n["a"] == 0 and x.n["b"] == 1').answer
 
 
-def test_clocks_that_cannot_be_believed() -> None:
+def test_unusable_clocks_give_a_reason() -> None:
     back = at_times(("a", 1, 5), ("a", 0, 4), ("b", 1, 16))
     found = possibly(back, ONE_EACH, skew_ns=10**9)
     assert found.answer is None and found.reason == "time_ns goes backward at a:1 (once at a)"
@@ -571,7 +571,7 @@ def test_clocks_that_cannot_be_believed() -> None:
     assert possibly(Execution(trace_of(rows)), ONE_EACH, skew_ns=10_000_000).answer
 
 
-def test_too_much_to_write_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_exceeding_the_size_limit_gives_a_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tracekit.order.scope.MAX_COMPONENTS", 8)
     execution = at_times(("a", 1, 0), ("a", 0, 10), ("b", 1, 16), ("b", 0, 30))
     found = possibly(execution, 'x.n["a"] > x.n["b"]')

@@ -187,7 +187,7 @@ def test_a_servers_wrong_clock_excuses_nothing() -> None:
     )
 
 
-def test_staleness() -> None:
+def test_wrong_clocks_cause_no_false_staleness_violation() -> None:
     run = Run(bounds={"staleness_versions": 0})
     check = "consistency.bounded-staleness"
     assert judge(check, CORRECT, run).verdict is Verdict.HOLDS
@@ -209,7 +209,7 @@ def test_skew_does_not_apply_to_the_order_of_one_recorder() -> None:
     assert result.verdict is Verdict.VIOLATED
 
 
-def test_strict_serializability() -> None:
+def test_wrong_clocks_cause_no_false_strict_serializability_violation() -> None:
     check = "isolation.strict-serializable"
     assert judge(check, CORRECT).verdict is Verdict.HOLDS
     own = [*call("behind", 60, "write", 3), *call("behind", 70, "read", result=2)]
@@ -219,7 +219,7 @@ def test_strict_serializability() -> None:
 @pytest.mark.parametrize(
     ("reader", "expected"), [("ahead", Verdict.UNKNOWN), ("behind", Verdict.VIOLATED)]
 )
-def test_durability(reader: str, expected: Verdict) -> None:
+def test_wrong_clocks_cause_no_false_durability_violation(reader: str, expected: Verdict) -> None:
     adds = [*call("ahead", 1000, "add", "1"), *PROOF, *call("behind", 30, "add", "2")]
     read = call(reader, 1070, "read", result="[1]", **{"final?": True})
     assert judge("consistency.durability", [*adds, *read]).verdict is expected

@@ -81,7 +81,9 @@ def relation(hb: HappensBefore) -> set[tuple[int, int]]:
 class TestTrueVectors:
     @examples(150)
     @given(executions(), st.randoms(use_true_random=False))
-    def test_the_relation_its_edges_and_its_answers(self, rows: list[Row], random: Any) -> None:
+    def test_the_recovered_relation_and_its_edges_agree_with_the_oracle(
+        self, rows: list[Row], random: Any
+    ) -> None:
         rows = stamped(rows)
         random.shuffle(rows)
         before = truth(rows)
@@ -116,7 +118,9 @@ class TestTrueVectors:
 
     @examples(100)
     @given(executions(), st.sampled_from([("send",), ("send", "receive"), ("send", "internal")]))
-    def test_where_only_some_events_tick(self, rows: list[Row], ticks: tuple[str, ...]) -> None:
+    def test_order_is_recovered_if_only_some_events_tick(
+        self, rows: list[Row], ticks: tuple[str, ...]
+    ) -> None:
         rows = stamped(rows, ticks)
         assert relation(recovered(rows)) == truth(rows), (
             "every message comes from an event that ticked"
@@ -175,7 +179,9 @@ class TestWrongVectors:
 
     @examples(150)
     @given(executions(), st.data(), st.booleans())
-    def test_any_numbers_at_all(self, rows: list[Row], data: st.DataObject, whole: bool) -> None:
+    def test_arbitrary_vectors_give_a_valid_order(
+        self, rows: list[Row], data: st.DataObject, whole: bool
+    ) -> None:
         vectors = st.lists(st.integers(0, 4), min_size=4, max_size=4)
         rows = [{**row, "vclock": data.draw(vectors)} for row in with_seq(rows)]
         self.check(rows, recovered(rows, None if whole else OPEN_ENDED))
@@ -277,7 +283,7 @@ def test_events_without_clocks_are_ordered_by_program_order_only() -> None:
     assert "1 events without clocks" in hb.words
 
 
-def test_several_senders_words_and_reasons() -> None:
+def test_a_receive_with_several_senders_is_explained() -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "send", "seq": 0, "vclock": [1, 0, 0, 0]},
         {"process": "b", "kind": "send", "seq": 0, "vclock": [0, 1, 0, 0]},

@@ -63,7 +63,7 @@ def broken_levels(trace: Trace) -> list[str]:
         ("serializable", "write-skew", []),
     ],
 )
-def test_what_postgres_allows(
+def test_each_postgres_level_allows_its_known_anomalies(
     level: str, name: str, broken: list[str], postgres: PostgresCluster
 ) -> None:
     trace = race(postgres.url, level, name, print)

@@ -22,7 +22,9 @@ def test_the_page_has_each_demo() -> None:
 
 @pytest.mark.usefixtures("scratch")
 @pytest.mark.parametrize("name", NAMES)
-def test_a_story(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_demo_prints_what_its_page_quotes(
+    name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     require(name)
     story = STORIES[name]
     code = tracekit("record", "demo", name)

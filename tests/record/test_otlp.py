@@ -183,7 +183,7 @@ def request(number: int, size: int | None = None) -> bytes:
     )
 
 
-def test_what_is_acknowledged_is_in_the_file(tmp_path: Path) -> None:
+def test_acknowledged_spans_are_in_the_file(tmp_path: Path) -> None:
     spans = [span(1, "client", 1, 9), span(2, "server", 2, 8, 1, "b")]
     first, second = (json.dumps(otlp([one])).encode() for one in spans)
     (tmp_path / "spans.pb").write_text("an older recording")
@@ -194,7 +194,7 @@ def test_what_is_acknowledged_is_in_the_file(tmp_path: Path) -> None:
         assert events(read_trace(receiver.path)) == events(trace_of(tmp_path, spans))
 
 
-def test_refusals(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bad_requests_are_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(receiving, "MAX_REQUEST_BYTES", 1000)
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         assert (

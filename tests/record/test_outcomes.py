@@ -86,7 +86,7 @@ def test_a_write_that_is_stored_before_a_refusal_is_unknown(write: Callable[[str
     ("error", "in_constructor", "kind"),
     [(Rejected(), False, "fail"), (TimeoutError(), True, "fail"), (TimeoutError(), False, "info")],
 )
-def test_what_proves_that_nothing_happened(
+def test_only_some_errors_prove_that_a_call_failed(
     error: Exception, in_constructor: bool, kind: str
 ) -> None:
     def throw(*_: object) -> None:

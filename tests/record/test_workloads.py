@@ -79,7 +79,7 @@ def test_lost_writes_are_found(name: str) -> None:
 
 
 @pytest.mark.parametrize("call", [Call("cas", "x", 1, 2), Call("read", "x")])
-def test_an_answer_without_a_meaning_is_unknown(call: Call) -> None:
+def test_a_response_without_a_meaning_is_unknown(call: Call) -> None:
     client = SimpleNamespace(cas=lambda *_: None, read=lambda key: b"bytes")
     outcome = Session("c1", History(Run()), lambda: client).perform(call)
     assert outcome.kind == "info" and str(outcome.error).startswith("TypeError")

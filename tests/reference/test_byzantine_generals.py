@@ -81,7 +81,7 @@ def test_3_om_1_copes_with_every_traitor_among_four() -> None:
             assert traitor == 0 or set(done.values()) == {order}, "IC2"
 
 
-def test_2_nothing_helps_against_one_of_three() -> None:
+def test_2_one_traitor_among_three_breaks_validity() -> None:
     found = [(order, done) for order, done in outcomes(3, 2) if set(done.values()) != {order}]
     assert found and all((order, done) == (ATTACK, {"n2": RETREAT}) for order, done in found)
 
@@ -123,7 +123,7 @@ def test_lieutenants_do_what_the_paper_says_of_what_they_heard() -> None:
 
 
 @pytest.mark.parametrize("strategy", STRATEGIES)
-def test_as_many_traitors_as_there_may_be(strategy: str) -> None:
+def test_the_maximum_number_of_traitors_is_tolerated(strategy: str) -> None:
     result = analyze(
         PROTOCOL.simulate(
             Simulation(4, 2, "sync", operations=8, settings={"byzantine": strategy}), None
@@ -135,7 +135,9 @@ def test_as_many_traitors_as_there_may_be(strategy: str) -> None:
 @pytest.mark.parametrize(
     ("nodes", "strategy", "rule"), [(3, "contrary", "validity"), (6, "two-faced", "agreement")]
 )
-def test_one_more_is_too_many(nodes: int, strategy: str, rule: str) -> None:
+def test_one_traitor_too_many_breaks_a_rule_and_an_assumption(
+    nodes: int, strategy: str, rule: str
+) -> None:
     settings = {"byzantine": strategy, "faulty": "f+1"}
     result = analyze(
         PROTOCOL.simulate(Simulation(nodes, 0, "sync", operations=8, settings=settings), None)
@@ -153,7 +155,7 @@ def test_every_mutant_is_caught_by_its_check(mutant: str) -> None:
     assert_blamed(trace, mutant)
 
 
-def test_rounds_stay_together_in_a_long_war() -> None:
+def test_rounds_stay_synchronized_in_a_long_run() -> None:
     assert analyze(
         protocols()["byzantine-generals"].simulate(Simulation(4, 3, "sync", operations=600), None)
     )

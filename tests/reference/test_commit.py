@@ -120,7 +120,7 @@ class TestTwoPhaseCommit:
         assert (bench.kinds, bench.sent) == (["yes"], {"n1": Vote("t", "yes")})
         assert bench.noted["held"] == ("k2",)
 
-    def test_who_votes_no_aborts_at_once(self) -> None:
+    def test_a_participant_that_votes_no_aborts_at_once(self) -> None:
         bench = participant(TwoPhaseCommitNode).hear("n1", VoteRequest("u", MEMBERS, ("k2",)))
         assert bench.sent == {"n1": Vote("u", "no")}
         assert (bench.noted["vote"], bench.noted["decision"]) == ("no", "abort")
@@ -135,7 +135,7 @@ class TestTwoPhaseCommit:
         assert bench.sent == {"n2": Decision("t", "commit"), "n3": Decision("t", "commit")}
         assert Reply("c1", Outcome("t", "commit")) in bench.effects
 
-    def test_one_no_aborts_and_who_has_voted_no_is_not_told(self) -> None:
+    def test_one_no_vote_aborts_and_its_voter_is_not_notified(self) -> None:
         bench = two_begun().hear("n3", Vote("t", "no"))
         assert bench.sent == {"n2": Decision("t", "abort")}
 
@@ -179,7 +179,7 @@ class TestTwoPhaseCommit:
             "n3": two.DecisionResponse("t", "commit")
         }
 
-    def test_who_has_not_voted_aborts_when_it_is_asked_and_votes_no_from_then_on(self) -> None:
+    def test_a_participant_that_has_not_voted_aborts_when_asked_and_then_votes_no(self) -> None:
         bench = Bench(TwoPhaseCommitNode, "n3").hear("n2", two.DecisionRequest("t"))
         assert (bench.sent, bench.kinds) == ({"n2": two.DecisionResponse("t", "abort")}, ["abort"])
         assert bench.hear("n1", VoteRequest("t", MEMBERS, ("k3",))).sent == {"n1": Vote("t", "no")}
@@ -227,7 +227,7 @@ class TestThreePhaseCommit:
         assert bench.send_all() == {"n2": Decision("t", "commit"), "n3": Decision("t", "commit")}
         assert bench.kinds == ["start", "pre-commit", "commit"]
 
-    def test_who_does_not_acknowledge_has_failed_and_is_not_waited_for(self) -> None:
+    def test_a_participant_that_does_not_acknowledge_is_not_waited_for(self) -> None:
         bench = three_committable().hear("n2", three.PreCommitAck("t")).wait("wait t")
         assert bench.noted["decision"] == "commit"
 
@@ -278,7 +278,7 @@ class TestThreePhaseCommit:
         other = elected().hear("n3", three.StateResponse("t", "committable"))
         assert (other.noted["committable"], other.noted["decision"]) == (True, "commit")
 
-    def test_who_has_not_voted_has_aborted(self) -> None:
+    def test_a_participant_that_has_not_voted_has_aborted(self) -> None:
         for asks in (
             three.StateRequest("t"),
             three.DecisionRequest("t"),
@@ -290,7 +290,7 @@ class TestThreePhaseCommit:
                 "n1": Vote("t", "no")
             }
 
-    def test_who_recovers_asks_and_takes_no_part_in_elections(self) -> None:
+    def test_a_recovering_participant_asks_and_takes_no_part_in_elections(self) -> None:
         for before, kinds in (
             (three_committable(), ["start", "pre-commit"]),
             (participant(ThreePhaseCommitNode), ["yes"]),
@@ -386,7 +386,7 @@ def test_every_mutant_is_caught_within_ten_seeds(name: str, mutant: str) -> None
 
 
 @pytest.mark.parametrize("name", BOTH)
-def test_clients_and_the_end(name: str) -> None:
+def test_clients_get_the_decided_outcome_of_every_transaction(name: str) -> None:
     protocol = BOTH[name]
     trace = protocol.simulate(
         Simulation(4, 2, protocol.networks[0], faults=("crash",), operations=60), None
@@ -450,7 +450,7 @@ def test_other_networks_break_an_assumption_of_three_phase_commit(network: str) 
 
 
 @pytest.mark.slow
-def test_a_partition_breaks_three_phase_commit_and_is_said_so() -> None:
+def test_a_partition_breaks_three_phase_commit_and_the_result_says_so() -> None:
     """What the book warns of: after a partition, both sides elect a coordinator."""
     verdicts = []
     for seed in range(12):

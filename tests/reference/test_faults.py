@@ -135,7 +135,7 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
         ("[[fault]]\nat = '1s'\nname = 'crash'", "TK406", "does not name its fault"),
     ],
 )
-def test_a_file_that_is_no_schedule(text: str, code: str, words: str, tmp_path: Path) -> None:
+def test_a_file_that_is_not_a_schedule(text: str, code: str, words: str, tmp_path: Path) -> None:
     with pytest.raises(TracekitError) as caught:
         RAFT.simulate(Simulation(5, faults=(written(tmp_path, text),), operations=10), None)
     assert caught.value.code == code

@@ -145,7 +145,7 @@ def test_a_lease_ends_by_the_clock_of_the_leading_server_and_not_before() -> Non
     assert answers(server.tell("a", Extend(2, "l", token))) == [("a", "refused")]
 
 
-def test_who_takes_over_has_the_newest_table_and_lets_every_lease_begin_anew() -> None:
+def test_a_new_leader_takes_the_newest_table_and_restarts_every_lease() -> None:
     before = Server()
     before.lead()
     before.grant("a")

@@ -124,7 +124,7 @@ def test_2_2_one_promise_holds_for_every_slot() -> None:
 
 
 @pytest.mark.parametrize("message", [Prepare(12, 1), Accept(Pvalue(12, 1, None))])
-def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(
+def test_2_5_an_acceptor_records_its_response_in_stable_storage_before_it_sends_it(
     message: Any,
 ) -> None:
     stable = Stable()
@@ -172,7 +172,7 @@ def test_pmmc_a_preempted_leader_stops_and_its_next_ballot_is_higher() -> None:
     assert process.ballot > 1000
 
 
-def test_who_does_not_lead_names_the_leader() -> None:
+def test_a_follower_names_the_leader() -> None:
     replica = node()
     replica.on_message(0, "n3", Prepare(12, 1))
     (answer,) = sent(replica.on_message(0, "c1", ClientRequest(write(1))), ClientResponse)
@@ -206,7 +206,7 @@ def test_a_restart_goes_on_from_the_checkpoint_and_the_log() -> None:
     assert again.machine.digest == replica.machine.digest
 
 
-def test_the_digest_is_of_the_state_and_not_of_the_way_there() -> None:
+def test_the_digest_depends_only_on_the_state() -> None:
     first = Machine()
     second = Machine()
     commands = [Command("c1", 1, "write", "a", "1"), Command("c2", 1, "write", "b", "2")]

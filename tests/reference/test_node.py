@@ -257,7 +257,7 @@ def test_8_a_request_that_comes_twice_is_executed_once_and_answered_twice() -> N
     assert server.log.last_index == length
 
 
-def test_8_a_command_that_stands_in_the_log_twice_is_applied_once() -> None:
+def test_8_a_command_that_appears_in_the_log_twice_is_applied_once() -> None:
     server = node(members=("n1",))
     server.on_timer(0, "election")
     swap = Command("c1", 2, "cas", "k", "[5,6]")

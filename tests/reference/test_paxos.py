@@ -85,7 +85,7 @@ def test_p1a_an_acceptor_accepts_unless_it_has_answered_a_greater_prepare_reques
 
 
 @pytest.mark.parametrize("message", [Prepare(1, 7), Accept(1, Proposal(7, "x"))])
-def test_2_5_an_acceptor_records_its_answer_in_stable_storage_before_it_sends_it(
+def test_2_5_an_acceptor_records_its_response_in_stable_storage_before_it_sends_it(
     message: Any,
 ) -> None:
     effects = node().on_message(0, "n2", message)

@@ -176,7 +176,7 @@ def test_4_3_a_checkpoint_is_stable_with_messages_of_a_quorum_and_moves_the_wate
     assert sent(hear(node, ("n1", PrePrepare(proposal(WINDOW + 1), write(WINDOW + 1)))), Prepare)
 
 
-def test_4_4_who_is_behind_takes_over_a_proven_state() -> None:
+def test_4_4_a_lagging_replica_installs_a_proven_state() -> None:
     node = replica()
     late = replica("n3")
     for n in range(1, CHECKPOINT + 1):
@@ -223,7 +223,7 @@ class TestViewChanges:
     ) -> None:
         assert self.new_view().proposals == (Proposal(5, 1, NO_OP), proposal(2, view=5))
 
-    def test_a_backup_computes_it_itself(self) -> None:
+    def test_a_backup_verifies_the_new_view_itself(self) -> None:
         message = self.new_view()
         wrong = NewView(5, message.view_changes, (Proposal(5, 1, NO_OP), Proposal(5, 2, NO_OP)))
         few = NewView(5, message.view_changes[:2], message.proposals)
@@ -254,7 +254,7 @@ class TestViewChanges:
         )
         assert executed(hear(again, ("n3", write(2)))) == [said.digest]
 
-    def test_what_is_not_proven_does_not_count(self) -> None:
+    def test_an_unproven_view_change_is_ignored(self) -> None:
         node = replica()
         # n1 is the primary, no backup
         forged = ViewChange(1, self.nothing, (Prepared(proposal(2), ("n1", "n4")),))
@@ -262,7 +262,7 @@ class TestViewChanges:
         assert node.active
 
 
-def test_a_restart_goes_on_with_what_was_said() -> None:
+def test_a_restarted_replica_is_bound_by_its_earlier_messages() -> None:
     stable = process.Stable()
     node = replica()
     for effect in hear(

@@ -89,7 +89,7 @@ def test_other_settings_break_no_rule_either(settings: dict[str, str]) -> None:
 
 
 @pytest.mark.slow
-def test_what_the_extensions_are_about_happens_in_runs() -> None:
+def test_runs_exercise_every_extension() -> None:
     rows = [row for seed in range(4) for row in rows_of(run(seed, NETWORKS[seed % 3]))]
     names = {row["name"] for row in rows if "name" in row}
     assert names >= {
@@ -144,7 +144,7 @@ def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> Non
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
-def test_what_gives_a_bug_its_opportunity_breaks_nothing_by_itself(mutant: str) -> None:
+def test_the_conditions_for_a_mutant_break_nothing_with_correct_nodes(mutant: str) -> None:
     """The faults, clients and settings of a mutant, and correct nodes."""
     design = designs()["raft"]
     bugs = {name: replace(bug, node=None) for name, bug in design.bugs.items()}

@@ -95,7 +95,7 @@ class TestPreVote:
         assert (server.role, server.term, server.vote) == ("pre-candidate", 1, "")
         assert sent(effects) == [PreVote(2, 2, 1)] * 4
 
-    def test_9_6_it_stands_once_a_majority_would_vote(self) -> None:
+    def test_9_6_a_server_becomes_candidate_once_a_majority_would_vote(self) -> None:
         server = follower(1)
         server.on_timer(0, "election")
         server.on_message(0, "n2", PreVoteResponse(2, True))
@@ -163,7 +163,7 @@ class TestSnapshots:
         assert isinstance(message, InstallSnapshot)
         assert message.snapshot.last_index == server.log.base == 4
 
-    def test_figure_13_a_new_snapshot_takes_the_place_of_a_conflicting_log(self) -> None:
+    def test_figure_13_a_new_snapshot_replaces_a_conflicting_log(self) -> None:
         server = follower(1, 1, 1)
         effects = server.on_message(0, "n2", InstallSnapshot(4, snapshot(2, 3), 7))
         assert (server.log.base, server.log.last_index, server.commit, server.applied) == (
@@ -194,7 +194,7 @@ class TestSnapshots:
         assert (server.log.base, server.applied, server.store.values) == (0, 3, {"k": "3"})
         assert sent(effects) == [InstallSnapshotResponse(1, 2)]
 
-    def test_what_a_snapshot_includes_matches_any_previous_entry(self) -> None:
+    def test_entries_within_a_snapshot_pass_the_consistency_check(self) -> None:
         server = RaftNode("n1", MEMBERS, Random(0))
         server.on_start(Stable({"term": 2, "vote": "", "snapshot": snapshot(5, 2)}, []))
         entries = tuple(Entry(2, None) for _ in range(4))
@@ -236,7 +236,7 @@ class TestMembership:
         stores(server, "n3")
         assert server.commit == before + 1
 
-    def test_4_2_1_a_learner_shows_as_such_and_does_not_stand(self) -> None:
+    def test_4_2_1_a_learner_records_its_role_and_never_campaigns(self) -> None:
         server = follower(1)
         learner = Entry(1, Configuration(("n2", "n3"), (), ("n1",)))
         server.on_message(0, "n2", AppendEntries(1, 1, 1, (learner,), 2))
@@ -299,14 +299,14 @@ class TestTransfer:
         assert TimeoutNow(1) not in sent(behind.on_message(0, "admin", request), "n2")
         assert TimeoutNow(1) in stores(behind, "n2")
 
-    def test_3_10_meanwhile_clients_are_sent_away_and_afterwards_no_more(self) -> None:
+    def test_3_10_clients_are_redirected_only_during_a_transfer(self) -> None:
         server = leader()
         server.on_message(0, "admin", AdminRequest(1, leader="n2"))
         assert sent(server.on_message(0, "c1", READ)) == [ClientResponse(9, "redirect")]
         server.on_timer(0, "transfer")
         assert ClientResponse(9, "redirect") not in sent(server.on_message(0, "c1", READ))
 
-    def test_3_10_the_target_stands_at_once_and_nobody_protects_the_leader(self) -> None:
+    def test_3_10_the_target_campaigns_at_once_and_voters_do_not_protect_the_leader(self) -> None:
         target = follower(1)
         target.on_message(0, "n2", AppendEntries(1, 1, 1, (), 0))
         effects = target.on_message(0, "n2", TimeoutNow(1))

@@ -19,7 +19,7 @@ from tracekit.trace.parquet import to_table
 RAFT = protocols()["raft"]
 
 
-def test_the_catalogue_is_installed() -> None:
+def test_the_catalog_is_installed() -> None:
     assert installed()["raft"] == RAFT
     assert RAFT.default_nodes == 5
     assert [m.name for m in RAFT.mutants] == [
@@ -57,7 +57,7 @@ def test_default_faults_are_drawn_from_the_seed_and_all_of_them_occur() -> None:
     assert schedule_of(Simulation(5, 3, faults=()), RAFT.faults).kinds == ()
 
 
-def test_progress_is_told() -> None:
+def test_progress_is_reported() -> None:
     told: list[tuple[int, int]] = []
     RAFT.simulate(Simulation(3, operations=100), lambda done, total: told.append((done, total)))
     assert told == [(64, 100), (100, 100)]

@@ -91,7 +91,7 @@ def test_a_server_adopts_newer_values_only_and_acknowledges_all() -> None:
     assert sent(node.on_message(0, "n3", Query(operation, "y"))) == [Answer(operation, INITIAL)]
 
 
-def test_what_was_acknowledged_survives_a_crash() -> None:
+def test_acknowledged_writes_survive_a_crash() -> None:
     node = server()
     operation = Operation("c9", 1)
     new = Versioned(Tag(2, "c1"), "7")

@@ -75,7 +75,7 @@ def trace() -> Trace:
 
 
 class TestRaftUnderKillsAndPartitions:
-    def test_every_check_holds_and_clients_saw_one_copy(self, trace: Trace) -> None:
+    def test_every_check_holds_and_the_history_is_linearizable(self, trace: Trace) -> None:
         result = analyze(trace)
         assert {c.check: c.verdict for c in result.required if c.verdict is not Verdict.HOLDS} == {}
         assert result.exit_code == 0
@@ -268,7 +268,7 @@ def test_an_ambush_waits_for_an_event_in_another_process() -> None:
     assert len(crashed) == 2
 
 
-class TestWhatCannotBeHad:
+class TestRefusedSettings:
     @pytest.mark.parametrize("fault", ["clock-drift", "clock-step"])
     def test_clocks_of_their_own(self, fault: str, tmp_path: Path) -> None:
         path = tmp_path / "plan.toml"
@@ -285,7 +285,7 @@ class TestWhatCannotBeHad:
             assert "crash" in str(caught.value.want)
             assert fault not in str(caught.value.want)
 
-    def test_not_even_by_chance_or_for_a_mutant(self) -> None:
+    def test_simulator_only_faults_are_never_drawn_over_tcp(self) -> None:
         raft = designs()["raft"]
         drawn = {
             kind for seed in range(60) for kind in plan_of(raft, over_tcp(seed=seed)).schedule.kinds
@@ -295,11 +295,11 @@ class TestWhatCannotBeHad:
         with pytest.raises(TracekitError, match="only be simulated"):
             plan_of(replace(raft, bugs=by_name(bug)), over_tcp(mutant="m"))
 
-    def test_more_processes_than_a_machine_bears(self) -> None:
+    def test_too_many_nodes_are_refused(self) -> None:
         with pytest.raises(TracekitError, match="too many nodes"):
             RAFT.simulate(over_tcp(1000), None)
 
-    def test_a_schedule_of_somebody_else(self, tmp_path: Path) -> None:
+    def test_a_schedule_that_names_an_unknown_process_is_refused(self, tmp_path: Path) -> None:
         path = tmp_path / "plan.toml"
         path.write_text("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n9'\n")
         with pytest.raises(TracekitError, match="n9, which is not part of the run"):
@@ -368,7 +368,9 @@ class TestNothingIsLeft:
         assert (set(children_of(os.getpid())), listening()) == before
         assert list(folder.iterdir()) == []
 
-    def test_after_a_run_that_listened(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_a_run_listens_only_on_loopback_and_leaves_nothing_behind(
+        self, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         seen = []
 
         def look(done: int, total: int) -> None:
@@ -383,7 +385,9 @@ class TestNothingIsLeft:
         assert all(address.startswith("0100007F:") for address in addresses), "on 127.0.0.1 only"
 
     @pytest.mark.parametrize("function", ["on_timer", "on_message"])
-    def test_after_an_error_in_a_node(self, function: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_an_error_in_a_node_is_reported_and_leaves_nothing_behind(
+        self, function: str, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         failing = (sys.executable, "-P", "-m", "tests.reference.failing_node", function)
         monkeypatch.setattr(processes, "COMMAND", failing)
         with pytest.raises(TracekitError) as caught:
@@ -392,7 +396,9 @@ class TestNothingIsLeft:
         assert "ZeroDivisionError: on purpose" in str(caught.value.found)
         assert str(caught.value.at).startswith("n")
 
-    def test_after_a_node_that_cannot_start(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_a_node_that_cannot_start_leaves_nothing_behind(
+        self, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.setattr(
             processes, "COMMAND", (sys.executable, "-c", "raise SystemExit('no such thing')")
         )
@@ -400,14 +406,14 @@ class TestNothingIsLeft:
             RAFT.simulate(over_tcp(faults=()), None)
         assert caught.value.found == "no such thing"
 
-    def test_after_an_error_in_the_parent(self) -> None:
+    def test_an_error_in_the_parent_leaves_nothing_behind(self) -> None:
         def fails(done: int, total: int) -> None:
             raise ZeroDivisionError("on purpose")
 
         with pytest.raises(ZeroDivisionError, match="on purpose"):
             RAFT.simulate(over_tcp(faults=()), fails)
 
-    def test_after_the_deadline(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_a_missed_deadline_leaves_nothing_behind(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(run, "deadline", lambda simulation: 2.0)
         with pytest.raises(TracekitError) as caught:
             RAFT.simulate(over_tcp(operations=1_000_000, faults=()), None)
@@ -441,7 +447,7 @@ class TestInterruptions:
         ("number", "code"),
         [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)],
     )
-    def test_the_run_ends_in_order(self, number: int, code: int, tmp_path: Path) -> None:
+    def test_a_signal_ends_the_run_cleanly(self, number: int, code: int, tmp_path: Path) -> None:
         parent, nodes = self.started(tmp_path)
         parent.send_signal(number)
         _, notification = parent.communicate(timeout=REACHES)

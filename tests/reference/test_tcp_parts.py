@@ -107,7 +107,7 @@ class TestFrames:
         ],
         ids=lambda thing: getattr(thing, "__name__", type(thing).__name__),
     )
-    def test_nothing_but_data_is_made(self, thing: Any) -> None:
+    def test_only_allowed_classes_are_unpickled(self, thing: Any) -> None:
         with pytest.raises(InvalidFrame, match="not a class that protocols may send"):
             loads(pickle.dumps(thing, protocol=5))
 
@@ -129,7 +129,7 @@ class TestFrames:
 
     @examples(100)
     @given(st.binary(max_size=60))
-    def test_any_bytes_are_a_value_or_foreign(self, data: bytes) -> None:
+    def test_arbitrary_bytes_give_a_value_or_an_invalid_frame(self, data: bytes) -> None:
         """But for those that number a memo: they can ask for all memory, which is why strangers are
         not unpickled.
         """
@@ -171,7 +171,7 @@ class TestJournal:
 
     @examples(60)
     @given(persists, st.integers(0, 400))
-    def test_a_torn_end_leaves_what_was_whole(
+    def test_a_torn_journal_keeps_its_complete_records(
         self, tmp_path_factory: pytest.TempPathFactory, steps: Any, cut: int
     ) -> None:
         path = self.path(tmp_path_factory)
@@ -185,7 +185,7 @@ class TestJournal:
 
     @examples(60)
     @given(persists, st.integers(0, 9))
-    def test_what_no_event_followed_is_taken_back(
+    def test_records_that_no_event_followed_are_rolled_back(
         self, tmp_path_factory: pytest.TempPathFactory, steps: Any, events: int
     ) -> None:
         """The record before which there were k events stands if there are k + 1 or more."""
@@ -208,7 +208,7 @@ class TestJournal:
         path.write_bytes(data)
         assert stable_at(path) == states[1]
 
-    def test_it_is_forced_to_the_disk_before_anything_leaves(
+    def test_the_journal_is_synced_before_anything_is_sent(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         notification: list[str] = []
@@ -341,15 +341,13 @@ class TestHost:
             (kind, "demo.start", 1)
         ]
 
-    def test_a_restart_that_notes_nothing_is_a_row_and_a_start_is_none(
-        self, tmp_path: Path
-    ) -> None:
+    def test_a_silent_restart_gets_a_row_and_a_silent_start_does_not(self, tmp_path: Path) -> None:
         rows, _ = played(tmp_path, Scripted([SetTimer("t", 10**12)]), begun)
         assert rows == []
         rows, _ = played(tmp_path, Scripted([SetTimer("t", 10**12)]), begun, again=True)
         assert [row["kind"] for row in rows] == ["restart"]
 
-    def test_what_is_stable_is_followed_by_the_row_that_tells_it(self, tmp_path: Path) -> None:
+    def test_a_stable_write_is_followed_by_the_row_that_records_it(self, tmp_path: Path) -> None:
         """Killed after the receive and before the note, the process must not keep what the note
         would have told.
         """
@@ -419,7 +417,7 @@ class TestHost:
         rows, _ = played(tmp_path, process, scene)
         assert [row["name"] for row in rows] == ["demo.n"] * 4 + ["demo.timer"]
 
-    def test_what_happens_after_the_end_is_nothing(self, tmp_path: Path) -> None:
+    def test_nothing_is_recorded_after_the_end(self, tmp_path: Path) -> None:
         async def scene(host: Host) -> None:
             host.take(Start())
             host.take(Start())
@@ -430,7 +428,7 @@ class TestHost:
         )
         assert [row["name"] for row in rows] == ["demo.n"]
 
-    def test_watched_events_are_told(self, tmp_path: Path) -> None:
+    def test_watched_events_are_reported(self, tmp_path: Path) -> None:
         async def scene(host: Host) -> None:
             host.take(Watch("demo.n"))
             host.take(Start())

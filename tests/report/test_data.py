@@ -140,7 +140,7 @@ def test_fault_spans() -> None:
     ]  # fmt: skip
 
 
-def test_what_does_not_fit_is_left_out_and_named() -> None:
+def test_events_that_do_not_fit_are_omitted_and_listed() -> None:
     _result, execution = quiet(300)
     whole = Columns(execution).pack([], 10**9)
     small = Columns(execution).pack([], 6_000)
@@ -192,7 +192,7 @@ def test_a_leader_that_restarts_leads_no_more() -> None:
     assert changes.leads.tolist() == [True, False, False]
 
 
-def test_a_fault_whose_end_is_left_out_does_not_last_for_ever(
+def test_a_fault_whose_end_is_left_out_does_not_last_forever(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("tracekit.report.html.bands.MAX_FAULTS", 3)

@@ -108,7 +108,7 @@ def test_a_finding_has_its_broken_assumption_and_its_consequences(tab: Tab, show
     assert "pbft.agreement" in tab.text("article:visible .callout.cause")
 
 
-def test_only_steps_are_labelled_and_other_events_on_hover(tab: Tab, show: Opener) -> None:
+def test_only_steps_are_labeled_and_other_events_on_hover(tab: Tab, show: Opener) -> None:
     show("channel-overtaken", "run")
     assert "message" in tab.text(".legend")
     assert "fault" not in tab.text(".legend")
@@ -127,7 +127,7 @@ def test_only_steps_are_labelled_and_other_events_on_hover(tab: Tab, show: Opene
     )
 
 
-def test_why_it_is_wrong_is_about_this_run(tab: Tab, show: Opener) -> None:
+def test_the_explanation_of_a_violation_is_specific_to_the_run(tab: Tab, show: Opener) -> None:
     (violation,) = show("history-stale-read").violations
     assert tab.page.locator(".lanes").is_hidden()  # The history is drawn only once.
     tab.page.get_by_text("Why is this wrong?").first.click()

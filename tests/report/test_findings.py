@@ -77,7 +77,7 @@ def test_a_page_lists_all_violations_or_says_how_many(total: int, listed: int) -
     assert (f"this report includes only {listed}" in page) == (listed < total)
 
 
-def test_terms_differ_in_colour_and_rivals_do_not(tab: Tab, tmp_path: Path) -> None:
+def test_terms_differ_in_color_and_rivals_do_not(tab: Tab, tmp_path: Path) -> None:
     two_leaders(15).write_html(tmp_path / "page.html")
     tab.open(tmp_path / "page.html", "raft.election-safety/1?w=4:0~5:14")
     tab.drawn()

@@ -62,7 +62,7 @@ def has_secret(page: Path) -> bool:
 
 
 @pytest.mark.parametrize("date", ["2026-03-01 ", "Mar  1 ", ""])
-def test_other_lines_are_placed_by_their_time_or_beside_their_neighbors(
+def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
     tmp_path: Path, date: str
 ) -> None:
     api = calls(3)

@@ -182,7 +182,7 @@ def test_a_link_holds_what_is_seen(open_page: Any) -> None:
 
 
 @pytest.mark.slow
-def test_what_is_seen_can_be_saved_and_read_again(open_page: Any, tmp_path: Path) -> None:
+def test_the_current_view_can_be_saved_and_read_again(open_page: Any, tmp_path: Path) -> None:
     _, execution = figure8()
     page = open_page("figure8").page
     page.keyboard.press("w")
@@ -197,7 +197,7 @@ def test_what_is_seen_can_be_saved_and_read_again(open_page: Any, tmp_path: Path
 
 
 @pytest.mark.slow
-def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
+def test_hostile_strings_are_shown_and_do_nothing(open_page: Any) -> None:
     seen = open_page("hostile")
     page = seen.page
     shown = page.content() and page.locator("body").inner_text()

@@ -108,7 +108,7 @@ def test_keywords_refusals_and_timeouts() -> None:
         (lambda store: (store.inc(7), store.get(7)), "seems to have none"),
     ],
 )
-def test_unclear_calls_are_errors_with_their_place(
+def test_unclear_calls_are_errors_with_their_location(
     use: Callable[[Any], None], message: str
 ) -> None:
     with (

@@ -39,7 +39,7 @@ def built(values: list[Any], name: str = "x.y") -> Trace:
         ("vclock", [3], 1, "3 (int)"),
     ],
 )
-def test_the_place_and_the_value_are_named(
+def test_an_error_names_the_position_and_the_value(
     name: str, values: list[Any], at: int, found: str
 ) -> None:
     with pytest.raises(TracekitError) as caught:

@@ -138,7 +138,7 @@ class TestMalformed:
         assert told > 100
 
 
-class TestSetAside:
+class TestSkippedRows:
     def test_rows_without_process_or_kind(self, tmp_path: Path) -> None:
         columns = {
             "process": ["a", None, "a", ""],
@@ -163,7 +163,7 @@ class TestSetAside:
         assert [trace.fields(row).get("vclock") for row in range(4)] == [[1], None, None, None]
         assert trace.set_aside.count == 4
 
-    def test_places_are_those_of_the_file(self, tmp_path: Path) -> None:
+    def test_row_numbers_are_those_of_the_file(self, tmp_path: Path) -> None:
         trace = read_parquet(
             write(tmp_path / "t", {"process": ["a", None, "a", "", "b"], "kind": ["send"] * 5})
         )
@@ -231,7 +231,7 @@ class TestAccepted:
         assert trace.fields(0)["mine.list"] == [1, 2]
         assert "mine.blob" in trace.fields(0)
 
-    def test_projection(self, tmp_path: Path) -> None:
+    def test_only_the_requested_columns_are_read(self, tmp_path: Path) -> None:
         trace = read_parquet(write(tmp_path / "t", {**GOOD, "x": [1, 2, 3]}), columns=["message"])
         assert set(trace.columns) == {"message"}
 

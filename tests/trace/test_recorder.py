@@ -144,7 +144,7 @@ class TestFile:
         Recorder(tmp_path / "a.jsonl", "a")
         assert not joined(tmp_path / "a.jsonl").complete
 
-    def test_operations(self, tmp_path: Path) -> None:
+    def test_operations_are_recorded_with_their_values(self, tmp_path: Path) -> None:
         with Recorder(tmp_path / "c.jsonl", "c1") as client:
             write = client.invoke("write", "x", "text")
             client.ok(write)
@@ -174,7 +174,7 @@ class TestFile:
         (row,) = rows(tmp_path / "f.jsonl")
         assert row["kind"] == "fault" and not {"lamport", "vclock"} & row.keys()
 
-    def test_mistakes_are_told_and_record_nothing(self, tmp_path: Path) -> None:
+    def test_mistakes_are_reported_and_record_nothing(self, tmp_path: Path) -> None:
         recorder = Recorder(tmp_path / "n1.jsonl", "n1")
         with pytest.raises(ValueError, match="lamport"):
             recorder.event("e", {"lamport": 3})
@@ -409,7 +409,7 @@ def valid_rows(path: Path) -> list[dict[str, Any]]:
 
 
 class TestContext:
-    def test_headers(self, tmp_path: Path) -> None:
+    def test_headers_carry_clocks_between_recorders(self, tmp_path: Path) -> None:
         with Recorder(tmp_path / "é.jsonl", "é 1") as a, Recorder(tmp_path / "b.jsonl", "b") as b:
             headers = a.inject({"Accept": "*/*"}, "request", to="b")
             assert headers["Accept"] == "*/*"
@@ -479,7 +479,7 @@ class TestContext:
 
 
 class TestConcurrency:
-    def test_threads(self, tmp_path: Path) -> None:
+    def test_threads_can_share_a_recorder(self, tmp_path: Path) -> None:
         a, b = (Recorder(tmp_path / f"{name}.jsonl", name) for name in "ab")
 
         def work() -> None:
@@ -505,7 +505,7 @@ class TestConcurrency:
             assert of.tolist() == list(range(len(of)))
         assert judged(trace).exit_code == 0
 
-    def test_asyncio(self, tmp_path: Path) -> None:
+    def test_asyncio_tasks_can_share_a_recorder(self, tmp_path: Path) -> None:
         a, b = (Recorder(tmp_path / f"{name}.jsonl", name) for name in "ab")
 
         async def run() -> None:
@@ -530,7 +530,7 @@ class TestConcurrency:
         assert len(trace) == 200
         assert judged(trace).exit_code == 0
 
-    def test_a_signal_handler_that_interrupts_a_step_is_told(self, tmp_path: Path) -> None:
+    def test_a_signal_handler_that_interrupts_a_step_is_reported(self, tmp_path: Path) -> None:
         def nested() -> int:
             recorder.event("from the handler")
             return 0
@@ -599,7 +599,7 @@ class TestChildren:
             parent.stdout.close()
         assert [file.name for file in tmp_path.iterdir()] == ["n1.jsonl"]
 
-    def test_a_copy_is_no_second_writer(self, tmp_path: Path) -> None:
+    def test_a_pickled_copy_gets_its_own_process_name(self, tmp_path: Path) -> None:
         recorder = Recorder(tmp_path / "n1.jsonl", "n1")
         copy = pickle.loads(pickle.dumps(recorder))
         assert copy.process == f"n1.{os.getpid()}"

@@ -9,7 +9,7 @@ from tests.examples import recording
 from tracekit.protocols import protocols
 
 
-def test_a_window_knows_who_is_byzantine():
+def test_a_window_knows_which_processes_are_byzantine():
     run = recording("""
         nemesis fault fault.byzantine fault.process=n2 time_ns=0
         n1 smr.apply smr.index=1 smr.command=a time_ns=10

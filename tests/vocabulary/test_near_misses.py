@@ -21,11 +21,11 @@ def test_near_misses(written):
 
 
 @pytest.mark.parametrize("written", ["raft.term", "term", "raft.timeout", "latency", "bank.total"])
-def test_other_names(written):
+def test_unrelated_names_are_not_near_misses(written):
     assert near_miss(written, domain_fields()) is None
 
 
-def test_no_known_name_is_taken_for_another():
+def test_no_known_name_is_mistaken_for_another():
     events = {event for vocabulary in vocabularies().values() for event in vocabulary.events}
     assert not [
         name for known in (events, domain_fields()) for name in known if near_miss(name, known)
@@ -56,7 +56,7 @@ def test_clocks_do_not_pass_for_a_protocol_whose_fields_are_all_misspelled():
     )
 
 
-def test_a_column_beside_the_known_one_is_another_field():
+def test_a_similar_column_next_to_the_known_one_is_another_field():
     result = run({"process": "n1", "lamport": 3, "lamports": 0})
     assert result.exit_code == 0
     assert not any("lamports" in assumption for assumption in result.rests_on)

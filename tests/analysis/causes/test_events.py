@@ -29,7 +29,7 @@ def cause(between, server="replica.server=r2"):
     return violation.cause
 
 
-def test_a_message_with_the_key_and_the_value():
+def test_a_message_with_the_key_and_value_shows_when_the_write_arrived():
     found = cause(
         "p send message=4 peer=r2 key=x value=1 time_ns=2000000\n"
         "r2 receive message=4 time_ns=26000000"
@@ -39,7 +39,7 @@ def test_a_message_with_the_key_and_the_value():
     )
 
 
-def test_request_ids():
+def test_request_ids_show_when_the_server_saw_the_read_and_the_write():
     found = cause(
         "r2 lookup request=b time_ns=11000000\nr2 store request=a time_ns=15000000", server=""
     )
@@ -60,7 +60,7 @@ def test_only_the_faults_in_between_and_of_this_server_are_named():
     )
 
 
-def test_the_stale_reads_of_a_partition():
+def test_stale_reads_are_attributed_to_their_server_and_its_partition():
     result = tracekit.analyze("raft-stale-reads")
     assert re.fullmatch(
         r"All 5 .* were served by n2, all during the partition at 311.5 ms\.",
@@ -69,7 +69,7 @@ def test_the_stale_reads_of_a_partition():
     assert result.violations[0].cause.code == "late-write"
 
 
-def test_a_deposed_leader():
+def test_the_cause_names_a_deposed_leader_and_its_successor():
     summary = tracekit.analyze("raft-read-index-without-quorum").violations[0].cause.summary
     assert re.search(
         r"n\d still acted as the leader in term \d, although n\d had been elected in term \d",
@@ -132,7 +132,7 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
     assert compared
 
 
-def test_spans(tmp_path):
+def test_the_cause_of_a_stale_read_is_found_in_spans(tmp_path):
     def call(number, name, start, **more):
         return span(number, "client", start, start + 4, service="shop", op=name, key="x", **more)
 

@@ -52,7 +52,7 @@ def cause(files, **settings):
         ("overwritten", "In between, it applied the write of 7, which the read returned."),
     ],
 )
-def test_what_the_replica_had(tmp_path, code, summary):
+def test_the_cause_says_what_the_replica_had_received(tmp_path, code, summary):
     found = cause(write(tmp_path, STORIES[code]))
     assert (found.code, found.server) == (code, "replica-2")
     assert summary in found.summary
@@ -61,12 +61,12 @@ def test_what_the_replica_had(tmp_path, code, summary):
 @pytest.mark.slow
 @pytest.mark.parametrize("style", sorted(STYLES.keys() - {"time of day"}))
 @pytest.mark.parametrize("client_style", ["logging", "json"])
-def test_any_style_of_log(tmp_path, style, client_style):
+def test_the_cause_is_the_same_in_any_log_style(tmp_path, style, client_style):
     assert cause(write(tmp_path, LATE, style, client_style=client_style)).summary == LATE_SUMMARY
 
 
 @pytest.mark.slow
-def test_times_of_day_are_compared_only_with_their_like(tmp_path):
+def test_times_of_day_are_compared_only_with_other_times_of_day(tmp_path):
     assert cause(write(tmp_path, LATE, "time of day")).summary == LATE_SUMMARY
     assert cause(write(tmp_path, LATE, "time of day", client_style="logging")).code == "server"
 
@@ -121,7 +121,7 @@ def test_a_server_that_logs_no_writes_is_not_said_to_lack_one(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_line_about_a_failure_is_not_taken_for_the_write(tmp_path):
+def test_a_line_about_a_failure_is_not_mistaken_for_the_write(tmp_path):
     found = cause(write(tmp_path, [FIRST, at_replica(206, "dropped", 8, 4)]))
     assert (
         found.summary == "replica-2 served the read 94 ms after it first recorded the write of 8."
@@ -249,7 +249,7 @@ def test_a_write_in_free_text(text, is_named):
         ("10:00:00 [primary] PUT x=1 forwarded to replica-2", ["primary"], Stage.SENT),
     ],
 )
-def test_who_wrote_a_line_and_what_it_says(line, names, stage):
+def test_a_line_is_split_into_its_writer_and_its_replication_stage(line, names, stage):
     header, message = split_header(line)
     assert (header, stage_of(message, ["x"])) == (names, stage)
 

@@ -52,7 +52,7 @@ def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wordi
 
 @pytest.mark.slow
 @pytest.mark.parametrize("style", STYLES)
-def test_any_style_of_log(tmp_path, style):
+def test_replica_values_are_found_in_any_log_style(tmp_path, style):
     files = write(
         tmp_path,
         STORIES["applied-late"],
@@ -160,5 +160,5 @@ def test_servers_that_share_a_file_with_the_clients(tmp_path):
         ("host=primary msg=listening", ""),
     ],
 )
-def test_topics(message, topic):
+def test_the_topic_of_a_message_is_extracted(message, topic):
     assert read_topic(message) == topic

@@ -73,7 +73,7 @@ def codes(result: CheckResult) -> list[str]:
     return [violation.anomaly for violation in result.violations]
 
 
-def test_a_right_transaction_keeps_every_rule() -> None:
+def test_a_correct_transaction_keeps_every_rule() -> None:
     builder = TraceBuilder(NAMES, Run(quiescent=True))
     for row in [*READY, *PRE, *ACK, COMMIT, *TOLD]:
         builder.add(row)
@@ -103,7 +103,7 @@ def test_a_right_transaction_keeps_every_rule() -> None:
         ("pre-commit", [*READY, PRE[0], COMMIT], "committed-before-pre-commit", ["b:0", "a:5"]),
     ],
 )  # fmt: skip
-def test_each_breach_with_its_witness(
+def test_each_violation_is_reported_with_its_witness(
     name: str, rows: list[Row], anomaly: str, events: list[str]
 ) -> None:
     result = judge(name, rows, shown=True)
@@ -111,35 +111,35 @@ def test_each_breach_with_its_witness(
     assert [e.event for e in result.violations[0].events] == events
 
 
-def test_a_coordinator_that_forgot_its_decision() -> None:
+def test_a_coordinator_that_forgets_its_decision_in_a_crash_violates_irrevocability() -> None:
     lost = [{**row, "process": "a"} for row in (CRASH, RESTART)]
     (violation,) = judge("irrevocable", [*VOTED, COMMIT, *lost, ABORT]).violations
     assert [e.event for e in violation.events] == ["a:3", "a:4", "a:6"]
     assert "It failed in between (a:4) and lost its state." in violation.summary
 
 
-def test_one_process_that_decides_both_disagrees_with_nobody() -> None:
+def test_a_process_that_decides_both_ways_does_not_violate_agreement() -> None:
     assert judge("agreement", [*VOTED, COMMIT, ABORT]).verdict is Verdict.HOLDS
 
 
 class TestCommitWhenPossible:
     """AC4 binds where nothing fails."""
 
-    def test_a_crash_after_the_vote_excuses(self) -> None:
+    def test_a_crash_after_the_vote_justifies_an_abort(self) -> None:
         result = judge("commit-when-possible", [*VOTED, CRASH, RESTART, ABORT])
         assert (result.verdict, result.facts["aborted after a failure"]) == (Verdict.HOLDS, 1)
 
-    def test_a_crash_after_the_abort_does_not(self) -> None:
+    def test_a_crash_after_the_abort_does_not_justify_it(self) -> None:
         rows = [*VOTED, ABORT, *message("a", "b", 3, "decision", decision="abort"), CRASH]
         assert codes(judge("commit-when-possible", rows)) == ["aborted-without-reason"]
 
-    def test_a_clock_of_all_orders_what_messages_do_not(self) -> None:
+    def test_a_global_clock_orders_a_crash_and_an_abort_that_messages_do_not(self) -> None:
         rows = [{**row, "true_time_ns": i} for i, row in enumerate([*VOTED, ABORT, CRASH])]
         assert codes(judge("commit-when-possible", rows)) == ["aborted-without-reason"]
         rows = [{**row, "true_time_ns": i} for i, row in enumerate([*VOTED, CRASH, ABORT])]
         assert judge("commit-when-possible", rows).verdict is Verdict.HOLDS
 
-    def test_a_lost_message_of_the_transaction_excuses(self) -> None:
+    def test_a_lost_message_of_the_transaction_justifies_an_abort(self) -> None:
         assert judge("commit-when-possible", [*VOTED, TOLD[0], ABORT]).verdict is Verdict.HOLDS
         other = at("a", "decision", "send", txn="u", message=9, peer="b")
         assert codes(judge("commit-when-possible", [*VOTED, other, ABORT])) == [
@@ -148,7 +148,7 @@ class TestCommitWhenPossible:
         nameless = {k: v for k, v in other.items() if k != "commit.txn"}
         assert judge("commit-when-possible", [*VOTED, nameless, ABORT]).verdict is Verdict.HOLDS
 
-    def test_votes_that_had_not_come_excuse(self) -> None:
+    def test_outstanding_votes_justify_an_abort(self) -> None:
         result = judge("commit-when-possible", [*ASKED, ABORT, *message("b", "a", 2, "vote")])
         assert result.facts["aborted before all votes had come"] == 1
         assert result.verdict is Verdict.HOLDS
@@ -159,7 +159,7 @@ class TestCommitWhenPossible:
         "left_out", [(), ("message",), ("peer",), ("message", "peer"), ("commit.message_vote",)]
     )
     @pytest.mark.parametrize("shown", [False, True])
-    def test_who_has_not_received_a_vote_may_give_up(
+    def test_a_coordinator_that_lacks_a_vote_may_abort(
         self, clock: str, left_out: tuple[str, ...], shown: bool
     ) -> None:
         """Whatever else is recorded: that the vote was cast before, that it was sent, another
@@ -185,7 +185,7 @@ class TestCommitWhenPossible:
         assert codes(result) == ["aborted-without-reason"]
         assert result.rests_on == ("failures: only those that are recorded",)
 
-    def test_who_aborts_because_another_one_has_need_not_know_why(self) -> None:
+    def test_a_process_may_abort_because_another_one_did(self) -> None:
         """c gives up on the vote of b, and tells a, which has all votes."""
         names = ["a", "b", "c"]
         begin = at("a", "begin", participants=names, vote="yes")
@@ -230,14 +230,14 @@ class TestTermination:
             "never-decided"
         ]
 
-    def test_who_has_decided_needs_no_rest(self) -> None:
+    def test_termination_holds_without_quiescence_if_all_have_decided(self) -> None:
         assert judge("termination", RIGHT, quiescent=None).verdict is Verdict.HOLDS
 
 
 class TestPreCommit:
     """Operational participants count; those that have failed do not."""
 
-    def test_a_crash_excuses_unless_it_is_known_to_come_later(self) -> None:
+    def test_a_crash_justifies_an_abort_unless_it_is_known_to_come_later(self) -> None:
         result = judge("pre-commit", [*READY, PRE[0], CRASH, COMMIT])
         assert (result.verdict, result.facts["failed participants excused"]) == (Verdict.HOLDS, 1)
         assert judge("pre-commit", [*READY, PRE[0], COMMIT, CRASH]).verdict is Verdict.HOLDS, (
@@ -253,17 +253,17 @@ class TestPreCommit:
         )
         assert codes(judge("pre-commit", timed, shown=True)) == ["committed-before-pre-commit"]
 
-    def test_a_crash_before_the_vote_is_none_of_the_transaction(self) -> None:
+    def test_a_crash_before_the_vote_does_not_excuse_a_skipped_pre_commit(self) -> None:
         rows = [CRASH, RESTART, *READY, PRE[0], COMMIT]
         assert codes(judge("pre-commit", rows, shown=True)) == ["committed-before-pre-commit"]
 
-    def test_two_phase_commit_has_no_such_phase(self) -> None:
+    def test_the_pre_commit_check_does_not_apply_to_two_phase_commit(self) -> None:
         builder = TraceBuilder(NAMES)
         for row in RIGHT:
             builder.add(row)
         assert not checks()["atomic-commit.pre-commit"].applies(Execution(builder.build()))
 
-    def test_the_sentence_for_a_coordinator_that_is_uncertain_itself(self) -> None:
+    def test_the_summary_says_that_the_coordinator_itself_was_uncertain(self) -> None:
         rows = [
             *VOTED,
             at("b", "pre_commit", committable=True),
@@ -283,7 +283,7 @@ class TestBlocking:
         *message("a", "b", 8, "decision_response", decision="commit"),
     )  # fmt: skip
 
-    def test_windows_and_what_was_held(self) -> None:
+    def test_uncertainty_windows_are_measured_with_what_they_held(self) -> None:
         timed = [{**row, "true_time_ns": 1000 * i} for i, row in enumerate(self.rows)]
         facts = judge("blocking", timed).facts
         assert (facts["uncertain"], facts["blocked"], facts["never ended"]) == (2, 1, 0)
@@ -292,7 +292,7 @@ class TestBlocking:
             "uncertain_ns": 9000, "blocked_ns": 4000, "held": ["k2"],
         }  # fmt: skip
 
-    def test_without_clocks_they_are_counted(self) -> None:
+    def test_uncertainty_windows_are_only_counted_without_clocks(self) -> None:
         result = judge("blocking", list(self.rows))
         assert result.verdict is Verdict.HOLDS
         assert "blocked_ns" not in result.facts
@@ -329,7 +329,9 @@ def without(rows: list[Row], *fields: str) -> list[Row]:
         ("validity", [{**BEGIN, "commit.participants": ["a", "b", "zoe"]}, *RIGHT[1:]], "zoe is not recorded"),
     ],
 )  # fmt: skip
-def test_what_is_not_recorded_leaves_it_unknown(name: str, rows: list[Row], words: str) -> None:
+def test_missing_information_leaves_the_verdict_unknown_with_a_reason(
+    name: str, rows: list[Row], words: str
+) -> None:
     result = judge(name, rows)
     assert result.verdict is Verdict.UNKNOWN, result
     assert any(words in reason for reason in result.reasons), result.reasons
@@ -345,7 +347,9 @@ def test_what_is_not_recorded_leaves_it_unknown(name: str, rows: list[Row], word
         ("commit-when-possible", [*VOTED, ABORT]),
     ],
 )
-def test_what_may_be_missing_is_no_violation(name: str, rows: list[Row]) -> None:
+def test_a_violation_that_missing_events_could_explain_is_unknown(
+    name: str, rows: list[Row]
+) -> None:
     assert judge(name, rows, shown=True).verdict is Verdict.VIOLATED
     partial = judge(name, rows, shown=True, coverage={"b": {"start": False, "end": True}})
     assert partial.verdict is Verdict.UNKNOWN
@@ -366,7 +370,9 @@ def test_what_may_be_missing_is_no_violation(name: str, rows: list[Row]) -> None
         ),
     ],
 )
-def test_what_shows_in_the_events_themselves_stays_a_violation(name: str, rows: list[Row]) -> None:
+def test_a_violation_in_the_recorded_events_remains_despite_gaps(
+    name: str, rows: list[Row]
+) -> None:
     aside = SetAsides({"bad row": 1}, (SetAside("row 3", "bad row"),))
     assert judge(name, rows, set_aside=aside).verdict is Verdict.VIOLATED
     gaps = [{**row, "seq": 2 * i} for i, row in enumerate(rows)]
@@ -384,7 +390,7 @@ def test_the_log_of_a_coordinator_alone_shows_the_votes_that_it_received() -> No
     )
 
 
-def test_an_order_without_messages_is_the_recorders() -> None:
+def test_without_messages_the_recorders_index_orders_events() -> None:
     rows = [
         {**row, "index": i} for i, row in enumerate(without([BEGIN, COMMIT, *VOTED[1:]], "message"))
     ]
@@ -394,7 +400,7 @@ def test_an_order_without_messages_is_the_recorders() -> None:
 
 
 @pytest.mark.parametrize("name", [n for n in checks() if n.startswith("atomic-commit.")])
-def test_every_page_is_whole(name: str) -> None:
+def test_every_page_is_complete(name: str) -> None:
     assert tuple(checks()[name].page) == HEADINGS
 
 
@@ -440,7 +446,7 @@ def nonsense(draw: random.Random, numbers: bool) -> Row:
 @pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(30):
         builder = TraceBuilder()
@@ -458,7 +464,7 @@ def unheard(rows: list[Row]) -> list[Row]:
     return [row for row in rows if row["kind"] != "receive" or row["name"] not in telling]
 
 
-def test_receipts_that_nobody_records_leave_open_what_was_known() -> None:
+def test_unrecorded_receipts_leave_validity_and_pre_commit_unknown() -> None:
     found = judge("validity", unheard(RIGHT))
     assert found.verdict is Verdict.UNKNOWN
     assert (
@@ -471,7 +477,7 @@ def test_receipts_that_nobody_records_leave_open_what_was_known() -> None:
     assert judge("validity", indexed).verdict is Verdict.HOLDS
 
 
-def test_places_that_two_events_share_are_no_total_order() -> None:
+def test_duplicate_indexes_are_not_a_total_order() -> None:
     rows = [
         at("b", "vote", vote="yes", participants=["a", "b"]),
         at("a", "begin", vote="yes"),
@@ -486,7 +492,7 @@ def test_places_that_two_events_share_are_no_total_order() -> None:
     assert judge("validity", late).verdict is Verdict.VIOLATED
 
 
-def test_two_phases_are_not_three_where_nobody_is_ever_committable() -> None:
+def test_the_pre_commit_check_does_not_apply_if_no_process_is_ever_committable() -> None:
     builder = TraceBuilder(NAMES, Run())
     for row in (*VOTED, {**COMMIT, "commit.committable": False}):
         builder.add(row)

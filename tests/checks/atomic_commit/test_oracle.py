@@ -93,7 +93,7 @@ def _unrecorded(row: Row, run: oracle.Run) -> bool:
 
 @examples(100)
 @given(SEEDS)
-def test_definitions(seed: int) -> None:
+def test_checks_agree_with_the_oracle(seed: int) -> None:
     compare(play(seed))
 
 
@@ -139,7 +139,7 @@ def test_a_witness_is_in_causal_order(seed: int) -> None:
 
 @examples(30)
 @given(SEEDS)
-def test_compiled_kernels_say_the_same(seed: int) -> None:
+def test_compiled_kernels_agree_with_python(seed: int) -> None:
     judged = trace(play(seed))
     interpreted = results(judged)
     with pytest.MonkeyPatch.context() as patch:

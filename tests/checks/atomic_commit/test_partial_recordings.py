@@ -28,7 +28,7 @@ protocol has not."""
 
 @examples(50)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 4]), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(
+def test_omitted_kinds_of_events_cause_no_false_alarm(
     protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
 ) -> None:
     trace = correct_run(protocol, seed, nodes)
@@ -40,7 +40,7 @@ def test_sorts_of_events_left_out(
 
 @examples(20)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
-def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
+def test_an_omitted_field_and_omitted_kinds_of_events_cause_no_false_alarm(
     protocol: str, seed: int, drawn: int, indexed: bool
 ) -> None:
     draw = Random(drawn)
@@ -56,7 +56,7 @@ def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
 
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
-def test_single_events_left_out_break_what_the_pages_say(
+def test_single_omitted_events_violate_only_the_documented_rules(
     protocol: str, seed: int, drawn: int, indexed: bool
 ) -> None:
     draw = Random(drawn)
@@ -122,7 +122,7 @@ def test_the_reason_names_the_process_that_leaves_something_out(
         ("three-phase-commit", ("n2", "commit.pre_commit", "receive"), "pre-commit"),
     ],
 )
-def test_what_a_process_tells_others_stands_for_what_it_does_not_record(
+def test_a_sent_message_substitutes_for_an_unrecorded_local_event(
     protocol: str, left_out: Part, check: str
 ) -> None:
     execution = Execution(without(correct_run(protocol, 0, 3), [left_out], False))

@@ -11,7 +11,7 @@ from tracekit.trace.run import Run
 SENT = [row(process, "broadcast", f"m{process}") for process in PROCESSES]
 
 
-def test_a_message_that_nobody_broadcast() -> None:
+def test_delivering_a_message_that_nobody_broadcast_is_a_violation() -> None:
     rows = [*SENT, row("a", "deliver", "x")]
     (found,) = check(trace(rows), "integrity").violations
     assert found.summary == (
@@ -26,7 +26,7 @@ def test_a_message_that_nobody_broadcast() -> None:
         assert unknown.verdict is Verdict.UNKNOWN and why in unknown.reasons[0]
 
 
-def test_a_message_delivered_before_it_was_broadcast() -> None:
+def test_delivery_before_the_broadcast_is_a_violation() -> None:
     (found,) = check(
         trace([row("a", "deliver", "x"), row("a", "broadcast", "x")], Run()), "integrity"
     ).violations
@@ -34,7 +34,7 @@ def test_a_message_delivered_before_it_was_broadcast() -> None:
     assert [event.event for event in found.events] == ["a:0", "a:1"]
 
 
-def test_messages_show_what_came_before() -> None:
+def test_a_delivery_precedes_its_broadcast_only_if_messages_show_it() -> None:
     """The delivery is before the broadcast only where a message says so."""
     sent, got = (
         {"process": p, "kind": kind, "message": 1} for p, kind in (("b", "send"), ("a", "receive"))
@@ -75,6 +75,6 @@ def test_an_order_that_changes_with_a_restart() -> None:
     )
 
 
-def test_deliveries_of_nobody_knows_what() -> None:
+def test_a_delivery_without_a_message_id_is_named_as_the_reason() -> None:
     found = check(trace([*SENT, row("a", "deliver", "ma"), row("b", "deliver")]), "integrity")
     assert found.reasons == ("broadcast.message is missing at b:1",)

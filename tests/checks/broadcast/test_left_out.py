@@ -25,7 +25,7 @@ def broken(trace):
 
 @examples(60)
 @given(SEEDS, st.booleans())
-def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, indexed: bool) -> None:
     """But restarts: a message delivered again tells of one that is not recorded, or of a
     mistake.
     """
@@ -38,7 +38,7 @@ def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
 
 @examples(60)
 @given(SEEDS, st.booleans())
-def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
+def test_no_false_alarm_with_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
     draw = Random(seed)
     whole = trace(run(seed, mistakes=False), Run(n=3))
     assert not broken(shorter(whole, draw, indexed))
@@ -47,7 +47,9 @@ def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
 
 @examples(60)
 @given(SEEDS, st.sampled_from(PROCESSES), st.sampled_from([None, 3]))
-def test_a_process_of_which_nobody_knows(seed: int, hidden: str, n: int | None) -> None:
+def test_an_entirely_unrecorded_process_causes_no_false_alarm(
+    seed: int, hidden: str, n: int | None
+) -> None:
     rows = [fields for fields in run(seed, mistakes=False) if fields["process"] != hidden]
     declared = {name: {"start": True, "end": True} for name in PROCESSES if name != hidden}
     assert not broken(trace(rows, Run(n=n, coverage=declared)))

@@ -12,7 +12,7 @@ from tests.strategies import examples
 
 @examples(100)
 @given(st.integers(0, 2**32), st.booleans())
-def test_definitions_where_processes_go_wrong(seed: int, indexed: bool) -> None:
+def test_checks_agree_with_the_oracle_where_processes_go_wrong(seed: int, indexed: bool) -> None:
     """Without messages and without one recorder's order, only events of one process are ordered."""
     rows = run(seed, mistakes=True)
     recorded = trace([{**row, "index": i} if indexed else row for i, row in enumerate(rows)])

@@ -46,7 +46,9 @@ def with_true_clocks(rows: list[Row]) -> list[Row]:
 class TestAgainstDefinition:
     @examples(120)
     @given(executions(), st.data())
-    def test_lamport(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_the_lamport_check_agrees_with_the_definition(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = [{**row, "lamport": data.draw(st.integers(0, 9))} for row in with_seq(rows)]
         before = order.happens_before(rows, order.message_edges(rows))
         found = run(rows, "clock.lamport") if rows else CheckResult(applicable=False)
@@ -60,7 +62,9 @@ class TestAgainstDefinition:
 
     @examples(120)
     @given(executions(), st.data())
-    def test_vector(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_the_vector_check_accepts_true_clocks_and_notices_a_wrong_entry(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = with_true_clocks(rows)
         assume(any(row["kind"] == "send" for row in rows))
         assert run(rows, "clock.vector").verdict is Verdict.HOLDS
@@ -81,7 +85,7 @@ class TestAgainstDefinition:
 
 @examples(100)
 @given(executions())
-def test_true_clocks_are_silent(rows: list[Row]) -> None:
+def test_true_clocks_raise_no_alarm(rows: list[Row]) -> None:
     result = analyze(trace_of(with_true_clocks(rows)))
     assert all(c.verdict is not Verdict.VIOLATED for c in result.checks)
 
@@ -151,7 +155,7 @@ def test_vector_mistakes_have_names(row: int, value: list[int], anomaly: str, at
     )
 
 
-def test_one_wrong_clock_is_told_where_it_arises_and_not_at_all_that_follows() -> None:
+def test_a_wrong_clock_is_reported_once_at_its_origin() -> None:
     rows: list[Row] = [{"process": "a", "kind": "send", "message": i} for i in range(50)]
     rows += [{"process": "b", "kind": "receive", "message": i} for i in range(50)]
     rows = with_true_clocks(rows)
@@ -163,7 +167,7 @@ def test_one_wrong_clock_is_told_where_it_arises_and_not_at_all_that_follows() -
     assert (found.violations_total, found.violations[0].events[-1].event) == (1, "a:25")
 
 
-def test_a_recorder_whose_internal_events_do_not_tick_is_taken_at_its_convention() -> None:
+def test_the_convention_that_internal_events_do_not_tick_is_inferred() -> None:
     rows = [{"process": "a", "kind": "internal", "lamport": 3, "vclock": [3]} for _ in range(6)]
     for check in ("clock.lamport", "clock.vector"):
         found = run(rows, check)
@@ -182,7 +186,7 @@ def test_a_send_without_its_timestamp_prevents_a_pass_but_hides_no_violation() -
     assert run(rows, "clock.lamport").violations[0].events[0].event == "a:0"
 
 
-def test_without_messages_knowledge_may_have_come_from_anywhere() -> None:
+def test_without_messages_a_vector_may_learn_from_any_process() -> None:
     rows = [
         {"process": "a", "kind": "internal", "vclock": [1, 0]},
         {"process": "b", "kind": "internal", "vclock": [1, 1]},

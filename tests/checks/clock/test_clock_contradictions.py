@@ -68,7 +68,7 @@ def test_vectors_of_an_execution_contradict_nothing_however_few_were_recorded(
 @given(
     st.lists(st.tuples(st.sampled_from("abc"), *[st.integers(0, 3)] * 3), min_size=1, max_size=8)
 )
-def test_there_is_one_exactly_if_the_definition_says_so(
+def test_a_contradiction_is_found_exactly_if_the_definition_has_one(
     steps: list[tuple[str, int, int, int]],
 ) -> None:
     """Where vectors fall nowhere along a process: that is an error of its own."""
@@ -92,7 +92,7 @@ TICKING = [event("d", i, 0, 0, 0, i + 1) for i in range(9)]
 unrecorded one."""
 
 
-def test_two_events_that_know_of_each_other() -> None:
+def test_two_events_that_know_of_each_other_are_a_contradiction() -> None:
     rows = [
         event(p, i, *v)
         for p, vs in {"a": [(1, 1), (2, 1)], "b": [(1, 1), (1, 2)]}.items()
@@ -124,7 +124,7 @@ LESS = [
 """c:1 and c:2 know of b:0 but not of the events of a that b:0 knew."""
 
 
-def test_an_event_that_is_known_without_what_it_knew() -> None:
+def test_knowing_an_event_but_not_its_past_is_a_missing_merge() -> None:
     found = judge(LESS)
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     violation = found.violations[0]
@@ -143,13 +143,13 @@ def test_one_message_with_an_id_does_not_hide_it() -> None:
     assert judge([*unknown, *sent]).verdict is Verdict.VIOLATED
 
 
-def test_what_follows_from_a_clock_that_fell_is_counted_with_it() -> None:
+def test_consequences_of_a_clock_that_went_back_are_counted_with_it() -> None:
     fell = [event("b", 1, 0, 2, 0), event("b", 2, 2, 3, 0), event("b", 3, 2, 4, 0)]
     found = judge([*LESS, *fell])
     assert {v.anomaly for v in found.violations} == {"clock-went-back"}
 
 
-def test_more_events_than_were_recorded_are_known() -> None:
+def test_a_count_beyond_the_recorded_events_is_unknown_unless_the_log_may_be_incomplete() -> None:
     rows = [event("a", i, i + 1, 0) for i in range(3)] + [event("b", 0, 9, 1), event("b", 1, 9, 2)]
     found = judge(rows)
     assert (

@@ -78,7 +78,7 @@ def test_the_algorithm_gives_the_vectors_of_the_definition(rows: list[Row]) -> N
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(rows=runs(), whole=st.booleans())
-def test_correct_clocks_are_silent_under_each_convention(
+def test_correct_clocks_raise_no_alarm_under_each_convention(
     recorder: Recorder, rows: list[Row], whole: bool
 ) -> None:
     stamped = recorded(rows, recorder, PROCESSES)
@@ -109,7 +109,7 @@ def test_a_missing_increment_and_all_that_follows_are_one_error(
 
 @examples(100)
 @given(runs(), any_recorder, st.integers(2, 9), st.data())
-def test_a_jump_of_the_own_component(
+def test_a_jump_of_the_own_component_is_reported_with_the_expected_value(
     rows: list[Row], recorder: Recorder, tick: int, data: st.DataObject
 ) -> None:
     row = data.draw(st.sampled_from([i for i in range(len(rows)) if before(rows, i) is not None]))
@@ -134,7 +134,7 @@ def first_of_its_process(rows: list[Row], row: int) -> bool:
 
 @examples(80)
 @given(runs(), any_recorder, st.data())
-def test_a_message_that_is_not_merged(
+def test_a_missing_merge_is_reported(
     rows: list[Row], recorder: Recorder, data: st.DataObject
 ) -> None:
     row = data.draw(st.sampled_from([i for i, r in enumerate(rows) if r["kind"] == "receive"]))
@@ -186,7 +186,7 @@ def test_a_restart_that_resets_the_clock(
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_a_single_value_that_falls_and_what_follows(
+def test_a_clock_that_goes_back_once_is_one_error(
     rows: list[Row], recorder: Recorder, data: st.DataObject
 ) -> None:
     wrong = recorded(rows, recorder, PROCESSES)
@@ -207,7 +207,9 @@ def test_a_single_value_that_falls_and_what_follows(
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_two_rows_of_one_event(rows: list[Row], recorder: Recorder, data: st.DataObject) -> None:
+def test_two_rows_of_one_event_are_reported_as_a_duplicate(
+    rows: list[Row], recorder: Recorder, data: st.DataObject
+) -> None:
     row = data.draw(st.integers(0, len(rows) - 1))
     stamped = recorded(rows, recorder, PROCESSES)
     twice = [*stamped[: row + 1], stamped[row], *stamped[row + 1 :]]
@@ -217,7 +219,7 @@ def test_two_rows_of_one_event(rows: list[Row], recorder: Recorder, data: st.Dat
 
 @examples(100)
 @given(runs(), any_recorder, st.data())
-def test_an_event_missing_from_a_whole_recording(
+def test_a_missing_event_is_an_error_only_in_a_complete_recording(
     rows: list[Row], recorder: Recorder, data: st.DataObject
 ) -> None:
     inner = [i for i in range(len(rows)) if at_process(rows, i)[0] < i < at_process(rows, i)[-1]]
@@ -261,7 +263,7 @@ def test_one_wrong_component_is_one_error_at_its_event(
 
 @examples(100)
 @given(runs(), any_recorder, st.integers(4, 20), st.data())
-def test_first_events_of_a_whole_recording(
+def test_first_timestamps_are_checked_in_a_complete_recording(
     rows: list[Row], recorder: Recorder, more: int, data: st.DataObject
 ) -> None:
     wrong = recorded(rows, recorder, PROCESSES)
@@ -292,12 +294,12 @@ def test_a_convention_needs_a_clear_majority(values: tuple[int, ...], verdict: V
     )
 
 
-def test_what_is_wrong_under_each_convention_is_told_of_undecided_ones() -> None:
+def test_an_error_under_every_convention_is_reported_even_if_the_convention_is_unclear() -> None:
     found = run(stamps("a", 1, 2, 2, 1), "clock.lamport")
     assert [v.anomaly for v in found.violations] == ["clock-went-back"]
 
 
-def test_an_event_against_the_convention_of_events_that_do_not_tick() -> None:
+def test_a_tick_is_an_error_where_the_convention_is_not_to_tick() -> None:
     rows = [{"process": "a", "kind": "internal", "vclock": [v]} for v in (1, 1, 1, 1, 1, 2, 1, 1)]
     only(rows, "clock.vector", "own-component-jumped", 5)
 
@@ -318,7 +320,7 @@ def test_vectors_of_zeros_that_mean_no_timestamp() -> None:
     assert (found.verdict, found.examined) == (Verdict.HOLDS, {"events": 4})
 
 
-def test_a_receive_without_a_known_send_knows_no_more_than_there_was() -> None:
+def test_a_receive_without_a_known_send_may_not_count_more_events_than_were_recorded() -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "internal", "vclock": [1, 0]},
         {"process": "b", "kind": "receive", "message": 9, "vclock": [7, 1]},
@@ -332,7 +334,7 @@ def test_a_receive_without_a_known_send_knows_no_more_than_there_was() -> None:
         )
 
 
-def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:
+def test_a_message_may_not_count_more_events_of_its_receiver_than_had_happened() -> None:
     rows: list[Row] = [
         {"process": "b", "kind": "internal", "vclock": [0, 1]},
         {"process": "a", "kind": "receive", "message": 8, "vclock": [1, 5]},
@@ -359,7 +361,7 @@ def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:
     only(early, "clock.vector", "knowledge-from-the-future", 3, WHOLE)
 
 
-def test_a_process_that_begins_later_is_taken_as_recorded_from_there_on() -> None:
+def test_a_process_that_begins_later_is_treated_as_recorded_from_there_on() -> None:
     rows = [{"process": "a", "kind": "send", "message": 1, "vclock": [40, 7]}]
     rows += [{"process": "a", "kind": "internal", "vclock": [41, 7]}]
     found = run(rows, "clock.vector")
@@ -402,7 +404,7 @@ def test_all_are_counted_and_twenty_listed() -> None:
     assert [v.events[-1].event for v in found.violations] == [f"a:{i}" for i in range(1, 21)]
 
 
-def test_an_error_tells_its_source_its_rule_and_what_was_expected() -> None:
+def test_an_error_names_its_source_its_rule_and_the_expected_value() -> None:
     rows = [
         {**r, "source": "a.log", "line": 10 + i}
         for i, r in enumerate(stamps("a", 1, 2, 3, 4, 5, 3))
@@ -456,7 +458,7 @@ def test_a_process_whose_stamps_are_off_by_one_is_one_error(check: str, by: int)
     assert found.facts["of these, consequences of others"] >= 15
 
 
-def test_a_clock_that_jumps_and_stays_explains_all_who_do_not_know_it() -> None:
+def test_a_lasting_jump_explains_the_errors_at_processes_that_do_not_know_of_it() -> None:
     rows = recorded(
         [{**row, "message": f"{row['message']}"} for row in ROUND], Recorder(), PROCESSES
     )
@@ -482,7 +484,7 @@ def test_stamps_that_are_one_event_late_are_few_errors() -> None:
 
 
 @pytest.mark.parametrize("others", [0, 5])
-def test_a_first_event_that_counts_as_0_may_be_the_first_of_a_clock_that_counts_from_0(
+def test_a_vector_clock_may_count_from_zero(
     others: int,
 ) -> None:
     rows: list[Row] = [{"process": "a", "kind": "internal", "vclock": [0, 0, 0, 0]}]

@@ -147,7 +147,9 @@ def before(rows: list[Row], row: int) -> int:
 class TestAgainstTheDefinition:
     @examples(150)
     @given(executions(), st.data())
-    def test_any_timestamps(self, rows: list[Row], data: st.DataObject) -> None:
+    def test_arbitrary_timestamps_are_judged_by_the_definition(
+        self, rows: list[Row], data: st.DataObject
+    ) -> None:
         rows = with_seq(rows)
         assume(rows)
         found = [(data.draw(st.integers(0, 4)), data.draw(st.integers(0, 3))) for _ in rows]
@@ -163,7 +165,7 @@ class TestAgainstTheDefinition:
 
     @examples(120)
     @given(runs(), st.data())
-    def test_any_other_timestamp_is_found(
+    def test_any_wrong_timestamp_is_found(
         self, drawn: tuple[list[Row], list[int]], data: st.DataObject
     ) -> None:
         rows, readings = leading(drawn)
@@ -181,7 +183,7 @@ class TestAgainstTheDefinition:
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(drawn=runs(), timed=st.booleans())
-def test_correct_clocks_are_silent_however_they_are_kept(
+def test_correct_clocks_raise_no_alarm_however_they_are_kept(
     recorder: Recorder, drawn: tuple[list[Row], list[int]], timed: bool
 ) -> None:
     rows, readings = drawn
@@ -207,7 +209,7 @@ def test_a_reading_taken_at_another_moment_spoils_nothing(
 
 @pytest.mark.parametrize("step", [1, 10**6])
 @pytest.mark.parametrize("unit", [1, 10**6])
-def test_a_single_reading_taken_later_is_an_error_only_on_a_clock_that_would_show_every_other(
+def test_one_late_reading_is_an_error_only_if_the_clock_is_precise_enough_to_show_it(
     step: int, unit: int
 ) -> None:
     rows = with_seq(EVIDENCE)
@@ -225,7 +227,7 @@ def test_a_single_reading_taken_later_is_an_error_only_on_a_clock_that_would_sho
         assert "l differs from time_ns at 1 event, where it is not compared" in result.method
 
 
-def test_one_process_whose_readings_are_not_its_clocks() -> None:
+def test_readings_that_differ_from_the_hybrid_clock_are_not_compared_with_it() -> None:
     rows = with_seq(EVIDENCE)
     readings = [10**15 + 7 * i * 10**6 + i % 7 for i in range(len(rows))]
     found = stamps(rows, readings, PAPER)
@@ -239,7 +241,7 @@ def test_one_process_whose_readings_are_not_its_clocks() -> None:
 
 @examples(80)
 @given(runs(), st.data())
-def test_a_message_that_is_not_merged(
+def test_a_missing_merge_is_reported(
     drawn: tuple[list[Row], list[int]], data: st.DataObject
 ) -> None:
     rows, readings = leading(drawn)
@@ -272,7 +274,7 @@ def sender(rows: list[Row], row: int) -> int:
 
 @examples(80)
 @given(runs(), st.data())
-def test_a_clock_that_does_not_tick(
+def test_a_clock_that_does_not_tick_is_reported(
     drawn: tuple[list[Row], list[int]], data: st.DataObject
 ) -> None:
     rows, readings = drawn
@@ -285,7 +287,7 @@ def test_a_clock_that_does_not_tick(
 
 @examples(80)
 @given(runs(), st.booleans(), st.data())
-def test_a_clock_that_begins_anew(
+def test_a_clock_that_resets_is_reported(
     drawn: tuple[list[Row], list[int]], crashed: bool, data: st.DataObject
 ) -> None:
     rows, readings = leading(drawn)
@@ -307,7 +309,7 @@ def test_a_clock_that_begins_anew(
 
 @examples(80)
 @given(runs(), st.integers(1, 10**12), st.data())
-def test_an_l_that_no_clock_has_shown(
+def test_a_physical_part_that_no_clock_has_shown_prevents_a_pass(
     drawn: tuple[list[Row], list[int]], ahead: int, data: st.DataObject
 ) -> None:
     rows, readings = leading(drawn)
@@ -321,7 +323,9 @@ def test_an_l_that_no_clock_has_shown(
 
 @examples(80)
 @given(runs(), st.data())
-def test_a_clock_that_is_not_read(drawn: tuple[list[Row], list[int]], data: st.DataObject) -> None:
+def test_a_skipped_reading_of_the_physical_clock_is_reported(
+    drawn: tuple[list[Row], list[int]], data: st.DataObject
+) -> None:
     rows, readings = leading(drawn)
     right = stamps(rows, readings, PAPER)
     row = draw_row(
@@ -338,7 +342,7 @@ def test_a_clock_that_is_not_read(drawn: tuple[list[Row], list[int]], data: st.D
 
 @examples(80)
 @given(runs(), st.integers(1, 9), st.booleans(), st.data())
-def test_a_count_that_jumps(
+def test_a_jump_in_the_logical_count_is_reported(
     drawn: tuple[list[Row], list[int]], more: int, goes_on: bool, data: st.DataObject
 ) -> None:
     rows, readings = drawn
@@ -359,8 +363,8 @@ BASE: list[Row] = [
 ]
 
 
-class TestWhatIsSaid:
-    def test_a_violation(self) -> None:
+class TestFindings:
+    def test_a_violation_gives_the_recorded_and_the_expected_timestamp(self) -> None:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)]))
         (violation,) = found.violations
         assert violation.summary == (
@@ -379,7 +383,7 @@ class TestWhatIsSaid:
             ("a:1", "b:1", "message 1")
         ]
 
-    def test_too_little_to_tell_whether_receives_tick(self) -> None:
+    def test_too_little_evidence_that_receives_tick_gives_unknown(self) -> None:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (100, 1), (100, 2)]))
         assert found.verdict is Verdict.UNKNOWN
         assert "did not advance at 1 receive but did at 0" in found.reasons[0]
@@ -396,13 +400,13 @@ class TestWhatIsSaid:
         assert run(rows).reasons == ("hlc.logical is not recorded",)
 
     @pytest.mark.parametrize("huge", [2**63 - 1, -(2**63)])
-    def test_the_largest_numbers(self, huge: int) -> None:
+    def test_the_largest_timestamps_do_not_overflow(self, huge: int) -> None:
         rows = stamped(with_seq(BASE), [(huge, huge), (huge, huge), (90, 0), (huge, huge), (92, 0)])
         assert run(rows).verdict is Verdict.VIOLATED
         rows = [{**row, "time_ns": -huge - 1} for row in rows]
         assert run(rows).verdict is Verdict.VIOLATED
 
-    def test_two_rows_of_one_event_and_a_gap(self) -> None:
+    def test_duplicate_and_missing_events_are_reported(self) -> None:
         rows = stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (100, 2), (100, 3)])
         again = {**rows[4], "hlc.logical": 4}
         assert told(run([*rows, again])) == [("duplicate-event", "row 5")]

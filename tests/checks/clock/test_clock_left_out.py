@@ -29,7 +29,9 @@ Row = dict[str, Any]
     st.integers(0, 2**32),
     st.booleans(),
 )
-def test_parts_of_a_run_left_out(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_parts_of_a_run_left_out(
+    protocol: str, seed: int, drawn: int, indexed: bool
+) -> None:
     trace = correct_run(protocol, seed, 3)
     draw = Random(drawn)
     trace = replace(trace, run=replace(trace.run, coverage={}))  # what is left is not whole
@@ -49,7 +51,7 @@ def test_parts_of_a_run_left_out(protocol: str, seed: int, drawn: int, indexed: 
     st.booleans(),
     st.randoms(use_true_random=False),
 )
-def test_any_events_of_a_plain_log_left_out(
+def test_no_false_alarm_with_any_events_of_a_plain_log_left_out(
     rows: list[Row], recorder: Recorder, numbered: bool, shown: bool, draw: Random
 ) -> None:
     """shown: whether there are enough events to tell what the recorder does."""
@@ -129,7 +131,9 @@ def test_a_jump_is_an_error_where_the_recording_is_declared_whole() -> None:
 
 
 @pytest.mark.parametrize(("last", "expected"), [(4, Verdict.VIOLATED), (6, Verdict.UNKNOWN)])
-def test_a_second_clock_shows_whether_there_was_room(last: int, expected: Verdict) -> None:
+def test_a_second_clock_shows_whether_missing_events_could_explain_a_jump(
+    last: int, expected: Verdict
+) -> None:
     rows = [
         {**row, "lamport": stamp}
         for row, stamp in zip(JUMP, (1, 2, 3, last, last + 1), strict=True)
@@ -138,13 +142,13 @@ def test_a_second_clock_shows_whether_there_was_room(last: int, expected: Verdic
     assert run(rows, "clock.vector", WHOLE).verdict is Verdict.VIOLATED
 
 
-def test_events_that_advance_by_more_than_one_do_not_show_that_their_sort_ticks() -> None:
+def test_jumps_by_more_than_one_do_not_show_that_a_kind_of_event_ticks() -> None:
     """Only sends tick, and no send is recorded."""
     found = run(stamps("a", 3, 3, 7, 9, 9, 15, 21, 22, 30), "clock.lamport")
     assert found.verdict is Verdict.UNKNOWN and "unless events are missing" in found.reasons[0]
 
 
-def test_a_receive_that_does_not_tick_leaves_no_trace() -> None:
+def test_an_unrecorded_receive_explains_a_merge_only_if_receives_do_not_tick() -> None:
     """b knows an event of a though no receive was recorded; receives tick where others show that
     they do.
     """

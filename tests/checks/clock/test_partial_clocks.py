@@ -46,7 +46,7 @@ def test_unrecorded_timestamps_excuse_a_vector(rows: list[Row]) -> None:
     assert verdict(rows, "clock.vector") is Verdict.HOLDS
 
 
-def test_a_receive_without_its_timestamp_is_no_pass() -> None:
+def test_a_receive_without_its_timestamp_does_not_pass() -> None:
     rows = [
         event("a", "send", [1, 0], message=1),
         event("b", "receive", message=1),
@@ -55,7 +55,7 @@ def test_a_receive_without_its_timestamp_is_no_pass() -> None:
     assert verdict(rows, "clock.vector") is Verdict.UNKNOWN
 
 
-def test_a_clock_counts_events_that_are_not_recorded_unless_another_one_does_not() -> None:
+def test_unrecorded_events_may_explain_a_jump_unless_a_second_clock_rules_them_out() -> None:
     rows = [event("a", "internal", [1, 0]), event("a", "internal"), event("a", "internal", [4, 0])]
     assert verdict(rows, "clock.vector") is Verdict.UNKNOWN
     for lamport, expected in ((4, Verdict.UNKNOWN), (3, Verdict.VIOLATED)):
@@ -66,7 +66,7 @@ def test_a_clock_counts_events_that_are_not_recorded_unless_another_one_does_not
 
 
 @pytest.mark.parametrize("spoiled", [event("a", "bogus", [2, 0]), event("a", "internal", [2, -1])])
-def test_what_was_set_aside_leaves_a_vector_unknown(spoiled: Row) -> None:
+def test_skipped_rows_leave_the_vector_check_unknown(spoiled: Row) -> None:
     rows = [event("a", "internal", [1, 0]), spoiled, event("a", "internal", [3, 0])]
     assert verdict(rows, "clock.vector") is Verdict.UNKNOWN
     assert verdict([*rows, event("a", "internal", [2, 0])], "clock.vector") is Verdict.VIOLATED
@@ -75,7 +75,7 @@ def test_what_was_set_aside_leaves_a_vector_unknown(spoiled: Row) -> None:
 @pytest.mark.parametrize(
     "spoiled", [{"kind": "bogus", "lamport": 2}, {"kind": "internal", "lamport": -2}]
 )
-def test_what_was_set_aside_is_no_pass_for_lamport(spoiled: Row) -> None:
+def test_skipped_rows_prevent_a_lamport_pass(spoiled: Row) -> None:
     rows: list[Row] = [
         {"process": "a", "kind": "internal", "lamport": 1},
         {"process": "a", **spoiled},
@@ -117,7 +117,7 @@ def test_a_clock_that_stands_still_over_a_gap_may_be_one_that_does_not_tick(
         )
 
 
-def test_one_timestamp_of_each_process_is_compared_with_nothing() -> None:
+def test_the_check_does_not_apply_to_one_timestamp_per_process() -> None:
     rows: list[Row] = [{"process": p, "kind": "internal", "lamport": 7} for p in "ab"]
     assert verdict(rows, "clock.lamport") is Verdict.NOT_APPLICABLE
     sent = [

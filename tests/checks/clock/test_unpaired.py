@@ -33,7 +33,7 @@ def verdict(tmp_path, events, field, duplicates=False):
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("field", ["lamport", "vclock"])
 @pytest.mark.parametrize("seed", range(3))
-def test_a_receive_that_does_not_merge(tmp_path, field, seed):
+def test_a_receive_that_does_not_merge_is_found_without_message_ids(tmp_path, field, seed):
     assert verdict(tmp_path, clocks(seed, False, fifo=False), field).verdict == "holds"
     (violation,) = verdict(tmp_path, clocks(seed, True), field).violations[:1]
     assert (
@@ -51,7 +51,7 @@ def test_no_alarm_if_the_log_lacks_its_start_or_a_line(tmp_path, field):
         assert verdict(tmp_path, events[:k] + events[k + 1 :], field).verdict != "violated"
 
 
-def test_a_message_that_may_have_arrived_twice_leaves_it_open(tmp_path):
+def test_a_message_that_may_have_arrived_twice_leaves_the_verdict_unknown(tmp_path):
     rows = [("a", "send", 1), ("b", "receive", 2), ("b", "receive", 3), ("a", "internal", 2), ("a", "internal", 3),
             ("a", "send", 4)]  # fmt: skip
     lines = (

@@ -134,7 +134,7 @@ ZERO = [
 ]
 
 
-def test_what_is_read_first_is_taken_for_the_beginning_and_said() -> None:
+def test_the_first_value_read_is_assumed_initial_and_the_result_says_so() -> None:
     found = judge(trace_of(ZERO, clock="index"))
     assert found.verdict is Verdict.HOLDS and found.rests_on[-1].startswith(
         "initial value: 0 (as first read"
@@ -150,7 +150,7 @@ def test_what_is_read_first_is_taken_for_the_beginning_and_said() -> None:
     )
 
 
-def test_first_reads_that_differ_leave_it_open_with_the_way_out() -> None:
+def test_differing_first_reads_give_unknown_and_suggest_options() -> None:
     ops = [ZERO[0], Op("read", None, 3, "ok", 0, 1), *ZERO[1:]]
     found = judge(trace_of(ops, ["x", "y", "x", "x"], clock="index"))
     assert found.verdict is Verdict.UNKNOWN
@@ -168,7 +168,7 @@ def test_first_reads_that_differ_leave_it_open_with_the_way_out() -> None:
     assert judge(trace_of(counter, clock="index"), "counter:initial=7").verdict is Verdict.HOLDS
 
 
-def test_a_value_of_a_failed_write_is_no_beginning() -> None:
+def test_the_value_of_a_failed_write_is_not_an_initial_value() -> None:
     found = judge(
         trace_of(
             [Op("write", 2, None, "fail", 0, 1), Op("read", None, 2, "ok", 2, 3)], clock="index"
@@ -179,7 +179,7 @@ def test_a_value_of_a_failed_write_is_no_beginning() -> None:
     )
 
 
-def test_sessions_begin_as_well() -> None:
+def test_session_checks_use_the_initial_value_too() -> None:
     names = ("consistency.causal", "session.monotonic-reads")
     lagging = trace_of_program(program("w(x1) w(x2) | r(x1) r(x7)"), Run())
     silent, declared, empty = (
@@ -201,12 +201,12 @@ def test_sessions_begin_as_well() -> None:
     "model",
     ["counter:initial=much", "multi-register:initial=3", "stack:initial=[1]", "set:initial=5"],
 )
-def test_what_an_object_cannot_begin_with_is_refused(model: str) -> None:
+def test_an_impossible_initial_value_is_refused(model: str) -> None:
     with pytest.raises(TracekitError, match="TK302"):
         judge(trace_of(ZERO), model)
 
 
-def test_what_sessions_read_first_is_no_alarm_and_nothing_else_is_excused(search: Search) -> None:
+def test_inferred_initial_values_agree_with_the_causal_axioms(search: Search) -> None:
     """Against causal consistency by its axioms, for each value that each key may have begun
     with.
     """

@@ -70,11 +70,11 @@ def test_certificates_of_random_histories_prove_what_they_say(seed: int, name: s
         ("w(x1)", {"kind": "sequence", "order": ["s0:7"]}),
     ],
 )  # fmt: skip
-def test_what_proves_nothing_is_refused(text: str, certificate: dict[str, Any]) -> None:
+def test_an_invalid_certificate_is_refuted(text: str, certificate: dict[str, Any]) -> None:
     assert refuted(certificate, calls(text))
 
 
-def test_what_each_shows() -> None:
+def test_each_model_gives_its_own_kind_of_certificate() -> None:
     """Both clients write; s2 sees 2 and then 1, s3 only 2."""
     trace = trace_of(program("w(x1) | w(x2) | r(x2) r(x1) | r(x2)"))
     shown = {name: judge(trace, name).certificate for name in CERTIFYING}
@@ -94,7 +94,7 @@ def test_what_each_shows() -> None:
     }
 
 
-def test_long_orders_are_left_out_and_that_is_said() -> None:
+def test_long_orders_are_omitted_with_a_note() -> None:
     text = " ".join(f"w(x{i})" for i in range(1, 1001)) + " r(x1000) r(x1000) w(y1) | r(x1)"
     for name in CERTIFYING:
         found = judge(trace_of(program(text)), name)

@@ -27,7 +27,9 @@ WRITE_THEN_READ = [("a", "put", "x", 1, 0, 1), ("b", "get", "x", 1, 2, 3)]
     ("outcomes", "says"),
     [(("fail", "fail"), "2 failed"), (("info", "info"), "got a response"), (("ok", "info"), "")],
 )
-def test_without_a_successful_read(expect: str, outcomes: tuple[str, str], says: str) -> None:
+def test_a_history_without_a_successful_read_passes_no_model(
+    expect: str, outcomes: tuple[str, str], says: str
+) -> None:
     calls = [(*call, outcome) for call, outcome in zip(WRITE_THEN_READ, outcomes, strict=True)]
     required = tracekit.analyze(calls, expect=expect).required
     assert required and all(vacuous(found) and says in found.reasons[0] for found in required)
@@ -35,7 +37,7 @@ def test_without_a_successful_read(expect: str, outcomes: tuple[str, str], says:
 
 @pytest.mark.parametrize("expect", ["linearizable", "strict-serializable"])
 @pytest.mark.parametrize("took", [0, 5_000_000])
-def test_times_that_were_cut_to_minutes(expect: str, took: int) -> None:
+def test_times_truncated_to_minutes_are_too_coarse_to_pass(expect: str, took: int) -> None:
     calls = [("a", "put", "x", 1), ("b", "put", "x", 2), ("c", "get", "x", 1)]
     cut = tracekit.analyze(
         [(*call, 7 * MINUTE, 7 * MINUTE + took) for call in calls], expect=expect

@@ -33,7 +33,9 @@ def test_an_append_to_a_broken_string_is_unknown(text: str) -> None:
 
 
 @pytest.mark.parametrize("value", ["18446744073709551617", "1.10", "1e2", '"\\u0061"', '{"a": 1}'])
-def test_compare_and_set_of_a_value_that_json_writes_otherwise_is_no_violation(value: str) -> None:
+def test_compare_and_set_of_a_value_that_json_writes_otherwise_is_not_a_violation(
+    value: str,
+) -> None:
     trace = calls(("write", value), ("cas", f"[{value},1]"), ("read", "1"))
     assert judge(trace, "cas-register").verdict is not Verdict.VIOLATED
 
@@ -65,11 +67,11 @@ def test_large_numbers_are_exact() -> None:
     assert judge(large, "register").verdict is Verdict.VIOLATED
 
 
-def test_text_that_is_no_json_is_compared_as_text() -> None:
+def test_a_string_that_is_not_json_is_compared_as_a_string() -> None:
     assert judge(calls(("write", "red"), ("read", "blue")), "register").verdict is Verdict.VIOLATED
 
 
-def test_a_history_in_which_nobody_was_answered_is_no_pass() -> None:
+def test_a_history_in_which_nobody_was_answered_does_not_pass() -> None:
     history = [Op("write", 1, None, "info", 0, 1), Op("read", None, None, "info", 2, None)]
     assert judge(trace_of(history), "register").verdict is Verdict.UNKNOWN
 
@@ -105,7 +107,7 @@ def test_a_read_may_see_the_older_of_two_overlapping_writes() -> None:
         ("multi-register", [("write", {"x": 1}, None), ("read", None, None)]),
     ],
 )
-def test_values_of_another_kind_refute_nothing(
+def test_values_of_an_unexpected_type_give_unknown(
     model: str, calls: list[tuple[str, Any, Any]]
 ) -> None:
     ops = [

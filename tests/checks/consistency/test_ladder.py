@@ -26,7 +26,7 @@ def by_name(results: tuple[CheckResult, ...]) -> dict[str, CheckResult]:
     return {r.check: r for r in results}
 
 
-def test_the_table_names_checks_and_has_no_circle() -> None:
+def test_the_table_names_real_checks_and_has_no_cycle() -> None:
     assert set(checks()) >= ladder.RELATED
     for name in ladder.RELATED:
         assert name not in ladder.implied(name)
@@ -66,7 +66,7 @@ def history(*lines: str) -> Trace:
 STALE = ("a write 1", "a write 2", "b read 1", "b read 2")
 
 
-def test_what_holds_implies_without_a_run() -> None:
+def test_a_model_that_holds_implies_weaker_ones_without_running_them() -> None:
     found = by_name(analyze(history("a write 1", "b read 1")).checks)
     assert found["consistency.linearizable"].implied_by is None
     for name in ladder.implied("consistency.linearizable"):
@@ -75,7 +75,7 @@ def test_what_holds_implies_without_a_run() -> None:
         assert not found[name].required
 
 
-def test_what_fails_fails_above() -> None:
+def test_a_violated_model_implies_that_stronger_ones_are_violated() -> None:
     result = analyze(history("a write 1", "a write 2", "b read 2", "b read 1"))
     found = by_name(result.checks)
     sequential = found["consistency.sequential"]
@@ -106,14 +106,14 @@ def test_expect_makes_a_rung_and_what_it_implies_required(model: str, code: int)
     assert names == {rung} | ladder.implied(rung)
 
 
-def test_expect_of_no_model() -> None:
+def test_a_misspelled_expected_model_gets_a_suggestion() -> None:
     with pytest.raises(TracekitError) as caught:
         analyze(history(*STALE), expect="sequentail")
     assert caught.value.code == "TK301"
     assert "sequential" in str(caught.value)
 
 
-def test_a_clock_that_does_not_order_a_client_keeps_linearizability_apart() -> None:
+def test_linearizability_is_not_comparable_if_times_do_not_order_a_clients_calls() -> None:
     builder = TraceBuilder([])
     for f, value in (("write", 1), ("read", 1)):
         builder.add(
@@ -129,7 +129,7 @@ def test_a_clock_that_does_not_order_a_client_keeps_linearizability_apart() -> N
     assert "consistency.linearizable" not in ladder.comparable(Execution(builder.build()))
 
 
-def test_what_nobody_requires_is_left_out_where_it_is_much_work(
+def test_expensive_optional_checks_are_skipped_and_listed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     stale = history(*STALE)
@@ -147,7 +147,7 @@ def test_what_nobody_requires_is_left_out_where_it_is_much_work(
     )
 
 
-def test_a_model_is_asked_before_those_that_its_answer_spares() -> None:
+def test_a_model_is_checked_before_those_that_its_result_implies() -> None:
     turns = ladder.in_turn([*ladder.RELATED, "consistency.eventual"])
     assert turns[:3] == [
         "consistency.eventual",
@@ -199,7 +199,7 @@ def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     assert "eventual, pram are undecided: no." in render(replace(found, checks=two), verbose=True)
 
 
-def test_a_value_out_of_thin_air_is_seen_where_nobody_wrote_at_all() -> None:
+def test_a_thin_air_read_is_found_in_a_history_without_writes() -> None:
     builder = TraceBuilder()
     for kind, value in (("invoke", None), ("ok", 1)):
         builder.add({"process": "a", "kind": kind, "f": "read", "value": value})

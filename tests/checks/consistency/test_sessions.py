@@ -57,14 +57,14 @@ def test_a_value_written_twice_is_ambiguous_only_where_it_is_read() -> None:
     assert found.source[found.write == 0].tolist() == [AMBIGUOUS, 2, 3]
 
 
-def test_an_open_write_has_a_part_only_where_it_was_read() -> None:
+def test_an_unanswered_write_counts_only_if_it_was_read() -> None:
     found = read(trace_of(program("w(x1)? w(y2)? r(y0) | r(y2)")))
     assert found.unread == 1
     assert found.open.tolist() == [True, False, False]
     assert found.source.tolist() == [NONE, INITIAL, 0]
 
 
-def test_failed_operations_and_reads_without_answer_have_none() -> None:
+def test_failed_operations_and_unanswered_reads_are_excluded() -> None:
     rows = [
         *call("a", "write", 1, kind="fail"),
         *call("a", "read", 1),
@@ -74,7 +74,7 @@ def test_failed_operations_and_reads_without_answer_have_none() -> None:
     assert found.operation.tolist() == [1] and found.source.tolist() == [UNWRITTEN]
 
 
-def test_nil() -> None:
+def test_a_nil_read_is_initial_unless_null_was_written() -> None:
     rows = [*call("a", "put", '"v"', "k"), *call("a", "get", None, "k")]
     assert read(made(*rows)).source.tolist() == [NONE, INITIAL]
     assert len(read(made(*rows), "register:nil=any")) == 1
@@ -108,7 +108,7 @@ def test_without_a_key_an_operation_may_be_about_any() -> None:
     assert found.unclear_keys.all() and found.source.tolist() == [NONE, AMBIGUOUS]
 
 
-def test_a_write_without_invocation_wrote_what_its_answer_says() -> None:
+def test_a_write_without_an_invocation_takes_its_value_from_the_response() -> None:
     known = {"process": "a", "f": "write", "kind": "ok"}
     found = read(made(known | {"value": 7}, *call("b", "read", 7)))
     assert found.source.tolist() == [NONE, 0] and not len(found.unclear)
@@ -120,7 +120,7 @@ def test_a_late_recording_does_not_know_the_initial_values() -> None:
     assert found.source.tolist() == [NONE, 0]
 
 
-def test_overlapping_operations_are_told() -> None:
+def test_overlapping_operations_are_reported() -> None:
     rows = [{"process": "a", "kind": "invoke", "f": "write", "value": v, "op": v} for v in (1, 2)]
     done = [{"process": "a", "kind": "ok", "f": "write", "value": v, "op": v} for v in (1, 2)]
     assert read(made(*rows, *done)).overlapping.tolist() == [1]
@@ -132,7 +132,7 @@ def test_overlapping_operations_are_told() -> None:
     st.permutations(range(3)),
     st.sampled_from([1, 2**40, -5]),
 )
-def test_reads_from_by_its_definition(
+def test_reads_from_agrees_with_the_definition(
     sessions: list[list[Op]], turns: list[int], scale: int
 ) -> None:
     scaled = [

@@ -12,7 +12,7 @@ from tracekit.results import Verdict
 
 
 @pytest.mark.parametrize(("read_start", "expected"), [(40, Verdict.VIOLATED), (25, Verdict.HOLDS)])
-def test_zones(read_start: int, expected: Verdict) -> None:
+def test_the_worked_example_of_zones(read_start: int, expected: Verdict) -> None:
     history = [
         ("c1", "write", "x", 1, 0, 10),
         ("c2", "write", "x", 2, 20, 30),
@@ -22,7 +22,7 @@ def test_zones(read_start: int, expected: Verdict) -> None:
     assert result.verdict is expected and result.facts["keys_by_zones"] == 1
 
 
-def test_causal_sweep() -> None:
+def test_the_worked_example_of_the_causal_sweep() -> None:
     order = causal_order_of(Execution(trace_of(program("w(x1) w(y1) | w(x2) r(y1) r(x2)"))))
     assert order.conflicts[0].tolist() == [[0, 2, 4]] and order.converges
     trace = trace_of(program("w(x1) w(x2) | r(x2) w(y1) | r(y1) r(x1)"))
@@ -31,7 +31,7 @@ def test_causal_sweep() -> None:
     assert [violation.anomaly for violation in result.violations] == ["WriteCORead"]
 
 
-def test_causal_cycle() -> None:
+def test_the_worked_example_of_a_causal_cycle() -> None:
     trace = trace_of(program("r(x1) w(z1) w(y1) | r(y1) w(x1)"))
     (violation,) = tracekit.analyze(trace, checks="consistency.causal").checks[0].violations
     assert (violation.anomaly, len(violation.events)) == ("CyclicCO", 4)

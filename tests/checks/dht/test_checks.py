@@ -30,7 +30,7 @@ def ring(rows: list[Row], **run: object) -> CheckResult:
     return check(trace([*rows, *rows], **{"n": 3, **run}), "ring")
 
 
-def test_nothing_is_expected_of_a_ring_that_was_not_left_alone() -> None:
+def test_the_ring_check_needs_a_quiescent_run() -> None:
     assert ring(RING).verdict is Verdict.VIOLATED
     moving = ring(RING, quiescent=None)
     assert moving.verdict is Verdict.UNKNOWN and "not marked quiescent" in moving.reasons[0]

@@ -60,7 +60,7 @@ def judge(folder: Path, text: str) -> Result:
     return analyze(trace)
 
 
-def test_a_ring_that_takes_its_new_node_in(tmp_path: Path) -> None:
+def test_a_ring_that_integrates_its_new_node_holds(tmp_path: Path) -> None:
     result = judge(tmp_path, START + REPAIRED + END.format("52c7"))
     assert {c.check: c.verdict for c in result.required} == {
         "dht.lookup": Verdict.HOLDS,
@@ -68,7 +68,7 @@ def test_a_ring_that_takes_its_new_node_in(tmp_path: Path) -> None:
     }
 
 
-def test_a_ring_that_never_learns_of_its_new_node(tmp_path: Path) -> None:
+def test_a_ring_that_never_learns_of_its_new_node_is_violated(tmp_path: Path) -> None:
     result = judge(tmp_path, START + FORGOTTEN + END.format("9b22"))
     found = {c.check: c.violations[0].summary for c in result.checks if c.violations}
     assert found == {

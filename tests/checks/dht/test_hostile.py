@@ -46,7 +46,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(15):
         rows = [event(draw, seed % 3 == 2) for _ in range(draw.randrange(1, 30))]

@@ -34,7 +34,7 @@ def cut(trace: Trace, draw: Random, indexed: bool) -> list[Trace]:
 
 @examples(12)
 @given(st.integers(0, 9), DRAWN, st.booleans())
-def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
     whole = correct_run("dht", seed, 5)
     for left_out in selections(whole, Random(drawn), 4):
         assert not violated(without(whole, left_out, indexed), "dht"), left_out
@@ -42,7 +42,7 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
 
 @examples(12)
 @given(st.integers(0, 9), DRAWN)
-def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
+def test_no_false_alarm_with_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
     draw = Random(drawn)
     whole = correct_run("dht", seed, 5)
     for part in cut(whole, draw, indexed=False):
@@ -57,7 +57,9 @@ def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
 @given(DRAWN, DRAWN, st.booleans())
 @example(15284, 7092, True)  # a host left, and came back after the end of its log
 @example(15625, 15625, True)  # a log begins within a lookup
-def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_parts_of_small_runs_left_out(
+    seed: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     whole = trace(run(seed, mistakes=False))
     for left_out in selections(whole, draw, 3):

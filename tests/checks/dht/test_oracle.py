@@ -36,7 +36,7 @@ DEFINITIONS = {
 
 @examples(80)
 @given(st.integers(0, 2**32))
-def test_definitions_where_hosts_go_wrong(seed: int) -> None:
+def test_checks_agree_with_the_oracle_where_hosts_go_wrong(seed: int) -> None:
     rows = run(seed, mistakes=True)
     recorded = trace(rows, coverage={host: {"start": True, "end": True} for host in HOSTS})
     found = {name: check(recorded, name).violations_total for name in DEFINITIONS}

@@ -44,7 +44,7 @@ def anything(seed: int) -> list[Row]:
 
 @examples(80)
 @given(st.integers(0, 2**32))
-def test_definitions_where_generals_do_as_they_like(seed: int) -> None:
+def test_checks_agree_with_the_oracle_on_arbitrary_generals(seed: int) -> None:
     rows = anything(seed)
     builder = TraceBuilder((), Run(n=3))
     for row in rows:
@@ -63,7 +63,7 @@ def test_definitions_where_generals_do_as_they_like(seed: int) -> None:
 @examples(10)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
 @example(2, 168, True)  # several battles, and none is named
-def test_what_is_left_out_breaks_no_rule(seed: int, drawn: int, indexed: bool) -> None:
+def test_omitted_events_cause_no_false_alarm(seed: int, drawn: int, indexed: bool) -> None:
     draw = Random(drawn)
     trace = correct_run("byzantine-generals", seed, 4, operations=4)
     for left_out in selections(trace, draw, 4):

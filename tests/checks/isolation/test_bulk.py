@@ -132,7 +132,7 @@ def test_lines_are_parsed_as_their_pattern_says(
             assert error.value.at == "h, line 2"
 
 
-def test_a_text_in_pieces_is_parsed_like_a_whole_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_string_parsed_in_pieces_equals_the_whole(monkeypatch: pytest.MonkeyPatch) -> None:
     def parse(data: bytes) -> object:
         try:
             _, at, fields = sessions.parse_lines(Path("h"), data, True, "")

@@ -89,7 +89,7 @@ def test_a_weak_level_that_fails_below_a_strong_one_says_why() -> None:
     )
 
 
-def test_what_is_required() -> None:
+def test_the_required_level_follows_claims_and_timestamps() -> None:
     def required(trace: Trace) -> list[str]:
         return [found.check for found in analyze(trace).required]
 
@@ -107,7 +107,9 @@ class TestAssumptions:
     BACK = "a: w x 1; {}: w x 2, w y 2; c: r x 1, r y 2"
 
     @pytest.mark.parametrize(("second", "keys"), [("a", "sequential"), ("b", "linearizable")])
-    def test_of_single_keys(self, second: str, keys: str) -> None:
+    def test_an_option_on_single_keys_adds_ordering_constraints(
+        self, second: str, keys: str
+    ) -> None:
         assert judged(self.BACK.format(second), "serializable")
         found = judged(self.BACK.format(second), "serializable", f"rw-register:keys={keys}")
         assert found.violations and f"keys={keys}" in found.rests_on[0]
@@ -132,7 +134,7 @@ class TestAssumptions:
         )
         assert found.verdict is Verdict.HOLDS
 
-    def test_recorded_versions(self, tmp_path: Path) -> None:
+    def test_recorded_versions_order_the_writes(self, tmp_path: Path) -> None:
         txns = [[["w", "x", 1, 1], ["w", "y", 1, 2]], [["w", "x", 2, 2], ["w", "y", 2, 1]]]
         rows = [
             {"process": f"c{k}", "kind": "ok", "f": "txn", "txn": txn} for k, txn in enumerate(txns)
@@ -141,7 +143,7 @@ class TestAssumptions:
         found = judged(tmp_path / "h.jsonl", "read-uncommitted")
         assert found.violations[0].anomaly == "G0" and "numbers" in found.rests_on[0]
 
-    def test_initial_values(self) -> None:
+    def test_initial_values_are_inferred_or_declared(self) -> None:
         assert "initial value: 0" in judged("a: r x 0, r y 0, w x 1", "serializable").rests_on[0]
         assert "initial=any" in judged("a: r x 5, r y 7", "serializable").tried[0]
         assert judged("a: r x 5, r y 7", "serializable", "rw-register:initial=any")
@@ -160,12 +162,12 @@ class TestAssumptions:
     "a: inc n 1; b info: ; c: r n 2",
     "a: w x 1; b: ",
 ])  # fmt: skip
-def test_what_is_set_aside_makes_the_verdict_unknown(text: str) -> None:
+def test_skipped_rows_make_the_verdict_unknown(text: str) -> None:
     found = judged(text, "strict-serializable")
     assert found.verdict is Verdict.UNKNOWN and (found.suspected or "(first: " in found.reasons[0])
 
 
-def test_a_violation_stands_beside_what_is_set_aside() -> None:
+def test_a_violation_remains_despite_skipped_rows() -> None:
     assert judged(f"{WRITE_SKEW}; c: teleport z 1", "serializable").violations
     assert (
         judged("a: w x 1; c: r x 2; b info: ", "serializable").violations[0].anomaly
@@ -183,7 +185,9 @@ def test_a_recorder_takes_the_steps_as_the_value(tmp_path: Path) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
-def test_a_store_with_snapshots(tmp_path: Path, lists: bool, timed: bool) -> None:
+def test_a_snapshot_store_passes_snapshot_isolation_but_not_serializability(
+    tmp_path: Path, lists: bool, timed: bool
+) -> None:
     Workload(400, steps=4, keys=20, lists=lists, snapshots=True, timed=timed)(
         tmp_path / "h.parquet"
     )
@@ -240,7 +244,7 @@ def test_a_long_list_shows_the_elements_whose_order_it_proves() -> None:
     assert "19,21,20,22" in "\n".join(finding(found.violations[0]))
 
 
-def test_a_later_append_of_the_reader_anywhere_in_the_list() -> None:
+def test_reading_ones_own_later_append_is_a_future_read() -> None:
     found = judged("a: append x 1; b: r x [2,1], append x 2", "read-uncommitted")
     assert [violation.anomaly for violation in found.violations] == ["future-read"]
 

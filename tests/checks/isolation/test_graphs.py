@@ -28,7 +28,7 @@ def compiled(name: str, work: int) -> Kernels:
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(6))
-def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paths_and_cycles_agree_with_networkx(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     if seed % 2:
         monkeypatch.setattr(graph, "kernels", compiled)
         monkeypatch.setattr(digraph, "kernels", compiled)

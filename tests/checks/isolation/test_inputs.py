@@ -87,7 +87,7 @@ def test_a_scan_must_find_rows_that_nobody_changes() -> None:
     assert judged("a: r x 1; b: scan null []", "serializable", "rw-register:initial=1").violations
 
 
-def test_too_many_scans_are_set_aside(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_many_scans_are_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rewriting, "MAX_READS", 20)
     assert (
         "exceed the limit"
@@ -155,7 +155,7 @@ def test_levels_judge_plain_operations_on_request(key: str) -> None:
     )
 
 
-def test_a_cas_that_answers_false_is_no_write(tmp_path: Path) -> None:
+def test_a_cas_that_returns_false_is_not_a_write(tmp_path: Path) -> None:
     with Recorder(tmp_path / "c.jsonl", "c") as recorder:
         recorder.ok(recorder.invoke("cas", key="x", value=[5, 1]), False)
     assert (

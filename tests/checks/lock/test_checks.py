@@ -53,7 +53,7 @@ def message(sender: str, receiver: str, number: int) -> list[Row]:
 TWO = [grant("s", "a", 1), grant("s", "b", 2), over("s", "a", 1)]
 
 
-def test_two_holders_at_once() -> None:
+def test_two_holders_at_once_violate_mutual_exclusion() -> None:
     found = check(TWO, "mutual-exclusion")
     (violation,) = found.violations
     assert (
@@ -76,7 +76,7 @@ def test_concurrent_grants_are_judged_by_a_clock_or_not_at_all() -> None:
     assert check(ordered, "mutual-exclusion").verdict is Verdict.HOLDS
 
 
-def test_a_holder_that_is_granted_the_lock_again() -> None:
+def test_a_repeated_grant_to_the_holder_is_not_a_violation_by_itself() -> None:
     # Whether the second grant takes the place of the first, or is counted beside it, nobody
     # recorded.
     again = [grant("s", "a", 1), grant("s", "a", 2), over("s", "a", 2, "release")]
@@ -90,7 +90,7 @@ def test_a_holder_that_is_granted_the_lock_again() -> None:
     assert check(kept, "mutual-exclusion").verdict is Verdict.VIOLATED
 
 
-def test_a_grant_beside_a_later_one_of_its_holder_is_compared_with_what_came_before_both() -> None:
+def test_concurrent_grants_to_one_holder_are_compared_with_their_common_past() -> None:
     rows = [
         grant("s", "a", 1),
         *message("s", "t", 1),
@@ -102,7 +102,7 @@ def test_a_grant_beside_a_later_one_of_its_holder_is_compared_with_what_came_bef
     assert check(in_order(rows), "mutual-exclusion").verdict is Verdict.HOLDS
 
 
-def test_clocks_that_put_two_grants_the_wrong_way_round() -> None:
+def test_grants_that_skewed_clocks_may_have_swapped_give_unknown() -> None:
     rows = [
         grant("s", "a", 1, time_ns=0), over("s", "a", 1, time_ns=250), *message("s", "t", 1),
         grant("u", "c", 2, time_ns=310), over("u", "c", 2, time_ns=330), *message("u", "t", 2),
@@ -112,7 +112,7 @@ def test_clocks_that_put_two_grants_the_wrong_way_round() -> None:
     assert check(rows, "mutual-exclusion", skew_ns=50).verdict is Verdict.HOLDS
 
 
-def test_the_skew_of_clocks() -> None:
+def test_an_overlap_within_the_declared_skew_gives_unknown() -> None:
     rows = [
         grant("s", "a", 1, time_ns=0),
         grant("t", "b", 2, time_ns=5 * MS),
@@ -143,7 +143,7 @@ def test_a_lease_ends_a_grant_that_nothing_else_ends() -> None:
     assert check(timeless, "mutual-exclusion").verdict is Verdict.UNKNOWN
 
 
-def test_what_is_told_twice_after_a_failover_is_one_grant() -> None:
+def test_a_grant_reported_again_after_a_failover_counts_once() -> None:
     rows = [
         grant("s", "a", 1), *message("s", "t", 1), grant("t", "a", 1), over("t", "a", 1, "release"),
         grant("t", "b", 2), *message("t", "u", 2), over("u", "a", 1, "release"), over("u", "b", 2),
@@ -167,13 +167,13 @@ def test_locks_do_not_concern_each_other() -> None:
     "more",
     [{"coverage": {"s": {"start": True, "end": False}}}, {"complete": False}, {"set_aside": ASIDE}],
 )
-def test_what_is_missing_behind_the_second_grant_or_is_one_event_explains_nothing(
+def test_an_irrelevant_gap_does_not_explain_two_holders(
     more: dict[str, Any],
 ) -> None:
     assert check(TWO, "mutual-exclusion", **more).verdict is Verdict.VIOLATED
 
 
-def test_a_client_takes_its_lease_for_longer_than_it_is() -> None:
+def test_a_client_that_overestimates_its_lease_causes_an_overlap() -> None:
     rows = [hold("a", 1, 0, 100), hold("a", 1, 100, name="lapse"), hold("b", 2, 60, 100)]
     found = check(rows, "lease")
     assert anomalies(found) == ["leases-overlap"]
@@ -215,7 +215,7 @@ def test_a_lease_on_true_time_with_clocks_that_drift() -> None:
     assert check(later, "lease", bounds={"drift_ppm": 100_000}).verdict is Verdict.VIOLATED
 
 
-def test_who_crashed_holds_nothing() -> None:
+def test_a_crashed_process_holds_nothing() -> None:
     crash = {"process": "a", "kind": "crash", "time_ns": 10 * MS}
     assert (
         check([hold("a", 1, 0, 100), crash, hold("b", 2, 60, 100)], "lease").verdict
@@ -223,7 +223,7 @@ def test_who_crashed_holds_nothing() -> None:
     )
 
 
-def test_an_extension_after_the_expiry() -> None:
+def test_extending_an_expired_lease_is_a_violation() -> None:
     rows = [grant("s", "a", 1), over("s", "a", 1), over("s", "a", 1, "extend")]
     assert anomalies(check(rows, "lease")) == ["extended-after-expiry"]
     assert check([rows[0], rows[2], rows[1]], "lease").verdict is Verdict.HOLDS
@@ -233,7 +233,7 @@ def test_an_extension_after_the_expiry() -> None:
     )
 
 
-def test_tokens_at_the_resource() -> None:
+def test_a_resource_must_not_accept_an_older_token() -> None:
     writes = (("x", 2), ("y", 1), ("x", 2), ("x", 1))
     rows = [{**event("r", "accept", token=token), "lock.name": name} for name, token in writes]
     found = check(rows, "fencing")
@@ -245,7 +245,7 @@ def test_tokens_at_the_resource() -> None:
     assert check([event("r", "accept"), rows[0]], "fencing").verdict is Verdict.UNKNOWN
 
 
-def test_tokens_of_grants() -> None:
+def test_tokens_of_grants_must_increase() -> None:
     assert anomalies(
         check([grant("s", "a", 2), over("s", "a", 2), grant("s", "b", 1)], "fencing")
     ) == ["token-not-larger"]
@@ -254,7 +254,7 @@ def test_tokens_of_grants() -> None:
     ) == ["token-given-twice"]
 
 
-def test_a_release_for_somebody_else() -> None:
+def test_only_the_holder_may_release_a_lock() -> None:
     rows = [
         grant("s", "a", 1),
         over("s", "a", 1),
@@ -272,7 +272,7 @@ def test_a_release_for_somebody_else() -> None:
     assert check(late, "owner-release").verdict is Verdict.HOLDS, "it gave back what it had had"
 
 
-def test_operations_of_clients() -> None:
+def test_mutual_exclusion_is_checked_on_client_operations() -> None:
     rows = in_order([
         op("a", "invoke", "acquire", 1), op("a", "ok", "acquire", 1), op("b", "invoke", "lock", 1),
         op("b", "ok", "lock", 1), op("a", "invoke", "release", 2), op("a", "ok", "release", 2),
@@ -291,7 +291,7 @@ def test_operations_of_clients() -> None:
     )
 
 
-def test_operations_that_release_what_another_client_has() -> None:
+def test_a_client_operation_may_not_release_another_clients_lock() -> None:
     has = [op("a", "invoke", "acquire", 1), op("a", "ok", "acquire", 1)]
     frees = [op("b", "invoke", "release", 1), op("b", "ok", "release", 1)]
     assert anomalies(check(in_order([*has, *frees]), "owner-release")) == ["released-by-other"]
@@ -301,7 +301,7 @@ def test_operations_that_release_what_another_client_has() -> None:
     assert check(in_order([*has, frees[1]]), "owner-release").verdict is Verdict.UNKNOWN
 
 
-def test_timestamps() -> None:
+def test_grants_must_follow_timestamp_order() -> None:
     rows = [
         event("a", "grant", timestamp=3),
         event("a", "release", timestamp=3),
@@ -315,7 +315,7 @@ def test_timestamps() -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_nothing_about_locks(name: str) -> None:
+def test_checks_do_not_apply_without_lock_events(name: str) -> None:
     assert check([{"process": "a", "kind": "internal"}], name).verdict is Verdict.NOT_APPLICABLE
 
 
@@ -327,7 +327,7 @@ def test_pages_are_complete(name: str) -> None:
     assert checks()[f"lock.{name}"].summary.endswith(".")
 
 
-def test_a_lock_that_seems_held_since_giving_back_is_not_recorded() -> None:
+def test_unrecorded_releases_leave_mutual_exclusion_unknown() -> None:
     """Clients tell that they give it back, and no server that it frees it; or the other way
     round.
     """
@@ -351,7 +351,7 @@ def over_at_server(at: int) -> list[Row]:
     return [over("s", "a", 1, "release", time_ns=at * MS)]
 
 
-def test_events_that_do_not_say_which_lock_they_mean_among_those_that_do() -> None:
+def test_a_mix_of_named_and_unnamed_locks_gives_unknown() -> None:
     named = {"lock.name": "l"}
     rows = [grant("s", "a", 1) | named, over("s", "a", 1, "release"), grant("s", "b", 2) | named]
     for name in ("mutual-exclusion", "owner-release", "fencing"):
@@ -365,7 +365,7 @@ def test_events_that_do_not_say_which_lock_they_mean_among_those_that_do() -> No
     assert unnamed.rests_on[-1] == "one lock (assumed: lock.name is not recorded)"
 
 
-def test_grants_to_others_that_do_not_say_to_whom() -> None:
+def test_grants_without_a_recorded_holder_give_unknown() -> None:
     rows = [
         event("s", "grant", "send", token=t, message=t, peer=p) for t, p in ((1, "a"), (2, "b"))
     ]
@@ -420,7 +420,7 @@ def test_an_extension_of_unknown_length_leaves_the_end_of_the_lease_open() -> No
     assert check([granted, extended, told, other], "mutual-exclusion").verdict is Verdict.HOLDS
 
 
-def test_replicas_that_tell_the_same_grants_without_tokens() -> None:
+def test_grants_that_replicas_repeat_without_tokens_give_unknown() -> None:
     """t tells what s told before it; without tokens that looks as if it happened a second time."""
 
     def without(row: Row) -> Row:
@@ -445,7 +445,7 @@ def released(server: str, client: str, token: int) -> Row:
     return over(server, client, token, "release")
 
 
-def test_an_order_of_tokens_by_undeclared_clocks_says_what_would_excuse_it() -> None:
+def test_a_token_order_by_undeclared_clocks_reports_the_skew_that_would_explain_it() -> None:
     rows = [grant("s", "a", 2) | {"time_ns": 10 * MS}, grant("t", "b", 1) | {"time_ns": 30 * MS}]
     (found,) = check(rows, "fencing").violations
     assert found.facts["excused_by_skew_ns"] == 20 * MS

@@ -56,7 +56,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
 @pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(4))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(15):
         rows = [event(draw, seed % 4 == 3) for _ in range(draw.randrange(1, 30))]
@@ -71,7 +71,7 @@ def test_any_events(seed: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_other_names_make_no_other_verdict(seed: int) -> None:
+def test_renaming_does_not_change_the_verdict(seed: int) -> None:
     draw = random.Random(seed)
     other = {"a": "zeta", "b": "alpha", "q": "mu", "x": "k1", "y": "k0"}
     for _ in range(15):

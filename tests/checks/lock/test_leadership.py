@@ -36,7 +36,9 @@ def verdict(a: str, b: str, **run: object) -> Verdict:
         ("grant@0", "grant@55", Verdict.UNKNOWN),
     ],
 )
-def test_reports_of_state(a: str, b: str, expected: Verdict) -> None:
+def test_state_reports_give_the_same_verdict_in_either_order(
+    a: str, b: str, expected: Verdict
+) -> None:
     assert verdict(a, b) is verdict(b, a) is expected
 
 
@@ -50,5 +52,5 @@ def test_reports_of_state(a: str, b: str, expected: Verdict) -> None:
         ("grant@0 write@30", "grant@20", Verdict.VIOLATED),
     ],
 )
-def test_a_declared_lease(a: str, b: str, expected: Verdict) -> None:
+def test_a_declared_lease_bounds_leadership(a: str, b: str, expected: Verdict) -> None:
     assert verdict(a, b, bounds={"lease_ns": 15 * SECOND}) is expected

@@ -15,7 +15,7 @@ from tests.strategies import examples
 
 @examples(15)
 @given(st.integers(0, 15), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
     trace = correct_run("lock", seed, 3)
     for left_out in selections(trace, Random(drawn), 4):
         assert not violated(without(trace, left_out, indexed), "lock"), left_out
@@ -23,7 +23,7 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
 
 @examples(10)
 @given(st.integers(0, 15), st.integers(0, 2**32))
-def test_a_field_left_out_by_one_process(seed: int, drawn: int) -> None:
+def test_no_false_alarm_with_a_field_left_out_by_one_process(seed: int, drawn: int) -> None:
     draw = Random(drawn)
     trace = correct_run("lock", seed, 3)
     fields = sorted(name for name in trace.columns if name.startswith("lock."))

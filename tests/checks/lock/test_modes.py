@@ -27,7 +27,7 @@ def served(steps: str) -> list[Row]:
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from("ssx")), min_size=1, max_size=9))
 @examples(25)
-def test_against_the_definition(turns: list[tuple[str, str]]) -> None:
+def test_the_check_agrees_with_the_definition(turns: list[tuple[str, str]]) -> None:
     turns = turns + [turn for turn in sorted(set(turns)) if turns.count(turn) % 2]
     rows = served(
         " ".join("+-"[turns[:k].count(turn) % 2].join(turn) for k, turn in enumerate(turns))
@@ -44,7 +44,7 @@ def test_against_the_definition(turns: list[tuple[str, str]]) -> None:
      ("a+x a+s b+s b- a-", "unknown"), ("a+x a+s b+s c+x b- a-", "violated"), ("a+i b+i a- b-", "unknown"),
      ("a+ b+ a-s b-s", "holds"), ("a+s a+x a-s b+s b- a-", "unknown"), ("a+s a+x a-x b+x b-x", "unknown")],
 )  # fmt: skip
-def test_modes_that_are_left_out_or_change(steps: str, expected: str) -> None:
+def test_missing_or_changing_modes_get_the_expected_verdict(steps: str, expected: str) -> None:
     assert str(check(served(steps), "mutual-exclusion").verdict) == expected
 
 
@@ -91,7 +91,7 @@ def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> N
     ],
 )
 @pytest.mark.parametrize(("mode", "expected"), [("read", "exit 0"), ("write", "exit 1")])
-def test_drafts(line: str, mode: str, expected: str) -> None:
+def test_drafts_recognize_lock_modes(line: str, mode: str, expected: str) -> None:
     steps = [
         (who, verb, how)
         for verb in ("acquired", "released")

@@ -63,7 +63,7 @@ def once(rows: list[Row]) -> bool:
 
 @given(decisions(), st.booleans())
 @examples(100)
-def test_mutual_exclusion(rows: list[Row], timed: bool) -> None:
+def test_mutual_exclusion_agrees_with_the_oracle(rows: list[Row], timed: bool) -> None:
     if timed:
         rows = [{**row, "index": i} for i, row in enumerate(rows)]
     events, order = causal(rows)
@@ -80,7 +80,7 @@ def test_mutual_exclusion(rows: list[Row], timed: bool) -> None:
 
 @given(decisions(8))
 @examples(100)
-def test_tokens_grow(rows: list[Row]) -> None:
+def test_token_growth_agrees_with_the_oracle(rows: list[Row]) -> None:
     events, order = causal(rows)
     if not once(events):
         return
@@ -98,7 +98,7 @@ def test_tokens_grow(rows: list[Row]) -> None:
 
 @given(st.lists(st.tuples(st.sampled_from(["s", "t"]), st.integers(1, 4)), max_size=8))
 @examples(100)
-def test_accepted_tokens(writes: list[tuple[str, int]]) -> None:
+def test_accepted_tokens_agree_with_the_oracle(writes: list[tuple[str, int]]) -> None:
     rows: list[Row] = with_seq(
         [
             {"process": p, "kind": "internal", "name": "lock.accept", "lock.token": token}
@@ -118,7 +118,7 @@ def test_accepted_tokens(writes: list[tuple[str, int]]) -> None:
     st.integers(0, 3),
 )
 @examples(100)
-def test_leases(drawn: list[tuple[int, int, int, int]], skew: int) -> None:
+def test_leases_agree_with_the_oracle(drawn: list[tuple[int, int, int, int]], skew: int) -> None:
     """Every holder's clock is its own; the lease or the end that comes first ends it."""
     rows: list[Row] = []
     spans = []
@@ -140,7 +140,7 @@ def test_leases(drawn: list[tuple[int, int, int, int]], skew: int) -> None:
     )
 )
 @examples(100)
-def test_owner_release(drawn: list[tuple[str, str]]) -> None:
+def test_owner_release_agrees_with_the_oracle(drawn: list[tuple[str, str]]) -> None:
     rows: list[Row] = [
         {
             "process": "n1",
@@ -179,7 +179,7 @@ def entries(draw: st.DrawFn) -> list[Row]:
 
 @given(entries(), st.booleans())
 @examples(100)
-def test_timestamp_order(rows: list[Row], timed: bool) -> None:
+def test_timestamp_order_agrees_with_the_oracle(rows: list[Row], timed: bool) -> None:
     if timed:
         rows = [{**row, "index": i} for i, row in enumerate(rows)]
     events, order = causal(rows)

@@ -30,7 +30,7 @@ def test_a_record_that_another_consumer_got_is_not_lost() -> None:
     assert verdict([*rows, row("c3", "deliver", offset=2)], "durability") is Verdict.HOLDS
 
 
-def test_a_record_that_was_skipped_as_the_partition_changed_hands() -> None:
+def test_a_record_skipped_during_a_reassignment_gives_unknown() -> None:
     """The new consumer may have been told to begin there; that nobody got the record is said."""
     over = [*BEGUN, row("c1", "revoke"), row("c2", "assign"), row("c2", "deliver", offset=3)]
     found = check(trace(over), "durability")
@@ -80,7 +80,7 @@ def test_a_partition_without_a_name_may_be_any() -> None:
     assert verdict([*BEGUN, nameless, row("c1", "deliver", offset=0)], "order") is Verdict.UNKNOWN
 
 
-def test_work_after_a_revocation() -> None:
+def test_work_after_a_revocation_is_wrong_once_another_consumer_owns_the_partition() -> None:
     """It is wrong once another consumer of the same group is known to have the partition."""
     gone = [*BEGUN, row("c1", "revoke")]
     late = row("c1", "deliver", offset=2)

@@ -16,7 +16,7 @@ SEEDS = st.integers(0, 2**32)
 
 @examples(60)
 @given(SEEDS, st.booleans())
-def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, indexed: bool) -> None:
     whole = trace(run(seed, mistakes=False))
     assert not violated(whole, "partition")
     for left_out in selections(whole, Random(seed), 6):
@@ -25,7 +25,7 @@ def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
 
 @examples(60)
 @given(SEEDS, st.booleans())
-def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
+def test_no_false_alarm_with_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
     draw = Random(seed)
     whole = trace(run(seed, mistakes=False))
     assert not violated(shorter(whole, draw, indexed), "partition")

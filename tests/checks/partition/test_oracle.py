@@ -14,7 +14,7 @@ RULES = ("one-record", "durability", "order", "ownership")
 
 @examples(100)
 @given(st.integers(0, 2**32), st.booleans())
-def test_definitions_where_processes_go_wrong(seed: int, indexed: bool) -> None:
+def test_checks_agree_with_the_oracle_where_processes_go_wrong(seed: int, indexed: bool) -> None:
     """Without one recorder's order, nobody knows whether another consumer had a partition by
     then.
     """
@@ -34,7 +34,7 @@ def test_definitions_where_processes_go_wrong(seed: int, indexed: bool) -> None:
 
 @examples(60)
 @given(st.integers(0, 2**32))
-def test_the_strict_rules(seed: int) -> None:
+def test_the_strict_rules_agree_with_the_oracle(seed: int) -> None:
     rows = run(seed, mistakes=True)
     recorded = trace(rows)
     assert check(recorded, "contiguous").violations_total == len(oracle.not_next(rows)) + len(

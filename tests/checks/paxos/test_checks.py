@@ -75,7 +75,7 @@ def promises(process: str, ballot: int, **fields: Any) -> Row:
 @pytest.mark.parametrize(
     "state", [{}, {"promised": 2}, {"accepted_ballot": 1, "accepted_value": "x"}]
 )
-def test_an_answer_to_oneself_may_arrive_after_a_higher_promise(answer: str, state: Row) -> None:
+def test_a_response_to_oneself_may_arrive_after_a_higher_promise(answer: str, state: Row) -> None:
     sent, late = (
         row("a", answer, kind, ballot=1, value="x", message=1, peer="a")
         for kind in ("send", "receive")
@@ -85,7 +85,7 @@ def test_an_answer_to_oneself_may_arrive_after_a_higher_promise(answer: str, sta
         assert not check(trace_of(recorded), "promise-monotonic").violations
 
 
-def test_two_values_learned() -> None:
+def test_two_learned_values_violate_agreement() -> None:
     (found,) = check(trace_of(TWO_LEARNED), "agreement").violations
     assert found.anomaly == "two-values-chosen"
     assert (
@@ -116,7 +116,7 @@ def test_acceptances_under_different_ballots_choose_nothing() -> None:
     assert check(trace_of(rows), "agreement").verdict is Verdict.HOLDS
 
 
-def test_the_same_value_twice_is_no_conflict_and_instances_are_apart() -> None:
+def test_the_same_value_twice_is_not_a_conflict_and_instances_are_independent() -> None:
     assert check(
         trace_of([row("a", "learn", value="x"), row("b", "learn", value="x")]), "agreement"
     ).examined == {"instances": 1}
@@ -124,7 +124,7 @@ def test_the_same_value_twice_is_no_conflict_and_instances_are_apart() -> None:
     assert check(trace_of(rows), "agreement").verdict is Verdict.HOLDS
 
 
-def test_a_value_that_nobody_put_forward() -> None:
+def test_an_unsubmitted_value_violates_validity() -> None:
     rows = [*ACCEPTORS, SUBMIT, row("a", "accept", "send", ballot=1, value="z", message=1)]
     (found,) = check(trace_of(rows), "validity").violations
     assert found.summary == "a used the value z, which nobody had submitted."
@@ -136,14 +136,14 @@ def test_a_value_that_nobody_put_forward() -> None:
     )
 
 
-def test_a_value_put_forward_for_another_instance_is_not_enough() -> None:
+def test_a_value_submitted_for_another_instance_is_not_enough() -> None:
     proposed = row("a", "accept", "send", ballot=1, value="x", instance=2)
     elsewhere = trace_of([*ACCEPTORS, row("a", "submit", value="x", instance=1), proposed])
     assert check(elsewhere, "validity").violations_total == 1
     assert check(trace_of([*ACCEPTORS, SUBMIT, proposed]), "validity").verdict is Verdict.HOLDS
 
 
-def test_a_promise_broken_and_a_promise_lowered() -> None:
+def test_broken_and_lowered_promises_are_violations() -> None:
     (broken,) = check(
         trace_of([promises("a", 7), row("a", "restart", "restart"), accepts("a", 5, "x")]),
         "promise-monotonic",
@@ -172,7 +172,7 @@ def test_a_promise_for_all_instances_binds_each() -> None:
     assert check(trace_of(rows), "promise-monotonic").violations_total == 1
 
 
-def test_state_that_is_only_repeated_is_no_new_acceptance() -> None:
+def test_state_that_is_only_repeated_is_not_a_new_acceptance() -> None:
     rows = [
         accepts("a", 5, "x"),
         promises("a", 7, accepted_ballot=5, accepted_value="x"),
@@ -210,7 +210,7 @@ def test_state_that_is_only_repeated_is_no_new_acceptance() -> None:
         ),
     ],
 )
-def test_a_number_used_twice(rows: list[Row], anomaly: str) -> None:
+def test_a_reused_ballot_number_is_a_violation(rows: list[Row], anomaly: str) -> None:
     (found,) = check(trace_of(rows), "unique-ballot").violations
     assert found.anomaly == anomaly
 
@@ -222,7 +222,7 @@ def test_requests_sent_again_use_no_number_twice() -> None:
     assert check(trace_of(rows), "unique-ballot").verdict is Verdict.HOLDS
 
 
-def test_a_value_that_no_majority_leaves() -> None:
+def test_a_proposal_must_use_a_value_that_some_majority_allows() -> None:
     rows = [
         *ACCEPTORS,
         accepts("a", 1, "x"),
@@ -257,7 +257,7 @@ CHOSEN = [*ACCEPTORS, SUBMIT, promises("a", 1), promises("b", 1), accepts("a", 1
           row("a", "learn", value="x")]  # fmt: skip
 
 
-def test_a_quorum_by_one_recorders_order() -> None:
+def test_the_recorders_order_decides_whether_a_quorum_came_first() -> None:
     assert check(trace_of(indexed(CHOSEN)), "quorum").verdict is Verdict.HOLDS
     request = row("a", "accept", "send", ballot=1, value="x")
     early = [*CHOSEN[:6], request, CHOSEN[6], CHOSEN[8], CHOSEN[7], accepts("c", 2, "x")]
@@ -272,7 +272,7 @@ def test_a_quorum_by_one_recorders_order() -> None:
     )
 
 
-def test_a_request_before_the_promises_of_a_majority() -> None:
+def test_proposing_before_a_majority_has_promised_is_a_violation() -> None:
     rows = [
         *ACCEPTORS,
         *(promises(name, 0) for name in "abc"),
@@ -288,7 +288,7 @@ def test_a_request_before_the_promises_of_a_majority() -> None:
     assert found.facts["promised"] == ["a"]
 
 
-def test_who_is_not_recorded_may_have_promised_and_accepted() -> None:
+def test_an_unrecorded_acceptor_may_have_promised_and_accepted() -> None:
     starts = [row(name, "init") for name in "abc"]
     request = row("a", "accept", "send", ballot=1, value="x")
     early = [*starts, promises("a", 1), promises("b", 1), request, accepts("a", 1, "x"), row("a", "learn", value="x"),
@@ -312,14 +312,14 @@ def test_an_acceptor_without_any_record_may_have_accepted() -> None:
     assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.UNKNOWN
 
 
-def test_acceptors_that_change_are_not_followed() -> None:
+def test_a_changing_set_of_acceptors_gives_unknown() -> None:
     rows = [*CHOSEN, row("d", "init", acceptors=["a", "b", "d"])]
     for name in ("quorum", "value-choice"):
         assert "not the same everywhere" in check(trace_of(indexed(rows)), name).reasons[0]
 
 
 @pytest.mark.parametrize("missing", ["paxos.value", "paxos.instance", "paxos.ballot"])
-def test_an_event_without_what_it_needs_leaves_doubt(missing: str) -> None:
+def test_an_event_without_a_required_field_gives_unknown(missing: str) -> None:
     rows = [{**r, "paxos.instance": 1} for r in indexed(CHOSEN)]
     rows[-1] = {k: v for k, v in rows[-1].items() if k != missing}
     rows.insert(
@@ -331,7 +331,7 @@ def test_an_event_without_what_it_needs_leaves_doubt(missing: str) -> None:
     assert Verdict.VIOLATED not in {v for n, v in verdicts.items() if n != "paxos.quorum"}
 
 
-def test_what_was_set_aside_may_excuse_or_break_a_rule() -> None:
+def test_skipped_rows_may_explain_or_hide_a_violation() -> None:
     for rows in (CHOSEN, TWO_LEARNED):
         trace = replace(
             trace_of(indexed(rows)),
@@ -380,7 +380,7 @@ def event(draw: random.Random) -> Row:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(30):
         builder = TraceBuilder()
@@ -395,7 +395,7 @@ def test_any_events(seed: int) -> None:
     "name", ["paxos.value", "paxos.ballot", "paxos.promised", "paxos.instance", "paxos.acceptors"]
 )
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"], [1, 2]])
-def test_columns_of_other_types(name: str, value: Any) -> None:
+def test_columns_of_the_wrong_type_do_not_crash_the_checks(name: str, value: Any) -> None:
     rows = [{**r, name: value} for r in indexed(CHOSEN)]
     for result in results(trace_of(rows)).values():
         result.to_json()
@@ -436,7 +436,7 @@ IN_INSTANCE = [
 """A run of Paxos: of b and c, and of a and c, x is left to ballot 8; of a and b it is y."""
 
 
-def test_an_acceptance_that_cannot_be_read_may_be_the_one_that_leaves_the_value() -> None:
+def test_an_unreadable_acceptance_may_justify_the_proposed_value() -> None:
     assert check(trace_of([*ACCEPTORS, *IN_INSTANCE]), "value-choice").verdict is Verdict.HOLDS
     nameless = {k: v for k, v in IN_INSTANCE[1].items() if k != "paxos.instance"}
     rows = [*ACCEPTORS, IN_INSTANCE[0], nameless, *IN_INSTANCE[2:]]
@@ -458,7 +458,7 @@ def round_of(process: str, number: int) -> list[Row]:
     ]
 
 
-def test_what_a_proposer_knows_is_what_it_records_to_have_heard() -> None:
+def test_a_proposers_quorum_is_the_promises_that_it_records_receiving() -> None:
     request = row("d", "accept", "send", ballot=1, value="x", message=9, peer="b")
     heard = row("d", "promise", "receive", ballot=1, message=2, peer="b")
     rows = [*ACCEPTORS, *round_of("b", 1), *round_of("c", 3)]
@@ -478,7 +478,7 @@ def test_what_a_proposer_knows_is_what_it_records_to_have_heard() -> None:
     )
 
 
-def test_places_that_two_events_share_are_no_total_order() -> None:
+def test_duplicate_indexes_are_not_a_total_order() -> None:
     rows = [
         *ACCEPTORS,
         promises("a", 1),
@@ -491,7 +491,7 @@ def test_places_that_two_events_share_are_no_total_order() -> None:
     assert check(trace_of(shared), "quorum").verdict is Verdict.UNKNOWN
 
 
-def test_without_a_declared_number_of_acceptors_nobody_knows_what_a_majority_is() -> None:
+def test_a_majority_is_unknown_without_a_declared_number_of_acceptors() -> None:
     rows = [
         accepts("a", 1, "x"),
         accepts("b", 1, "x"),
@@ -522,7 +522,7 @@ def test_fields_of_other_types_leave_everything_open(rows: list[Row]) -> None:
         assert ", not as " in found.reasons[0]
 
 
-def test_a_method_tells_of_majorities_only_where_they_were_counted() -> None:
+def test_the_method_mentions_majorities_only_if_they_were_counted() -> None:
     changing = [
         row("a", "init", acceptors=["a", "b"]),
         row("b", "init", acceptors=["a"]),
@@ -534,7 +534,7 @@ def test_a_method_tells_of_majorities_only_where_they_were_counted() -> None:
     )
 
 
-def test_a_value_learned_that_cannot_have_been_chosen_was_not_put_forward() -> None:
+def test_a_learned_value_that_cannot_have_been_submitted_violates_validity() -> None:
     learned = row("b", "learn", value="y")
     assert check(trace_of([SUBMIT, learned]), "validity").verdict is Verdict.UNKNOWN
     rows = [*ACCEPTORS, SUBMIT, learned, *(accepts(name, 1, "x") for name in "abc")]

@@ -83,7 +83,7 @@ def acceptors_of(processes: int) -> list[str]:
 @given(STEPS, PROCESSES, st.booleans())
 # two proposers of one ballot
 @example([(0, 3, 0, 0), (0, 0, 7, 0), (2, 0, 1, 0), (2, 0, 4, 0)], 4, True)
-def test_definitions_where_rules_are_broken(
+def test_checks_agree_with_the_oracle_where_rules_are_broken(
     steps: list[Step], processes: int, together: bool
 ) -> None:
     compare(play(steps, processes, together, mistakes=True), acceptors_of(processes))
@@ -91,7 +91,7 @@ def test_definitions_where_rules_are_broken(
 
 @examples(60)
 @given(STEPS, PROCESSES, st.booleans())
-def test_definitions_where_only_messages_are_recorded(
+def test_checks_agree_with_the_oracle_where_only_messages_are_recorded(
     steps: list[Step], processes: int, together: bool
 ) -> None:
     compare(as_messages(play(steps, processes, together, mistakes=True)), acceptors_of(processes))
@@ -99,7 +99,9 @@ def test_definitions_where_only_messages_are_recorded(
 
 @examples(60)
 @given(STEPS, PROCESSES, st.booleans())
-def test_silent_where_no_rule_is_broken(steps: list[Step], processes: int, together: bool) -> None:
+def test_no_alarm_where_no_rule_is_broken(
+    steps: list[Step], processes: int, together: bool
+) -> None:
     rows = play(steps, processes, together, mistakes=False)
     for told in (rows, as_messages(rows)):
         for name, result in compare(told, acceptors_of(processes)).items():
@@ -171,7 +173,7 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
 
 @examples(80)
 @given(nonsense())
-def test_definitions_on_nonsense(rows: list[Row]) -> None:
+def test_checks_agree_with_the_oracle_on_arbitrary_events(rows: list[Row]) -> None:
     if any("paxos.instance" in row for row in rows):
         compare(rows, ["a", "b", "c"])
         return
@@ -208,7 +210,7 @@ def test_a_log_that_continues_past_a_later_use_shows_that_a_value_was_never_subm
 
 
 @pytest.mark.parametrize("values", ["xy", "yx"])
-def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(values: str) -> None:
+def test_two_values_accepted_under_one_ballot_allow_neither_in_the_next(values: str) -> None:
     step = {"process": "a", "kind": "internal", "paxos.instance": 1}
     rows = [{**step, "name": "paxos.init", "paxos.acceptors": ["a"]}]
     for ballot, value in ((0, values[0]), (0, values[1]), (1, "x")):
@@ -271,7 +273,9 @@ def test_names_and_the_order_of_rows_do_not_matter(
 
 @examples(30)
 @given(STEPS, PROCESSES, st.booleans())
-def test_numbers_mean_the_same_as_texts(steps: list[Step], processes: int, together: bool) -> None:
+def test_numbers_mean_the_same_as_strings(
+    steps: list[Step], processes: int, together: bool
+) -> None:
     rows = play(steps, processes, together, mistakes=True)
     values = {row["paxos.value"]: i for i, row in enumerate(rows) if "paxos.value" in row}
     told = [
@@ -285,7 +289,7 @@ def test_numbers_mean_the_same_as_texts(steps: list[Step], processes: int, toget
     }
 
 
-def test_compiled_kernels_say_the_same() -> None:
+def test_compiled_kernels_agree_with_python() -> None:
     draw = random.Random(1)
     steps = [tuple(draw.randrange(n) for n in (12, 5, 8, 6)) for _ in range(200)]
     trace = trace_of(play(steps, 3, False, mistakes=True))  # type: ignore[arg-type]
@@ -296,7 +300,7 @@ def test_compiled_kernels_say_the_same() -> None:
 
 
 @pytest.mark.slow
-def test_the_machine_breaks_every_rule() -> None:
+def test_the_generated_runs_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn runs never break."""
     broken: Counter[str] = Counter()
     for seed in range(60):

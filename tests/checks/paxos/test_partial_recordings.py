@@ -32,7 +32,7 @@ MUTANTS = [
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(
+def test_no_false_alarm_with_kinds_of_events_left_out(
     protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
 ) -> None:
     trace = correct_run(protocol, seed, nodes)
@@ -42,7 +42,7 @@ def test_sorts_of_events_left_out(
 
 @examples(20)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
-def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
+def test_no_false_alarm_with_a_field_left_out_by_one_process_and_events_by_others(
     protocol: str, seed: int, drawn: int, indexed: bool
 ) -> None:
     draw = Random(drawn)
@@ -70,7 +70,7 @@ def test_single_events_left_out_break_what_the_pages_say(
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
-def test_a_beginning_or_an_end_left_out(
+def test_no_false_alarm_with_a_beginning_or_an_end_left_out(
     protocol: str, seed: int, nodes: int, drawn: int, indexed: bool
 ) -> None:
     draw = Random(drawn)

@@ -124,7 +124,7 @@ def test_replicas_that_execute_different_requests(tmp_path: Path) -> None:
     assert violated == {"agreement", "equivocation"}, "whoever signed both is Byzantine"
 
 
-def test_requests_of_a_batch_are_not_taken_for_rivals(tmp_path: Path) -> None:
+def test_requests_of_one_batch_do_not_conflict(tmp_path: Path) -> None:
     """Every request of the batch is logged, and the phases have the digest of the batch."""
     phases = [
         [line for line in lines(replica, "5f2c") if "executed" not in line] for replica in range(4)

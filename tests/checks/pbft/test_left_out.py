@@ -18,7 +18,9 @@ DRAWN = st.integers(0, 2**32)
 
 @examples(12)
 @given(RUNS, DRAWN, st.booleans(), st.sampled_from(["none", "drawn"]))
-def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool, byzantine: str) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(
+    seed: int, drawn: int, indexed: bool, byzantine: str
+) -> None:
     trace = simulated(seed, byzantine=byzantine)
     for left_out in selections(trace, Random(drawn), 4):
         assert not violated(without(trace, left_out, indexed), "pbft"), left_out
@@ -27,7 +29,9 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool, byzantin
 @examples(12)
 @given(RUNS, DRAWN, st.booleans())
 @example(1, 7366, False)  # the logs of a client and of the primary both lack a request
-def test_fields_beginnings_and_ends_left_out(seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_fields_beginnings_and_ends_left_out(
+    seed: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     trace = simulated(seed, byzantine="none")
     fields = sorted(name for name in trace.columns if name.startswith("pbft."))

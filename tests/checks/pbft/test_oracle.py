@@ -14,7 +14,7 @@ from tests.strategies import examples
 
 @examples(80)
 @given(st.integers(0, 2**32))
-def test_definitions_where_replicas_go_wrong(seed: int) -> None:
+def test_checks_agree_with_the_oracle_where_replicas_go_wrong(seed: int) -> None:
     rows = anything(seed)
     recorded = trace(
         rows, coverage={client: {"start": True, "end": True} for client in ("c1", "c2")}

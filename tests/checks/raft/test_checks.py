@@ -44,7 +44,7 @@ def test_pages_are_complete(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_nothing_to_say_without_raft(name: str) -> None:
+def test_checks_do_not_apply_without_raft_events(name: str) -> None:
     builder = TraceBuilder()
     builder.add({"process": "a", "kind": "internal", "name": "other"})
     assert not checks()[name].applies(Execution(builder.build()))
@@ -128,7 +128,7 @@ def test_commit_of_own_term_covers_older_entries() -> None:
         assert events.check(name).verdict is Verdict.HOLDS, name
 
 
-def test_what_was_learned_as_a_follower_is_not_counted() -> None:
+def test_a_commit_learned_as_a_follower_is_not_checked_as_the_leaders() -> None:
     events = replicated()
     events.message("n1", "n2", "append_entries", commit=1)
     events("n2", "become_leader", role="leader", term=2, commit=1)
@@ -153,7 +153,7 @@ def test_commit_without_quorum() -> None:
     assert "when only n1 had stored it; it needs 2 of 3" in result.violations[0].summary
 
 
-def test_a_copy_that_was_removed_later_was_stored() -> None:
+def test_an_entry_that_was_later_removed_still_counted_for_the_quorum() -> None:
     events = Events("n1", "n2", "n3")
     events.elect("n1", 1, "n2")
     events("n1", "propose", start=1, log=[A])
@@ -172,7 +172,7 @@ def test_an_unmatched_receive_leaves_a_missing_quorum_unknown() -> None:
     assert events.check("commit-quorum").verdict is Verdict.UNKNOWN
 
 
-def test_voters_nobody_recorded_may_have_stored_it() -> None:
+def test_unrecorded_voters_may_have_stored_the_entry() -> None:
     events = Events("n1", "n2", run=Run(n=5))
     events.elect("n1", 1, "n2")
     events("n1", "propose", start=1, log=[A])
@@ -197,7 +197,7 @@ def test_without_messages_and_total_order_only_the_quorum_of_votes_is_decided() 
 
 
 @pytest.mark.parametrize(("late", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])
-def test_a_recorders_total_order_stands_in_for_messages(late: bool, verdict: Verdict) -> None:
+def test_a_recorders_total_order_substitutes_for_messages(late: bool, verdict: Verdict) -> None:
     builder = TraceBuilder()
     rows = [
         ("n1", {"raft.term": 1, "raft.role": "candidate", "raft.vote": "n1", "raft.commit": 0}),
@@ -294,7 +294,7 @@ def test_vote_for_a_stale_candidate() -> None:
     )
 
 
-def test_the_candidates_log_stands_in_for_its_request() -> None:
+def test_the_candidates_log_substitutes_for_its_vote_request() -> None:
     events = Events("n1", "n2")
     events("n2", "state", start=1, log=[A, B])
     events("n1", "become_candidate", term=3, role="candidate", vote="n1", start=1, log=[A])
@@ -343,7 +343,7 @@ def test_a_leader_rewrites_its_log() -> None:
     assert anomalies(events.check("leader-append-only")) == ["leader-rewrote-log"]
 
 
-def test_giving_up_the_lead_and_the_log_in_one_event() -> None:
+def test_a_leader_may_step_down_and_truncate_its_log_in_one_event() -> None:
     events = replicated()
     events("n1", "append_entries", term=2, role="follower", start=1, log=[C])
     assert events.check("leader-append-only").verdict is Verdict.HOLDS
@@ -385,7 +385,7 @@ def test_terms_alone_leave_log_matching_unknown() -> None:
     assert result.reasons[0].startswith("terms agree")
 
 
-def test_a_snapshot_takes_the_place_of_a_log() -> None:
+def test_a_snapshot_replaces_a_log() -> None:
     """Neither the entries that it covers nor those that it drops are lost or wrong."""
     events = Events("n1", "n2", "n3")
     events("n1", "state", term=1, role="leader", start=1, log=[A, B, (1, "d")], commit=0)
@@ -415,7 +415,7 @@ def test_restart_loses_committed_entries() -> None:
     assert anomalies(events.check("commit-stability")) == ["committed-entry-lost"]
 
 
-def test_a_log_recorded_only_when_it_reaches_the_disk() -> None:
+def test_a_log_recorded_only_when_persisted_causes_no_false_alarm() -> None:
     """n2 takes an entry over and learns that it is committed; its row shows the commit index, a
     later one the log.
     """
@@ -431,7 +431,7 @@ def test_a_log_recorded_only_when_it_reaches_the_disk() -> None:
         assert events.check(name).verdict is not Verdict.VIOLATED, name
 
 
-def test_leader_completeness_goes_by_term() -> None:
+def test_leader_completeness_is_judged_by_term_and_not_by_time() -> None:
     """n2 won term 3 before n1 committed in term 2; it must have the entry all the same."""
     events = Events("n1", "n2", "n3")
     events("n1", "become_leader", term=2, role="leader", start=1, log=[C])
@@ -460,7 +460,7 @@ def test_applied_terms_alone_are_unknown() -> None:
     assert events.check("state-machine-safety").verdict is Verdict.UNKNOWN
 
 
-def test_committed_entries_stand_for_applied_ones() -> None:
+def test_committed_entries_substitute_for_applied_ones() -> None:
     events = Events("n1", "n2")
     events("n1", "state", start=1, log=[A], commit=1)
     events("n2", "state", start=1, log=[B], commit=1)
@@ -481,7 +481,7 @@ def test_quorums_of_joint_consensus() -> None:
     assert Configuration(()).quorum(holds).tolist() == [MAYBE] * 4
 
 
-def test_members_decide_not_learners() -> None:
+def test_learners_do_not_count_toward_a_quorum() -> None:
     events = Events("n1", "n2", "n3", "n4")
     events("n4", "state", role="learner")
     events.elect("n1", 1, "n2")

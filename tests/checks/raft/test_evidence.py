@@ -168,13 +168,13 @@ CASES = ELECTIONS | LOGS | MEMBERS
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_evidence(case: str) -> None:
+def test_each_case_of_partial_evidence_gets_its_verdict(case: str) -> None:
     name, verdict, events = CASES[case]
     found = checks()[f"raft.{name}"].run(Execution(recording(events)), Options())
     assert found.verdict is verdict, (found.reasons, found.violations)
 
 
-def test_two_leaders_that_are_both_recorded_need_nothing_else() -> None:
+def test_two_recorded_leaders_are_a_violation_despite_skipped_rows() -> None:
     events = "a raft.become_leader raft.term=7\n b raft.become_leader raft.term=7"
     trace = replace(recording(events), set_aside=SetAsides.of([SetAside("log:2", "no kind")]))
     assert checks()["raft.election-safety"].run(Execution(trace), Options()).verdict is VIOLATED

@@ -21,7 +21,7 @@ CALL = st.tuples(
 
 @settings(max_examples=80, deadline=None)
 @given(st.lists(CALL, max_size=8))
-def test_outages(drawn: list[tuple[int, int, str]]) -> None:
+def test_outages_agree_with_the_definition(drawn: list[tuple[int, int, str]]) -> None:
     calls = [
         (ms * 10**6 + i, (ms + took) * 10**6 + i, how)
         for i, (ms, took, how) in enumerate([(700, 1, "ok"), *drawn])
@@ -45,7 +45,7 @@ def test_outages(drawn: list[tuple[int, int, str]]) -> None:
     ]
 
 
-def test_the_reign_of_an_unrecorded_leader_is_no_failover() -> None:
+def test_the_reign_of_an_unrecorded_leader_is_not_a_failover() -> None:
     leaders = (
         "n1 raft.become_leader raft.term=1 time_ns=0\nn2 raft.become_leader raft.term=3 "
         "time_ns=5000000\n"

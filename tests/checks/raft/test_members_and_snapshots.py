@@ -50,12 +50,14 @@ class TestChanges:
             ("n1 n4 n5 / n1 n2", "configurations-apart"),
         ],
     )
-    def test_what_may_follow_a_configuration(self, text: str, anomaly: str | None) -> None:
+    def test_only_safe_configurations_may_follow_each_other(
+        self, text: str, anomaly: str | None
+    ) -> None:
         events = led()
         configure(events, 2, text)
         assert anomalies(events.check("configuration-change")) == [anomaly] * (anomaly is not None)
 
-    def test_joint_consensus_is_left_to_the_new_members(self) -> None:
+    def test_joint_consensus_must_end_in_the_new_configuration(self) -> None:
         for text, broken in (("n1 n4 n5", []), ("n1 n2 n3", ["configurations-apart"])):
             events = led()
             configure(events, 2, "n1 n4 n5 / n1 n2 n3")
@@ -89,7 +91,7 @@ class TestChanges:
         configure(events, 2, "n4 n5", process="n2")
         assert events.check("configuration-change").verdict is Verdict.NOT_APPLICABLE
 
-    def test_what_was_before_and_nobody_recorded_is_unknown(self) -> None:
+    def test_an_unrecorded_earlier_configuration_gives_unknown(self) -> None:
         events = Events("n1")
         events("n1", "become_leader", term=2, role="leader", start=9, log=[(2, "no-op")], commit=9)
         configure(events, 10, "n1 n2", term=2)
@@ -122,7 +124,9 @@ class TestUse:
     @pytest.mark.parametrize(
         ("used", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)]
     )
-    def test_where_configurations_are_used_once_applied(self, used: bool, verdict: Verdict) -> None:
+    def test_a_configuration_may_take_effect_when_it_is_applied(
+        self, used: bool, verdict: Verdict
+    ) -> None:
         events = led()
         events("n1", "state", effective="apply")
         configure(events, 2, "n1 n2", used)
@@ -130,7 +134,7 @@ class TestUse:
         events("n1", "commit", commit=2)
         assert events.check("configuration-in-use").verdict is verdict
 
-    def test_what_is_applied_must_be_used(self) -> None:
+    def test_an_applied_configuration_must_be_used(self) -> None:
         events = led()
         events("n1", "state", effective="apply")
         configure(events, 2, "n1 n2", used=False)
@@ -140,7 +144,7 @@ class TestUse:
         events("n1", "commit", commit=3)
         assert anomalies(events.check("configuration-in-use")) == ["wrong-configuration-in-use"]
 
-    def test_learners_hold_no_copies_that_count(self) -> None:
+    def test_entries_on_learners_do_not_count(self) -> None:
         events = led("n1", "n2", "n3", "n4")
         events("n1", "propose", start=2, log=[(1, "c")])
         events.message(
@@ -166,7 +170,7 @@ class TestSnapshots:
             **snapshot,
         )
 
-    def test_a_snapshot_stands_for_the_entries_that_it_includes(self) -> None:
+    def test_a_snapshot_substitutes_for_the_entries_that_it_includes(self) -> None:
         events = led()
         events("n1", "take_snapshot", snapshot_index=1, snapshot_term=1)
         self.install(events, 1)
@@ -187,20 +191,20 @@ class TestSnapshots:
         )
         assert not events.check("commit-quorum").reasons
 
-    def test_of_an_entry_that_nobody_recorded_nothing_is_claimed(self) -> None:
+    def test_a_snapshot_of_an_unrecorded_entry_does_not_violate_leader_completeness(self) -> None:
         events = led()
         self.install(events, 7, term=5)
         assert anomalies(events.check("snapshot-safety")) == ["snapshot-of-uncommitted"]
         events.elect("n3", 6, "n2")
         assert events.check("leader-completeness").verdict is Verdict.HOLDS
 
-    def test_one_that_lacks_what_is_committed_loses_it(self) -> None:
+    def test_a_snapshot_that_lacks_a_committed_entry_is_a_violation(self) -> None:
         events = led()
         events("n2", "append_entries", term=1, commit=1)
         events.message("n3", "n2", "install_snapshot", snapshot_index=1, snapshot_term=3, term=3)
         assert events.check("snapshot-safety").verdict is Verdict.VIOLATED
 
-    def test_an_old_one(self) -> None:
+    def test_installing_an_old_snapshot_is_a_violation(self) -> None:
         events = led()
         events("n1", "propose", start=2, log=[(1, "c")], commit=2)
         for index in (1, 2):
@@ -217,7 +221,7 @@ class TestSnapshots:
         assert anomalies(events.check("snapshot-safety")) == ["snapshot-goes-back"]
         assert events.check("commit-stability").verdict is Verdict.VIOLATED
 
-    def test_one_older_than_the_commit_index_that_is_not_applied_yet_may_help(self) -> None:
+    def test_a_snapshot_behind_the_commit_index_is_allowed_if_it_is_not_yet_applied(self) -> None:
         events = led()
         events("n1", "propose", start=2, log=[(1, "c")], commit=2)
         events("n1", "apply", apply_index=1, apply_term=1, apply_digest="no-op")
@@ -228,7 +232,7 @@ class TestSnapshots:
         ("coverage", "proven"),
         [({}, True), ({"n1": {"end": False}}, True), ({"n1": {"start": False}}, False)],
     )
-    def test_what_nobody_is_known_to_have_committed(
+    def test_a_snapshot_of_uncommitted_entries_is_a_violation_only_if_proven(
         self, coverage: dict[str, Any], proven: bool
     ) -> None:
         events = Events("n1", "n2", run=Run(n=2, coverage=coverage))
@@ -239,7 +243,7 @@ class TestSnapshots:
         assert result.verdict is (Verdict.VIOLATED if proven else Verdict.UNKNOWN)
         assert anomalies(result) == (["snapshot-of-uncommitted"] if proven else [])
 
-    def test_two_logs_with_its_last_entry_leave_it_open_which_one_it_is(self) -> None:
+    def test_a_snapshot_that_matches_two_different_logs_is_ambiguous(self) -> None:
         events = Events("n1", "n2", "n3")
         events("n1", "state", term=1, start=1, log=[(1, "a"), (1, "b")], commit=2)
         events("n2", "state", term=1, start=1, log=[(1, "x"), (1, "b")])

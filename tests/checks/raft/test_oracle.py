@@ -59,19 +59,23 @@ def compare(trace: Trace) -> dict[str, CheckResult]:
 
 @examples(150)
 @given(STEPS, PROCESSES)
-def test_definitions_where_rules_are_broken(steps: list[Step], processes: int) -> None:
+def test_checks_agree_with_the_oracle_where_rules_are_broken(
+    steps: list[Step], processes: int
+) -> None:
     compare(play(steps, processes, mistakes=True, sparse=False))
 
 
 @examples(100)
 @given(STEPS, PROCESSES)
-def test_definitions_where_rows_record_only_what_changed(steps: list[Step], processes: int) -> None:
+def test_checks_agree_with_the_oracle_where_rows_record_only_what_changed(
+    steps: list[Step], processes: int
+) -> None:
     compare(play(steps, processes, mistakes=True, sparse=True))
 
 
 @examples(100)
 @given(STEPS, PROCESSES)
-def test_committed_entries_stand_for_applications_that_were_not_recorded(
+def test_committed_entries_substitute_for_unrecorded_applications(
     steps: list[Step], processes: int
 ) -> None:
     trace = play(steps, processes, mistakes=True, sparse=False)
@@ -83,7 +87,7 @@ def test_committed_entries_stand_for_applications_that_were_not_recorded(
 
 @examples(100)
 @given(STEPS, PROCESSES)
-def test_silent_where_no_rule_is_broken(steps: list[Step], processes: int) -> None:
+def test_no_alarm_where_no_rule_is_broken(steps: list[Step], processes: int) -> None:
     for name, result in compare(play(steps, processes, mistakes=False, sparse=False)).items():
         assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
 
@@ -109,7 +113,7 @@ def test_a_witness_is_in_causal_order(steps: list[Step], processes: int) -> None
 
 @examples(40)
 @given(STEPS, PROCESSES)
-def test_compiled_kernels_say_the_same(steps: list[Step], processes: int) -> None:
+def test_compiled_kernels_agree_with_python(steps: list[Step], processes: int) -> None:
     trace = play(steps, processes, mistakes=True, sparse=False)
     interpreted = results(trace)
     with pytest.MonkeyPatch.context() as patch:
@@ -118,7 +122,7 @@ def test_compiled_kernels_say_the_same(steps: list[Step], processes: int) -> Non
 
 
 @pytest.mark.slow
-def test_the_machine_breaks_every_rule() -> None:
+def test_the_generated_runs_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn runs never break."""
     import random
 

@@ -30,7 +30,7 @@ def test_a_leader_that_saw_a_later_term_does_not_lead_it() -> None:
     assert events.check("election-safety").verdict is Verdict.HOLDS
 
 
-def test_a_recorder_of_elections_only_leaves_out_who_stepped_down() -> None:
+def test_election_safety_holds_if_stepping_down_is_not_recorded() -> None:
     builder = TraceBuilder(("n1", "n2"))
     for process, name, term in (
         ("n1", "become_leader", 1),
@@ -82,7 +82,7 @@ def test_a_voter_whose_recording_began_late_may_have_voted(
 @pytest.mark.parametrize(
     "aside", [SetAside("x:3", "no kind"), SetAside("x:3", "no integer", "", "raft.vote")]
 )
-def test_what_was_set_aside_may_excuse_or_break_a_rule(aside: SetAside) -> None:
+def test_skipped_rows_may_explain_or_hide_a_violation(aside: SetAside) -> None:
     trace = replace(without_a_vote({}), set_aside=SetAsides.of([aside]))
     found = check(trace, "leader-quorum")
     assert found.verdict is Verdict.UNKNOWN
@@ -93,7 +93,7 @@ def test_what_was_set_aside_may_excuse_or_break_a_rule(aside: SetAside) -> None:
 @pytest.mark.parametrize(
     "aside", [SetAside("x:3", "not a history line"), SetAside("x:3", "bad", "", "value")]
 )
-def test_what_was_set_aside_elsewhere_changes_nothing(aside: SetAside) -> None:
+def test_irrelevant_skipped_rows_change_nothing(aside: SetAside) -> None:
     trace = replace(without_a_vote({}), set_aside=SetAsides.of([aside]))
     assert check(trace, "leader-quorum").verdict is Verdict.VIOLATED
     assert check(trace, "election-safety").verdict is Verdict.HOLDS
@@ -111,7 +111,7 @@ ASKED = {"message_term": 1, "message_index": 0, "message_log_term": 0}
 GRANTED = {"message_term": 1, "message_reject": False}
 
 
-def test_a_vote_recorded_without_its_term_is_one_in_the_term_of_the_request() -> None:
+def test_a_vote_without_a_term_takes_the_term_of_the_request() -> None:
     events = Events("n1", "n2", "n3")
     events.message("n1", "n2", "request_vote", ASKED, vote="n1")
     events.message("n2", "n1", "request_vote_response", GRANTED)
@@ -126,9 +126,7 @@ def test_a_vote_recorded_without_its_term_is_one_in_the_term_of_the_request() ->
     )
 
 
-def test_what_is_committed_by_a_process_whose_term_is_not_recorded_was_not_so_in_an_earlier_term() -> (
-    None
-):
+def test_a_commit_with_an_unrecorded_term_is_not_dated_to_an_earlier_term() -> None:
     """A follower that takes over a term from AppendEntries changes nothing else: recorders of roles
     leave it out.
     """
@@ -155,7 +153,7 @@ def test_a_leader_with_entries_of_a_later_term_had_stepped_down() -> None:
 
 
 @pytest.mark.parametrize("sent", [False, True])
-def test_without_the_answers_a_missing_quorum_is_unknown(sent: bool) -> None:
+def test_without_the_responses_a_missing_quorum_is_unknown(sent: bool) -> None:
     """They may be recorded nowhere, or where they are sent only."""
     events = Events("n1", "n2", "n3")
     events("n1", "become_candidate", term=1, role="candidate", vote="n1")
@@ -173,7 +171,7 @@ def test_without_the_answers_a_missing_quorum_is_unknown(sent: bool) -> None:
         assert f"raft.{answer}_response" in found.reasons[0]
 
 
-def test_a_role_that_is_none_is_not_the_one_before() -> None:
+def test_an_unknown_role_does_not_continue_the_previous_one() -> None:
     events = Events("n1", "n2", "n3")
     events.elect("n1", 1, "n2")
     events("n1", "propose", log=[(1, "a"), (1, "b")])
@@ -190,7 +188,7 @@ def test_a_role_that_is_none_is_not_the_one_before() -> None:
     assert events.check("election-safety").verdict is Verdict.HOLDS, "capitals are read"
 
 
-def test_an_installation_that_no_message_brought_came_another_way() -> None:
+def test_a_snapshot_installed_without_a_message_gives_unknown() -> None:
     events = Events("n1", "n2", "n3")
     events.elect("n1", 1, "n2")
     events("n1", "propose", log=[(1, "a")])
@@ -209,7 +207,7 @@ SHRINKS = {"entry_configurations": ["n1 n2 n3 / n1 n2 n3 n4 n5"]}
         (SHRINKS | {"voters": ["n1", "n2", "n3"]}, "raft.voters_outgoing is not"),
     ],
 )
-def test_logs_that_change_who_votes_leave_quorums_open_where_it_is_not_recorded_who_does(
+def test_a_membership_change_without_recorded_voters_leaves_quorums_unknown(
     fields: dict[str, Any], missing: str
 ) -> None:
     events = Events("n1", "n2", "n3", "n4", "n5")
@@ -222,7 +220,7 @@ def test_logs_that_change_who_votes_leave_quorums_open_where_it_is_not_recorded_
         assert found.reasons[0].startswith(missing)
 
 
-def test_a_voter_that_applies_what_its_recorded_log_lacks_may_have_stored_it_in_time() -> None:
+def test_a_voter_that_applies_an_entry_missing_from_its_log_may_have_stored_it_in_time() -> None:
     events = Events("n1", "n2", "n3")
     events.elect("n1", 1, "n2")
     events("n1", "propose", log=[(1, "a")])

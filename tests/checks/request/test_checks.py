@@ -36,7 +36,9 @@ def requests(draw: st.DrawFn) -> tuple[dict[int, tuple[int, int]], dict[int, int
 
 @examples(400)
 @given(requests())
-def test_the_critical_path(request: tuple[dict[int, tuple[int, int]], dict[int, int]]) -> None:
+def test_the_critical_path_agrees_with_the_oracle(
+    request: tuple[dict[int, tuple[int, int]], dict[int, int]],
+) -> None:
     spans, parent = request
     children = {p: [c for c, q in parent.items() if q == p] for p in spans}
     shares = critical_path({s: Timed(*times) for s, times in spans.items()}, children, [0])
@@ -65,7 +67,7 @@ def test_a_server_with_another_clock_lies_within_its_call() -> None:
         max_size=7,
     )
 )
-def test_retries(drawn: list[tuple[int, int, int, bool]]) -> None:
+def test_retries_agree_with_the_oracle(drawn: list[tuple[int, int, int, bool]]) -> None:
     calls = [(group, start, start + took, failed) for group, start, took, failed in drawn]
     columns = [np.array([call[k] for call in calls], np.int64) for k in range(4)]
     again = retried(*columns[:3], columns[3].astype(np.bool_))
@@ -94,7 +96,7 @@ SHOP = [
 ]  # fmt: skip
 
 
-def test_what_an_operator_asks(tmp_path: Path) -> None:
+def test_failures_retries_and_missing_parents_are_summarized(tmp_path: Path) -> None:
     found = measured(tmp_path, SHOP)
     told = "1 of 3 requests failed (first: shop:0): 1 × bank s3: boom, 1 × bank s5: boom"
     assert found["failures"].remark == told
@@ -113,7 +115,7 @@ def test_what_an_operator_asks(tmp_path: Path) -> None:
     )
 
 
-def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
+def test_only_identical_calls_count_as_repeated(tmp_path: Path) -> None:
     def ask(id: int, text: str, trace: int = 1, **more: Any) -> dict[str, Any]:
         return span(
             id,
@@ -143,7 +145,7 @@ def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
     }
 
 
-def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
+def test_clocks_that_differ_are_reported_and_not_corrected(tmp_path: Path) -> None:
     early = [span(1, "client", 50, 90, service="a"), span(2, "server", 20, 40, 1, "b")]
     (remark,) = [c.remark for name, c in measured(tmp_path, early).items() if name == "clocks"]
     assert remark == (
@@ -152,7 +154,7 @@ def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
     )
 
 
-def test_spans_without_ends_or_times(tmp_path: Path) -> None:
+def test_unfinished_requests_are_reported(tmp_path: Path) -> None:
     assert (
         measured(tmp_path, [span(1, "server", 5, 0)])["time"].remark
         == "1 request, none of which finished"
@@ -185,7 +187,7 @@ def test_a_timeout_shows_what_the_server_was_doing(tmp_path: Path) -> None:
     assert story.summary.endswith(f"Trace id: {1:032x}")
 
 
-def test_a_call_of_another_url_is_no_retry(tmp_path: Path) -> None:
+def test_a_call_of_another_url_is_not_a_retry(tmp_path: Path) -> None:
     calls = [
         span(k, "client", k, k + 1, 1, name="GET", failed=True, **{"url.full": u})
         for k, u in enumerate("xyx", 2)

@@ -32,7 +32,9 @@ FAMILIES = {
 @pytest.mark.parametrize("protocol", FAMILIES)
 @examples(15)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
-def test_several_logs_cut(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
+def test_truncating_several_logs_causes_no_false_alarm(
+    protocol: str, seed: int, drawn: int, indexed: bool
+) -> None:
     draw = Random(drawn)
     whole = correct_run(protocol, seed, 4)
     kept = whole.kind == Kind.FAULT  # they say who is Byzantine

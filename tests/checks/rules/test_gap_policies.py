@@ -141,7 +141,7 @@ def test_the_two_policies(execution: Execution, declared: list[bool], assumed: l
     assert (policy.records(ticks) & ~policy.may_end_early).tolist() == assumed
 
 
-def test_a_whole_log_proves_nothing_about_a_sort_of_event_that_it_never_records() -> None:
+def test_a_complete_log_proves_nothing_about_a_kind_of_event_that_it_never_records() -> None:
     execution = run("a tick\n b tock", BOTH_WHOLE)
     timeline = Timeline(execution)
     policy = DeclaredWhole(execution)

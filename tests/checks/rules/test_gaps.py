@@ -72,7 +72,7 @@ def judged(rows: list[Row], name: str, skip: int, start: int = 0) -> CheckResult
         (BACK, "consistency.linearizable", 2),
     ],
 )
-def test_what_was_not_recorded_may_explain_it(rows: list[Row], name: str, skip: int) -> None:
+def test_unrecorded_events_may_explain_a_violation(rows: list[Row], name: str, skip: int) -> None:
     assert judged(rows, name, len(rows)).verdict is Verdict.VIOLATED
     assert judged(rows, name, len(rows), start=1).verdict is Verdict.VIOLATED, (
         "places may count from 1"
@@ -83,7 +83,7 @@ def test_what_was_not_recorded_may_explain_it(rows: list[Row], name: str, skip: 
     assert any("not recorded (gaps in seq)" in reason for reason in found.reasons)
 
 
-def test_what_holds_is_not_doubted() -> None:
+def test_a_gap_does_not_turn_a_pass_into_unknown() -> None:
     assert judged(BACK[:6], "consistency.linearizable", 2).verdict is Verdict.HOLDS
 
 

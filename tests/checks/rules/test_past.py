@@ -42,7 +42,7 @@ def acts(timeline: Timeline, name: str) -> Acts:
     return Acts(at, timeline.process[at], np.ones_like(at))
 
 
-def test_the_past_of_the_leader() -> None:
+def test_the_past_includes_exactly_the_events_that_precede_the_leader() -> None:
     timeline = Timeline(Execution(recording(ELECTION)))
     past = Past(timeline, timeline.process, {"ask": "vote"})
     included = past.includes(np.arange(7), int(acts(timeline, "lead").at[0]))
@@ -57,7 +57,7 @@ def test_the_past_of_the_leader() -> None:
         (WITHOUT_INDEX, [NO, NO], [MAYBE, MAYBE]),
     ],
 )
-def test_who_voted_before_the_leader_led(
+def test_voters_are_found_in_the_past_of_the_leader(
     events: str, recorded: list[int], allowing_for_gaps: list[int]
 ) -> None:
     timeline = Timeline(Execution(recording(events)))

@@ -39,7 +39,7 @@ def test_the_other_end_of_a_message_names_its_peer() -> None:
         ("a", [True] * 2),
     ],
 )
-def test_who_lacks_a_message_that_somebody_received_lacks_more(
+def test_a_process_whose_send_is_missing_is_not_assumed_complete(
     sends: str, covered: list[bool]
 ) -> None:
     read = timeline(f"{sends}\n b receive hello message=2 peer=a")
@@ -57,11 +57,13 @@ def test_who_lacks_a_message_that_somebody_received_lacks_more(
         ("a\n b\n c", [True, True, True]),
     ],
 )
-def test_whose_silence_says_that_no_message_arrived(events: str, records: list[bool]) -> None:
+def test_a_missing_receipt_counts_only_if_the_process_records_receipts(
+    events: str, records: list[bool]
+) -> None:
     assert timeline(events).assumed_whole.records_receipts("ask").tolist() == records
 
 
-def test_the_total_order_decides_where_a_process_records_no_answers() -> None:
+def test_the_total_order_decides_where_a_process_records_no_responses() -> None:
     """b records that it received an answer, a does not; so only for a, what came before it by index
     was known to it.
     """

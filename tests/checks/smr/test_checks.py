@@ -37,7 +37,7 @@ def check(trace: Trace, name: str) -> CheckResult:
     return checks()[f"smr.{name}"].run(Execution(trace), Options())
 
 
-def test_two_commands_at_one_index() -> None:
+def test_two_commands_at_one_index_are_a_violation() -> None:
     (found,) = check(
         trace_of([apply("a", 1, "x"), apply("b", 1, "y")]), "slot-agreement"
     ).violations
@@ -63,13 +63,15 @@ def test_two_commands_at_one_index() -> None:
         ((1, 2, 1), "applied-again", "up to 2"),
     ],
 )
-def test_a_command_out_of_order(indices: tuple[int, ...], anomaly: str, words: str) -> None:
+def test_a_command_out_of_order_is_a_violation(
+    indices: tuple[int, ...], anomaly: str, words: str
+) -> None:
     (found,) = check(trace_of([apply("a", i) for i in indices]), "prefix").violations
     assert found.anomaly == anomaly
     assert words in found.summary
 
 
-def test_a_restart_goes_on_from_the_state_that_it_recovered() -> None:
+def test_a_restarted_replica_resumes_from_its_recovered_state() -> None:
     rows = [row("a", "smr.init", index=0), apply("a", 1), apply("a", 2), row("a", "smr.crash", "crash"),
             row("a", "smr.restart", "restart", index=1), apply("a", 2)]  # fmt: skip
     assert check(trace_of(rows), "prefix").verdict is Verdict.HOLDS
@@ -88,12 +90,12 @@ def test_a_restart_goes_on_from_the_state_that_it_recovered() -> None:
     )
 
 
-def test_a_state_taken_over_is_where_the_copy_goes_on() -> None:
+def test_a_replica_resumes_from_an_installed_state() -> None:
     rows = [row("a", "smr.init", index=0), row("a", "smr.install", index=7), apply("a", 8)]
     assert check(trace_of(rows), "prefix").verdict is Verdict.HOLDS
 
 
-def test_states_that_differ() -> None:
+def test_different_states_at_one_index_are_a_violation() -> None:
     rows = [
         apply(p, i, state=f"{i}" if p == "a" or i < 2 else "other") for p in "ab" for i in (1, 2, 3)
     ]
@@ -105,7 +107,7 @@ def test_states_that_differ() -> None:
     assert check(trace_of([apply("a", 1)]), "state").reasons == ("smr.state is not recorded",)
 
 
-def test_a_request_that_was_chosen_twice() -> None:
+def test_executing_a_request_twice_is_a_violation() -> None:
     rows = [apply("a", 1, request="r"), apply("a", 2, request="r")]
     (found,) = check(trace_of(rows), "exactly-once").violations
     assert found.summary == (
@@ -116,7 +118,7 @@ def test_a_request_that_was_chosen_twice() -> None:
     assert check(trace_of(known), "exactly-once").verdict is Verdict.HOLDS
 
 
-def test_a_request_that_is_replayed_onto_a_state_that_contains_it() -> None:
+def test_replaying_a_request_onto_a_state_that_contains_it_is_a_violation() -> None:
     rows = [apply("a", i, request=f"r{i}") for i in (1, 2, 3)]
     rows += [row("a", "smr.restart", "restart", index=2), apply("a", 3, request="r3")]
     assert check(trace_of(rows), "exactly-once").verdict is Verdict.HOLDS
@@ -125,7 +127,7 @@ def test_a_request_that_is_replayed_onto_a_state_that_contains_it() -> None:
     assert "It had restarted (a:3) from the state after command 2." in found.summary
 
 
-def test_nothing_is_judged_without_its_field() -> None:
+def test_a_check_without_its_field_gives_a_reason() -> None:
     found = results(trace_of([apply("a", 1), apply("a", 2), apply("b", 1)]))
     assert found["smr.exactly-once"].reasons == ("smr.request is not recorded",)
     assert found["smr.slot-agreement"].verdict is Verdict.HOLDS
@@ -138,7 +140,7 @@ def test_nothing_is_judged_without_its_field() -> None:
         assert result.verdict is Verdict.NOT_APPLICABLE, name
 
 
-def test_what_was_set_aside_may_excuse_what_rests_on_order() -> None:
+def test_skipped_rows_may_explain_a_violation_of_order() -> None:
     rows = [apply("a", 1, "x", request="r", state="1"), apply("a", 1, "y", request="r", state="2")]
     trace = replace(trace_of(rows), set_aside=SetAsides.of([SetAside("x:3", "no kind")]))
     verdicts = {name: result.verdict for name, result in results(trace).items()}
@@ -156,7 +158,7 @@ EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
 @pytest.mark.sweep(quick=1)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(30):
         builder = TraceBuilder()
@@ -187,7 +189,7 @@ def test_any_events(seed: int) -> None:
     "name", ["smr.index", "smr.command", "smr.request", "smr.state", "smr.executed"]
 )
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"]])
-def test_columns_of_other_types(name: str, value: Any) -> None:
+def test_columns_of_the_wrong_type_do_not_crash_the_checks(name: str, value: Any) -> None:
     rows = [
         {**apply("a", i, request="r", state=f"{i}", executed=True), name: value} for i in (1, 2)
     ]
@@ -197,7 +199,7 @@ def test_columns_of_other_types(name: str, value: Any) -> None:
         result.to_json()
 
 
-def test_states_of_which_the_index_is_not_known_are_not_passed_over() -> None:
+def test_a_state_without_an_index_gives_unknown() -> None:
     rows = [apply("a", 1, state="s1"), row("b", "smr.checkpoint", state="other")]
     found = check(trace_of(rows), "state")
     assert found.verdict is Verdict.UNKNOWN
@@ -208,13 +210,13 @@ def test_states_of_which_the_index_is_not_known_are_not_passed_over() -> None:
     )
 
 
-def test_first_commands_alone_are_told_not_to_suffice() -> None:
+def test_first_commands_alone_leave_the_prefix_check_unknown() -> None:
     found = check(trace_of([apply("a", 5), apply("b", 5)]), "prefix")
     assert found.verdict is Verdict.UNKNOWN
     assert found.reasons == ("the state before a command is not recorded anywhere (smr.index)",)
 
 
-def test_machines_are_judged_each_for_itself() -> None:
+def test_machines_are_checked_separately() -> None:
     """Two shards, with copies at two processes; a crash is one of both."""
     rows = [
         apply(p, i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}")
@@ -248,13 +250,13 @@ def test_machines_are_judged_each_for_itself() -> None:
     )
 
 
-def test_of_which_machine_an_event_is_must_be_said_everywhere_or_nowhere() -> None:
+def test_a_mix_of_named_and_unnamed_machines_gives_unknown() -> None:
     found = check(trace_of([apply("a", 1, machine="x"), apply("b", 1, "other")]), "slot-agreement")
     assert found.verdict is Verdict.UNKNOWN
     assert "and others, such as b:0, do not" in found.reasons[0]
 
 
-def test_machines_apart_are_the_same_as_one_at_a_time(search: Search) -> None:
+def test_two_machines_in_one_trace_have_the_violations_of_both(search: Search) -> None:
     """Two histories in one trace, as two machines of the same processes, have the violations of
     both.
     """

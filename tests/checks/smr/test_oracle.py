@@ -33,13 +33,13 @@ def compare(rows: list[Row]) -> dict[str, CheckResult]:
 
 @examples(80)
 @given(SEEDS)
-def test_definitions_where_copies_go_wrong(seed: int) -> None:
+def test_checks_agree_with_the_oracle_on_faulty_replicas(seed: int) -> None:
     compare(copies(seed, mistakes=True))
 
 
 @examples(80)
 @given(SEEDS)
-def test_silent_where_they_do_not(seed: int) -> None:
+def test_correct_replicas_raise_no_alarm(seed: int) -> None:
     rows = copies(seed, mistakes=False)
     for name, result in compare(rows).items():
         if name == "smr.exactly-once" and not any("smr.request" in row for row in rows):
@@ -71,7 +71,7 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
 
 @examples(80)
 @given(nonsense())
-def test_definitions_on_nonsense(rows: list[Row]) -> None:
+def test_checks_agree_with_the_oracle_on_arbitrary_events(rows: list[Row]) -> None:
     if any("smr.index" in row for row in rows):
         compare(rows)
 
@@ -97,7 +97,7 @@ def test_names_and_the_order_of_rows_do_not_matter(seed: int, draw: random.Rando
         )
 
 
-def test_compiled_kernels_say_the_same() -> None:
+def test_compiled_kernels_agree_with_python() -> None:
     traces = [trace_of(copies(seed, mistakes=True)) for seed in range(40)]
     interpreted = [results(trace) for trace in traces]
     with pytest.MonkeyPatch.context() as patch:
@@ -106,7 +106,7 @@ def test_compiled_kernels_say_the_same() -> None:
 
 
 @pytest.mark.slow
-def test_copies_break_every_rule() -> None:
+def test_the_generated_runs_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn histories never break."""
     broken: Counter[str] = Counter()
     for seed in range(100):

@@ -40,7 +40,7 @@ def judge(
     return checks()[name].run(Execution(builder.build(set_aside=set_aside)), Options())
 
 
-def test_a_right_snapshot_with_its_certificate() -> None:
+def test_a_correct_snapshot_holds_and_has_a_certificate() -> None:
     result = judge(right())
     assert result.verdict is Verdict.HOLDS
     assert result.examined == {"snapshots": 1, "recorded states": 2, "channel states": 2}
@@ -55,7 +55,7 @@ def test_a_right_snapshot_with_its_certificate() -> None:
     assert any("assumed" in phrase for phrase in result.rests_on), "channels were not declared"
 
 
-def test_totals() -> None:
+def test_a_snapshot_must_conserve_the_total() -> None:
     rows = right()
     assert judge([event("a", "internal", "init", total=10), *rows]).verdict is Verdict.HOLDS
     result = judge([event("a", "internal", "init", total=11), *rows])
@@ -90,7 +90,7 @@ def earlier() -> list[Row]:
     return [*starts, *({**row, "snapshot.id": 0} if "snapshot.id" in row else row for row in kept)]
 
 
-def test_what_never_comes_counts_only_where_the_run_came_to_rest() -> None:
+def test_a_missing_channel_state_is_a_violation_only_in_a_quiescent_run() -> None:
     rows = [*earlier(), *right()[:-1]]
     unfinished = judge(rows)
     assert (unfinished.verdict, unfinished.facts["unfinished"]) == (Verdict.HOLDS, 1)
@@ -101,7 +101,7 @@ def test_what_never_comes_counts_only_where_the_run_came_to_rest() -> None:
     )
 
 
-def test_what_a_process_never_records_says_nothing() -> None:
+def test_a_kind_of_event_that_a_process_never_records_proves_nothing() -> None:
     """Each event is missing from a whole run, once where the process records others like it, and
     once where not.
     """
@@ -124,7 +124,7 @@ def test_a_marker_is_lost_where_a_later_message_arrives() -> None:
     assert "marker-lost" in codes(judge(later))
 
 
-def test_the_inconsistent_cut_is_told_first_and_then_its_cause() -> None:
+def test_the_inconsistent_cut_is_reported_first_and_then_its_cause() -> None:
     rows = [
         record("a"), send("a", "b", 9), *marker("a", "b", 1)[:1], take("b", "a", 9), marker("a", "b", 1)[1],
         record("b"), state("b", "a", []), *marker("b", "a", 2), state("a", "b", []),
@@ -176,7 +176,9 @@ def test_several_initiators_are_allowed() -> None:
         ),
     ],
 )
-def test_what_is_not_recorded_leaves_it_unknown(change: Any, words: str) -> None:
+def test_missing_information_leaves_the_verdict_unknown_with_a_reason(
+    change: Any, words: str
+) -> None:
     result = judge(change(right()))
     assert result.verdict is Verdict.UNKNOWN, result
     assert any(words in reason for reason in result.reasons)
@@ -204,7 +206,7 @@ def test_names_that_repeat_are_counted() -> None:
         assert codes(judge(rows)) == expected
 
 
-def test_messages_that_are_listed_by_names_that_nobody_records() -> None:
+def test_channel_states_that_list_unrecorded_message_names_give_unknown() -> None:
     """Channel states list snapshot.item, and neither end of the messages records it."""
     rows = right()
     rows[-1] = state("a", "b", ["b#1"])
@@ -217,7 +219,7 @@ def test_crashes_are_a_broken_assumption() -> None:
     assert result.broken_assumptions == ("b crashed, which the algorithm does not tolerate.",)
 
 
-def test_others_than_those_of_the_snapshot_do_not_matter() -> None:
+def test_processes_outside_the_snapshot_are_ignored() -> None:
     rows = [send("client", "a", 50), take("a", "client", 50), *right(), send("b", "client", 51)]
     result = judge(rows)
     assert result.verdict is Verdict.HOLDS
@@ -233,7 +235,7 @@ def colored() -> list[Row]:
     ]  # fmt: skip
 
 
-def test_lai_yang() -> None:
+def test_lai_yang_snapshots_are_checked_by_color() -> None:
     rows = colored()
     assert judge(rows, NAMES[1]).verdict is Verdict.HOLDS
     late = [
@@ -252,7 +254,7 @@ def test_lai_yang() -> None:
     assert codes(judge(rows, NAMES[1]))[:2] == ["inconsistent-cut", "white-after-recording"]
 
 
-def test_lai_yang_cannot_judge_without_colours_or_numbers() -> None:
+def test_lai_yang_cannot_judge_without_colors_or_numbers() -> None:
     rows = colored()
     del rows[0]["snapshot.color"]
     assert judge(rows, NAMES[1]).verdict is Verdict.HOLDS, "its receipt has it"

@@ -297,7 +297,7 @@ def test_a_collector_may_log_what_others_recorded(name: str) -> None:
     assert "message-missing-in-channel" in codes(judge(collected(0), MARKERS))
 
 
-def test_the_position_of_a_report_is_no_cut() -> None:
+def test_the_position_of_a_report_is_not_a_cut() -> None:
     rows = [
         record("a"),
         send("a", "b", 1),

@@ -128,7 +128,7 @@ def results_of(rows: list[Row]) -> list[Row]:
 
 @examples(100)
 @given(SEEDS, st.sampled_from([0.0, 0.1, 0.5]))
-def test_every_sort_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate: float) -> None:
+def test_every_kind_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate: float) -> None:
     bank = AnyAlgorithm(seed, rate)
     inconsistent = oracle.inconsistent(bank.rows)
     rows = stamped(bank)
@@ -250,7 +250,7 @@ def test_correct_runs_hold_with_and_without_their_markers_and_colors(
 
 @examples(25)
 @given(st.sampled_from(["chandy-lamport", "lai-yang"]), st.integers(0, 15), SEEDS, st.booleans())
-def test_sorts_of_events_left_out_raise_no_alarm(
+def test_kinds_of_events_left_out_raise_no_alarm(
     protocol: str, seed: int, drawn: int, has_ids: bool
 ) -> None:
     run = without_algorithm(correct_run(protocol, seed, 3), *(() if has_ids else ("message",)))

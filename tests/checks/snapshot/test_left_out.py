@@ -21,7 +21,9 @@ PROTOCOLS = st.sampled_from(["chandy-lamport", "lai-yang"])
 
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans())
-def test_sorts_of_events_left_out(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
+def test_no_false_alarm_with_kinds_of_events_left_out(
+    protocol: str, seed: int, drawn: int, indexed: bool
+) -> None:
     trace = correct_run(protocol, seed, 3)
     for left_out in selections(trace, Random(drawn), 4):
         assert not violated(without(trace, left_out, indexed), "snapshot"), left_out
@@ -29,7 +31,9 @@ def test_sorts_of_events_left_out(protocol: str, seed: int, drawn: int, indexed:
 
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32))
-def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, drawn: int) -> None:
+def test_no_false_alarm_with_a_field_left_out_by_one_process_or_by_all(
+    protocol: str, seed: int, drawn: int
+) -> None:
     draw = Random(drawn)
     trace = correct_run(protocol, seed, 3)
     fields = sorted(
@@ -46,7 +50,7 @@ def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, dra
 
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans(), st.booleans())
-def test_beginnings_and_ends_left_out(
+def test_no_false_alarm_with_beginnings_and_ends_left_out(
     protocol: str, seed: int, drawn: int, begin: bool, all_of_them: bool
 ) -> None:
     draw = Random(drawn)
@@ -67,7 +71,7 @@ def without_columns(trace: Trace, *names: str) -> Trace:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", [0, 1, 13])
-def test_what_a_search_found(seed: int) -> None:
+def test_omissions_found_by_random_search_cause_no_false_alarm(seed: int) -> None:
     """Nobody records the computation, and states of channels list its messages; markers without ids
     are taken for one another; who led a process to record its state is not recorded.
     """

@@ -92,7 +92,7 @@ def broken(result: CheckResult) -> set[oracle.Breach]:
 @pytest.mark.parametrize("name", ALGORITHMS)
 @examples(200)
 @given(seed=st.integers(0, 2**32))
-def test_as_the_papers_say(name: str, seed: int) -> None:
+def test_checks_agree_with_the_oracle(name: str, seed: int) -> None:
     outcome = judged(name, seed)
     if outcome is None:
         return

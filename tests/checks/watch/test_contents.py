@@ -85,7 +85,9 @@ def test_a_correct_watch_with_parts_left_out(seed: int, left_out: str) -> None:
     ("created", "true", "watch-wrong-creation"), ("previous_value", 7, "watch-wrong-previous"),
     ("previous_revision", 1, "watch-wrong-previous"),
 ])  # fmt: skip
-def test_one_wrong_field(seed: int, field: str, wrong: object, anomaly: str) -> None:
+def test_one_wrong_field_of_a_watch_event_is_found(
+    seed: int, field: str, wrong: object, anomaly: str
+) -> None:
     writes, events = replay(Random(seed), lost=0)
     event = next(
         event for event in reversed(events) if "value" in event and "previous_value" in event

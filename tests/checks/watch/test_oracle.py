@@ -54,7 +54,7 @@ def violations(events: str) -> dict[str, int]:
 
 @examples(120)
 @given(WATCHES, WRITES)
-def test_definitions(watches: list[Watch], writes: list[Step]) -> None:
+def test_checks_agree_with_the_oracle(watches: list[Watch], writes: list[Step]) -> None:
     changes = writes + [step for watch in watches for step in watch.steps]
     assert {"watch.filter": 0} | violations(text(watches, writes)) == {
         "watch.filter": sum(len(oracle.foreign(watch)) for watch in watches),

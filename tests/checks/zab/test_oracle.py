@@ -39,7 +39,9 @@ def violations(events: list[str]) -> dict[str, int]:
 @given(
     PAIRS, st.lists(st.tuples(st.integers(0, 3), PAIRS | PAIRS.map(sorted)), min_size=2, max_size=4)
 )
-def test_definitions(leaders: list[tuple[int, int]], disks: list[oracle.Disk]) -> None:
+def test_checks_agree_with_the_oracle(
+    leaders: list[tuple[int, int]], disks: list[oracle.Disk]
+) -> None:
     assert violations(
         [f"zk{k} zab.lead zab.epoch={epoch}" for epoch, k in leaders] + lines(disks)
     ) == {

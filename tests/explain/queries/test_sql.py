@@ -60,7 +60,7 @@ def test_the_functions_are_reachability() -> None:
 
 
 @pytest.mark.slow
-def test_what_is_not_known_is_null() -> None:
+def test_unknown_values_are_null() -> None:
     query = "select precedes('h:1:0', 'b:1'), precedes('b:0', null), concurrent('b:0', 'nemesis:0')"
     assert rows(RUN, query) == [(True, None, None)]
     cycle = run("a receive 1, a send 2, b receive 2, b send 1")
@@ -68,7 +68,7 @@ def test_what_is_not_known_is_null() -> None:
 
 
 @pytest.mark.slow
-def test_views() -> None:
+def test_the_views_can_be_queried() -> None:
     assert rows(RUN, "select sender, receiver, send, receive from messages") == [
         ("h:1", "b", "h:1:0", "b:0"),
         ("h:1", "c", "h:1:0", "c:0"),
@@ -83,7 +83,7 @@ def test_views() -> None:
     ]
 
 
-def test_formats() -> None:
+def test_results_are_written_as_a_table_csv_or_json() -> None:
     query = (
         "select i, 'a,\"\x1b\n' as t, [i] as l, 'nan'::double as n from range(10001) _(i) order by "
         "i desc"
@@ -112,7 +112,7 @@ def test_formats() -> None:
         ),
     ],
 )
-def test_mistakes(query: str, message: str) -> None:
+def test_a_bad_query_is_explained(query: str, message: str) -> None:
     with pytest.raises(tracekit.TracekitError, match=message):
         rows("raft-two-leaders-in-term", query)
 

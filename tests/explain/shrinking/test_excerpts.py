@@ -82,7 +82,7 @@ def test_an_excerpt_never_passes_and_shows_no_other_violation() -> None:
 
 
 @pytest.mark.slow
-def test_the_skew_travels() -> None:
+def test_an_excerpt_keeps_the_skew() -> None:
     assert tracekit.shrink(STALE).violation.culprit == "b:1"
     result = tracekit.analyze(tracekit.shrink(STALE, skew="10ms").trace)
     assert (
@@ -91,7 +91,7 @@ def test_the_skew_travels() -> None:
     )
 
 
-def test_the_model_and_the_expected_consistency_travel() -> None:
+def test_an_excerpt_keeps_the_model_and_the_expected_consistency() -> None:
     failed = [("a", "write", "x", 1, 0, 1), ("b", "cas", "x", (1, 2), 2, 3, "fail"), *NOISE]
     assert (
         tracekit.analyze(tracekit.shrink(failed, model="kv:fail=asserts").trace).verdict
@@ -112,7 +112,7 @@ def shop() -> tracekit.Trace:
 
 
 @pytest.mark.parametrize("anonymize", [False, True])
-def test_an_expression_travels(anonymize: bool, tmp_path: Path) -> None:
+def test_an_excerpt_keeps_the_predicate(anonymize: bool, tmp_path: Path) -> None:
     never = (
         'SECRET.mode["SECRET-east"] == "SECRET-master" and count(SECRET.mode == "SECRET-master") '
         ">= 2"
@@ -263,7 +263,9 @@ def test_a_damaged_mark_is_an_error(mark: Any) -> None:
 
 
 @pytest.mark.slow
-def test_the_command(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_shrink_command_writes_an_excerpt_that_is_still_violated(
+    stale: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     Path("tracekit.toml").write_text('skew = "10ms"\n')
     code, text = run(capsys, "shrink", stale, "-o", "small.jsonl")
     assert (

@@ -64,7 +64,7 @@ def test_no_subset_raises_a_false_alarm() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(12))
-def test_nor_do_files_that_were_cut(seed: int, tmp_path: Path) -> None:
+def test_truncated_files_raise_no_false_alarm(seed: int, tmp_path: Path) -> None:
     draw = random.Random(seed)
     paths = []
     for i, path in enumerate(draw.sample(sorted(FAULTS.rglob("*.gz")), 6)):

@@ -80,7 +80,7 @@ def test_a_line_from_before_the_oldest_segment_precedes_it(tmp_path: Path) -> No
     assert trace.source(1) == "etcd.log:2" and not violated(trace)
 
 
-def test_a_garbled_line_is_no_pass(tmp_path: Path) -> None:
+def test_a_garbled_line_does_not_pass(tmp_path: Path) -> None:
     assert analyze(log(tmp_path, START(0), "a became leader at te")).exit_code == 3
 
 
@@ -98,7 +98,7 @@ def test_a_long_hostile_line(piece: str, tmp_path: Path) -> None:
     max_examples=50, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
 @given(damaged("".join(text for text in LINES if "raft/raft.go" in text).encode()))
-def test_fuzzed(tmp_path: Path, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(tmp_path: Path, data: bytes) -> None:
     for trace in survives(formats()["etcd-server-log"], tmp_path, data):
         analyze(trace)
 

@@ -57,12 +57,12 @@ def test_what_is_written_is_decoded(work: int, rows: list[tuple[int, int, int | 
     assert end == len(data) and out[2:count].view(np.uint64).tolist() == expected
 
 
-def test_a_flipped_bit_in_a_command_is_an_error_with_its_place(tmp_path: Path) -> None:
+def test_a_flipped_bit_in_a_command_is_an_error_with_its_location(tmp_path: Path) -> None:
     with pytest.raises(TracekitError, match=r"(?s)TK230.*record 3 at byte 40"):
         read_trace(written(tmp_path / "0.wal", SEGMENT.replace(b"put", b"pwt", 1)))
 
 
-def test_no_damaged_byte_is_taken_for_a_torn_tail(tmp_path: Path) -> None:
+def test_no_damaged_byte_is_mistaken_for_a_torn_tail(tmp_path: Path) -> None:
     intact = read_trace(written(tmp_path / "0.wal", SEGMENT))
     for at in range(len(frames(RECORDS[:-1]))):
         data = SEGMENT[:at] + bytes([SEGMENT[at] ^ 16]) + SEGMENT[at + 1 :] + bytes(2048)
@@ -112,7 +112,7 @@ def test_segments_in_any_order_and_with_one_missing(tmp_path: Path) -> None:
     ],
     ids=["an entry written again", "a snapshot installed", "a crash while installing a snapshot"],
 )
-def test_rare_but_correct(records: list[tuple[int, bytes]], tmp_path: Path) -> None:
+def test_rare_but_valid_records_hold(records: list[tuple[int, bytes]], tmp_path: Path) -> None:
     assert analyze(written(tmp_path / "0.wal", frames(RECORDS + records))).exit_code == 0
 
 
@@ -135,7 +135,7 @@ ANY_RECORD = (
     max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
 @given(damaged(SEGMENT) | st.lists(ANY_RECORD).map(lambda records: frames(header(1) + records)))
-def test_fuzzed(tmp_path: Path, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(tmp_path: Path, data: bytes) -> None:
     for trace in survives(formats()["etcd-wal"], tmp_path, data):
         analyze(trace)
 

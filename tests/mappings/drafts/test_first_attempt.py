@@ -121,7 +121,7 @@ def test_writes_without_their_values_decide_nothing() -> None:
     )
 
 
-def test_balances_are_no_vector_clock() -> None:
+def test_balances_are_not_a_vector_clock() -> None:
     lines = [row(node="n1", balances={"a": 9 - k, "b": k}) for k in range(3)]
     assert "exit 3" in run(f"analyze {drafted('b', lines)}")
 
@@ -151,7 +151,7 @@ def test_a_draft_of_standard_input() -> None:
     assert "16 of 16 lines" in run("convert - --infer", "\n".join(history("tenants", stale=False)))
 
 
-def test_maps_without_a_process_are_called_so() -> None:
+def test_maps_without_a_process_are_reported() -> None:
     Path("h.edn").write_text(
         "{:type :invoke :f :read}\n{:type :invoke :f :read}\n{:type :ok :f :read :value 1}\n"
     )
@@ -177,7 +177,7 @@ def test_paths_into_lists_of_any_shape() -> None:
         ("job 4711 active", "job 4711 completed"),
     ],
 )
-def test_two_at_once_in_other_words(begins: str, ends: str) -> None:
+def test_two_lock_holders_are_found_in_other_wordings(begins: str, ends: str) -> None:
     for t, name in enumerate("ab"):
         Path(name).write_text(f"[{iso(t)}] [INFO] {begins}\n[{iso(t + 5)}] [INFO] {ends}\n")
     for drafted_from in ([Path("a"), Path("b")], [Path("a")]):

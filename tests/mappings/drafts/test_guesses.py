@@ -76,7 +76,7 @@ def test_printed_structures_say_nothing(printed: str) -> None:
     assert "exit 1" not in infer([*ELECTION, f"{iso(3)} [n2] {printed}"])
 
 
-def test_locks_that_nobody_shares_are_no_pass() -> None:
+def test_locks_that_nobody_shares_do_not_pass() -> None:
     turns = [(1, "acquired"), (2, "acquired"), (1, "released"), (2, "released")]
     command = (
         "analyze "
@@ -90,13 +90,13 @@ def test_locks_that_nobody_shares_are_no_pass() -> None:
     assert "exit 1" in run(command)
 
 
-def test_commands_that_equal_their_index_are_no_pass() -> None:
+def test_commands_that_equal_their_index_do_not_pass() -> None:
     assert "exit 3" in infer(
         [row(node=n, event="apply", index=k, entry=k) for k in range(1, 5) for n in "ab"]
     )
 
 
-def test_a_unit_that_the_log_does_not_give() -> None:
+def test_an_unstated_unit_leaves_the_verdict_unknown() -> None:
     calls = [(1000, "a,put,x,1"), (2000, "a,put,x,2"), (2100, "b,get,x,1"), (9000, "b,get,x,2")]
     command = (
         "analyze "

@@ -549,7 +549,7 @@ def test_a_log_of_partitions_with_their_consumers(tmp_path: Path) -> None:
     }
 
 
-def test_commands_without_answers_decide_nothing(tmp_path: Path) -> None:
+def test_commands_without_responses_decide_nothing(tmp_path: Path) -> None:
     (tmp_path / "m.log").write_text(
         '1797519142.1 [0 10.0.0.1:50] "SET" "x" "1"\n1797519142.2 [0 10.0.0.2:51] "GET" "x"\n'
     )
@@ -582,7 +582,7 @@ def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
     assert "a and b both led term 4" in found
 
 
-def test_an_unknown_file_comes_with_its_way_out(tmp_path: Path) -> None:
+def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     (tmp_path / "api.log").write_text(SERVICE)
     with pytest.raises(TracekitError, match=r"(?s)unknown file format.*line 1:.*explain lines"):
         read_traces(tmp_path / "api.log")
@@ -629,7 +629,7 @@ def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("long", ["a-b_", "1.", "abc", "a=", "[", '{"a":'])
-def test_lines_that_are_no_lines_of_a_log_take_no_time(tmp_path: Path, long: str) -> None:
+def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:
     path = tmp_path / "long.log"
     path.write_text(long * 50_000 + "\n" + (long * (4000 // len(long)) + "\n") * 100)
     with suppress(TracekitError):

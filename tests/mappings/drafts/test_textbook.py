@@ -21,7 +21,7 @@ def test_a_correct_and_a_buggy_run(style, tmp_path):
 @pytest.mark.parametrize(
     "style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"]
 )
-def test_as_parquet(style, tmp_path):
+def test_the_logs_get_the_same_verdict_as_parquet(style, tmp_path):
     assert judge(style, tmp_path, parquet=True)[0] == "right"
 
 
@@ -42,7 +42,7 @@ def outcome(path, text, check):
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("heading", SHORT)
-def test_short_logs(heading, tmp_path):
+def test_short_logs_get_the_right_verdict_or_none(heading, tmp_path):
     check = heading.partition(":")[0]
     variants = dict.fromkeys(
         re.sub("«(.*?)[|](.*?)»", rf"\{part}", SHORT[heading]) for part in (1, 2)

@@ -146,7 +146,7 @@ def test_a_description_that_checks_nothing_names_the_missing_verbs():
     assert "`send-marker`" in output
 
 
-def test_one_sort_of_decision_passes_only_if_everyone_has_it():
+def test_one_kind_of_decision_passes_only_if_everyone_has_it():
     line = "{process} commits {txn} => committed"
     assert verdict("a commits t1 / b commits t1", line) == HOLDS
     code, output = analyze("a commits t1 / b commits t1 / a commits t2 / b rolls t2 back", line)

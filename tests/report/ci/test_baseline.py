@@ -47,12 +47,12 @@ def test_the_same_bug_in_a_new_recording_from_another_folder(
 @pytest.mark.parametrize(
     "change", [{"paths": ["runs/b.jsonl"]}, {"check": "raft.x"}, {"anomalies": ["other"]}]
 )
-def test_something_else_fails(change: dict[str, object]) -> None:
+def test_a_different_violation_fails(change: dict[str, object]) -> None:
     edit(**change)
     assert analyze("runs").code == 1
 
 
-def test_more_of_it_fails_until_the_update_which_keeps_edits() -> None:
+def test_more_violations_fail_until_an_update_which_keeps_edits() -> None:
     edit(reason="ticket 7")
     log(FILE, *TWICE)
     done = analyze("runs")
@@ -69,7 +69,7 @@ def test_a_glob_is_not_gone_while_one_run_has_the_violation() -> None:
     assert done.code == 0 and "GONE" not in done.out
 
 
-def test_gone_takes_evidence() -> None:
+def test_an_entry_is_gone_only_if_a_run_shows_that_it_holds() -> None:
     log("other.jsonl", *GOOD)
     log(FILE, IDLE)
     assert analyze("other.jsonl --update-baseline").code == 0 and entries()
@@ -101,7 +101,7 @@ def test_wrong_entries(change: dict[str, object]) -> None:
     assert "known.json, entry 1" in analyze("runs").err
 
 
-def test_other_files_are_no_baseline_and_stay() -> None:
+def test_a_file_that_is_not_a_baseline_is_not_overwritten() -> None:
     write("other.json", "{}")
     for arguments in ("missing.json", "other.json --update-baseline", f"{FILE} --update-baseline"):
         assert "TK344" in analyze(f"runs --baseline {arguments}").err

@@ -106,7 +106,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("line", MISTAKES)
-def test_mistakes(line: str) -> None:
+def test_a_mistake_in_the_configuration_is_located(line: str) -> None:
     write("tracekit.toml", f"skew = '1s'\n[[overrides]]\npaths = 'unused'\n{line}")
     done = analyze("x")
     assert (

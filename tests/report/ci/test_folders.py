@@ -9,7 +9,7 @@ import pytest
 from tests.report.ci.conftest import BAD, GOOD, analyze, leader, log, write
 
 
-def test_what_is_no_recording_is_left_out() -> None:
+def test_files_that_are_not_recordings_are_skipped() -> None:
     log("runs/deep/a.jsonl", *GOOD)
     log("runs/.cache/b.jsonl", *BAD)
     write("runs/notes.txt", "hello")
@@ -33,7 +33,7 @@ def test_what_is_no_recording_is_left_out() -> None:
 @pytest.mark.parametrize(
     "arguments", ["runs no*", "runs empty", "runs runs/notes.txt", "runs --join", "runs logs"]
 )
-def test_what_was_meant_and_not_checked_fails(arguments: str) -> None:
+def test_input_that_was_named_but_not_checked_fails(arguments: str) -> None:
     log("runs/a.jsonl", *GOOD)
     write("runs/notes.txt", "hello")
     write("logs/n1.log", "hello")

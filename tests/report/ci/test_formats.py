@@ -184,7 +184,7 @@ def test_a_trace_cannot_point_at_other_files() -> None:
 @pytest.mark.parametrize(
     ("number", "text"), [(5_001, "x"), (400, "語&" * 8_000)], ids=["many", "long"]
 )
-def test_limits(number: int, text: str) -> None:
+def test_output_stays_within_the_limits_of_each_host(number: int, text: str) -> None:
     case = Case("run", SAFETY, Status.VIOLATED, Place("a"), "", text + "END", ((Place("a"), text),))
     outcome = Outcome([], {})
     outcome.cases.extend(replace(case, run=str(k)) for k in range(number))

@@ -75,26 +75,26 @@ def compare(sessions: Program) -> None:
 
 @examples(100)
 @given(programs(most=5))
-def test_small_programs(sessions: list[list[Op]]) -> None:
+def test_small_programs_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
 @examples(80)
 @given(programs(most=5, keys="x", sessions=2))
-def test_small_programs_on_one_key(sessions: list[list[Op]]) -> None:
+def test_small_programs_on_one_key_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
 @examples(80)
 @given(programs(most=5, opens=True))
-def test_writes_without_answers(sessions: list[list[Op]]) -> None:
+def test_unanswered_writes_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     if any(not op.open for ops in sessions for op in ops if op.f == "r"):
         compare(sessions)
 
 
 @examples(80)
 @given(programs(most=5, unique=False))
-def test_what_is_violated_without_ambiguous_reads_is_violated(sessions: list[list[Op]]) -> None:
+def test_ambiguous_reads_never_lead_to_a_wrong_verdict(sessions: list[list[Op]]) -> None:
     """Values written twice: never a verdict that some choice of writes would refute."""
     trace = trace_of(sessions)
     f = trace.get("f")
@@ -109,7 +109,7 @@ def test_what_is_violated_without_ambiguous_reads_is_violated(sessions: list[lis
 
 @examples(100)
 @given(programs(most=14, sessions=4, opens=True))
-def test_the_compiled_kernels_say_the_same(sessions: list[list[Op]]) -> None:
+def test_the_compiled_kernels_agree_with_python(sessions: list[list[Op]]) -> None:
     execution = Execution(trace_of(sessions))
     found = []
     for module in (kernels("causal", 0), kernels("causal", 10**9)):
@@ -162,7 +162,7 @@ def test_recorded_messages_are_causes_where_they_are_asked_for() -> None:
         assert [edge.reason for edge in violation.edges] == ["message"]
 
 
-def test_with_messages_alone_reading_orders_nothing_but_no_read_comes_before_its_write() -> None:
+def test_message_causality_ignores_reads_from_but_forbids_reading_a_later_write() -> None:
     stale = trace_of(program("w(x1) w(y1) | r(y1) r(x0)"))
     assert judge(stale, CC, causality="both").verdict is Verdict.VIOLATED
     assert judge(stale, CC, causality="messages").verdict is Verdict.HOLDS
@@ -180,7 +180,7 @@ def test_a_failed_write_that_was_read_is_named() -> None:
     assert len(violation.events) == 2
 
 
-def test_unseen_writes_excuse_what_was_read() -> None:
+def test_unrecorded_writes_may_explain_a_read() -> None:
     sessions = program("w(x1) w(x2) | r(x2) r(x1)")
     for end in ("start", "end"):
         found = judge(
@@ -194,7 +194,7 @@ def test_unseen_writes_excuse_what_was_read() -> None:
     assert judge(late, CC).verdict is Verdict.HOLDS
 
 
-def test_operations_at_once_make_sessions_not_applicable() -> None:
+def test_overlapping_operations_of_one_client_give_unknown() -> None:
     builder = TraceBuilder()
     for kind in ("invoke", "ok"):
         for number in (1, 2):
@@ -217,7 +217,7 @@ def test_other_operations_leave_the_verdict_open() -> None:
     assert found.verdict is Verdict.UNKNOWN and "1 of 1 keys" in found.reasons[0]
 
 
-def test_a_conflict_shows_why_it_is_one() -> None:
+def test_a_conflict_cycle_gives_the_reason_for_each_edge() -> None:
     [violation] = judge(trace_of(program("w(x1) r(x2) | w(x2) r(x1)")), CCV).violations
     ties = {(edge.start, edge.end, edge.reason) for edge in violation.edges}
     assert {

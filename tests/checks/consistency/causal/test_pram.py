@@ -24,11 +24,11 @@ PRAM = "consistency.pram"
         ("r(x1) w(x1)", "CyclicPRAM"),
     ],
 )
-def test_patterns(text: str, anomaly: str) -> None:
+def test_each_bad_pattern_is_named(text: str, anomaly: str) -> None:
     assert [v.anomaly for v in judge(trace_of(program(text)), PRAM).violations] == [anomaly]
 
 
-def test_what_others_read_orders_nothing() -> None:
+def test_pram_ignores_the_reads_of_other_processes() -> None:
     """Figure 2 (e): not causal, since the write of x2 followed a read of what came after x1; PRAM
     does not mind.
     """
@@ -39,7 +39,7 @@ def test_what_others_read_orders_nothing() -> None:
 
 @examples(120)
 @given(programs(most=7, opens=True))
-def test_small_programs(sessions: list[list[Op]]) -> None:
+def test_small_programs_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     trace = trace_of(sessions)
     f = trace.get("f")
     assert f is not None and f.texts is not None

@@ -77,7 +77,7 @@ def compare(sessions: Program) -> None:
 
 @examples(100)
 @given(programs(most=8, opens=True))
-def test_unique_values(sessions: list[list[Op]]) -> None:
+def test_programs_with_unique_values_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
@@ -93,7 +93,7 @@ def test_no_history_of_the_figure_is_sequential(case: str) -> None:
     assert judge(trace_of(program(FIGURE_2[case][0])), SC).verdict is Verdict.VIOLATED
 
 
-def test_it_is_not_local() -> None:
+def test_sequential_consistency_is_not_local() -> None:
     both = "w(x1) r(y0) | w(y2) r(x0)"
     [found] = judge(trace_of(program(both)), SC).violations
     assert found.anomaly == "CyclicOrder" and found.facts["keys"] == ["x", "y"]
@@ -127,7 +127,7 @@ def repeated(seed: int, sessions: int = 4, operations: int = 400) -> list[list[O
     ]
 
 
-def test_out_of_budget_it_is_unknown_and_says_where_it_stands() -> None:
+def test_an_exhausted_budget_gives_unknown_and_reports_the_progress() -> None:
     writers = " | ".join(
         " ".join(f"w({k}{v})" for v in (1, 2, 1, 2, 1, 2) for k in "xyz") for _ in range(5)
     )
@@ -172,7 +172,7 @@ def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> No
     assert all(other == found[0] for other in found)
 
 
-def test_it_grows_with_what_it_must_remember() -> None:
+def test_the_table_of_visited_states_grows_as_needed() -> None:
     """More states than the first table holds, and the same answer as without room to remember
     many.
     """
@@ -199,7 +199,7 @@ class Looks(Budget):
         return self.seconds
 
 
-def test_the_budget_is_looked_at_inside_a_turn() -> None:
+def test_the_budget_is_checked_within_a_turn_of_the_search() -> None:
     history = session_history(Execution(trace_of(repeated(1))))
     chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))
     saturated = saturate(chains, chains.readers, ALL, chains.branches, Budget(60), total=True)

@@ -70,7 +70,7 @@ def random_past(
 @pytest.mark.parametrize(
     ("verbatim", "columns", "work"), [(10**6, 100, 0), (0, 100, 0), (0, 2, 0), (0, 4, 10**9)]
 )
-def test_conflicts_imply_all_that_the_definition_has(
+def test_the_computed_conflicts_imply_all_those_of_the_definition(
     verbatim: int, columns: int, work: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(past, "VERBATIM", verbatim)
@@ -171,7 +171,7 @@ def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch)
     assert outcomes == {None, True, False}
 
 
-def test_the_proofs_of_views_hold_together(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_witnesses_of_violated_views_are_valid(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checks, "MAX_CERTIFIED", 0)
     monkeypatch.setattr(checks, "MAX_SATURATED", 0)
     random = Random(2)

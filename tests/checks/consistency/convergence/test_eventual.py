@@ -69,7 +69,7 @@ SAME_SET = [
 ]
 
 
-def test_the_same_updates_and_another_state() -> None:
+def test_different_states_after_the_same_updates_are_a_violation() -> None:
     found = strong(SAME_SET)
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     assert found.violations[0].summary == (
@@ -83,12 +83,12 @@ def test_a_merge_that_counts_repeats_is_seen_at_one_replica() -> None:
     assert found.verdict is Verdict.VIOLATED and "at two points" in found.violations[0].summary
 
 
-def test_states_of_other_sets_are_not_compared() -> None:
+def test_states_after_different_sets_of_updates_are_not_compared() -> None:
     found = strong([deliver("a", 1), state("a", 1), deliver("b", 2), state("b", 2)])
     assert found.verdict is Verdict.UNKNOWN and "nothing was compared" in found.reasons[0]
 
 
-def test_a_reset_forgets() -> None:
+def test_a_reset_clears_the_delivered_updates() -> None:
     assert (
         strong([deliver("a", 1), reset("a"), state("a", 0), state("b", 0)]).verdict is Verdict.HOLDS
     )
@@ -97,7 +97,7 @@ def test_a_reset_forgets() -> None:
     ).reasons
 
 
-def test_what_was_not_recorded_excuses() -> None:
+def test_unrecorded_updates_may_explain_different_states() -> None:
     late = strong(SAME_SET, coverage={"b": {"start": False, "end": True}})
     assert late.verdict is Verdict.UNKNOWN and "is not recorded" in late.reasons[0]
     nameless = strong([*SAME_SET[:3], deliver("b", None), *SAME_SET[3:]])
@@ -116,7 +116,9 @@ def test_what_was_not_recorded_excuses() -> None:
     ),
     st.sampled_from([1, "text", 2**40]),
 )
-def test_strong_by_definition(events: list[tuple[str, str, int]], scale: Any) -> None:
+def test_strong_convergence_agrees_with_the_definition(
+    events: list[tuple[str, str, int]], scale: Any
+) -> None:
     kinds = {"deliver": deliver, "state": state}
     rows = [
         reset(p) if kind == "reset" else kinds[kind](p, f"u{n}" if scale == "text" else n * scale)
@@ -134,7 +136,7 @@ def test_strong_by_definition(events: list[tuple[str, str, int]], scale: Any) ->
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_strong_on_a_replicated_counter(seed: int) -> None:
+def test_strong_convergence_accepts_a_sum_and_rejects_last_arrival_wins(seed: int) -> None:
     """Replicas apply the same updates in orders of their own; a last-writer-wins by arrival is
     caught, a sum is not.
     """
@@ -170,7 +172,7 @@ def test_replicas_that_never_agree() -> None:
     assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
 
 
-def test_what_was_written_is_lost() -> None:
+def test_final_reads_that_miss_a_write_are_a_violation() -> None:
     lost = ended("w(x1) r(x0) | r(x0) r(x0)")
     assert [v.anomaly for v in lost.violations] == ["writes-lost"]
     assert ended("w(x1)? r(x0) | r(x0) r(x0)").verdict is Verdict.HOLDS
@@ -211,7 +213,7 @@ def test_one_replica_that_was_read_says_nothing_of_the_others() -> None:
     assert eventual(Execution(made(rows, quiescent=True)), Options()).verdict is Verdict.UNKNOWN
 
 
-def test_a_server_that_answered_is_the_replica() -> None:
+def test_the_responding_server_counts_as_the_replica() -> None:
     rows = []
     for number, (f, value, server) in enumerate(
         [("write", 1, "n1"), ("read", 1, "n1"), ("read", None, "n2")]
@@ -261,7 +263,7 @@ def test_a_settle_time_lets_every_later_read_count() -> None:
 
 @examples(100)
 @given(programs(most=9, keys="xy", sessions=3, opens=True), st.permutations(range(3)))
-def test_convergence_by_definition(sessions: list[list[Op]], turns: list[int]) -> None:
+def test_convergence_agrees_with_the_definition(sessions: list[list[Op]], turns: list[int]) -> None:
     ops = [op for session in sessions for op in session]
     if {"r", "w"} - {op.f for op in ops} or all(op.open for op in ops if op.f == "w"):
         return

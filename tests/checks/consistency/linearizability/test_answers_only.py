@@ -60,7 +60,9 @@ def by_definition(rows: list[Row]) -> str:
     return "violated"
 
 
-def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search) -> None:
+def test_a_verdict_without_start_times_covers_all_possible_ones(
+    tmp_path: Path, search: Search
+) -> None:
     rng = random.Random(1)
     seen = set()
     for _ in search.trials(60):
@@ -78,7 +80,7 @@ def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search
         assert len(seen) == 3
 
 
-def test_a_call_may_begin_in_the_second_of_the_previous_answer(tmp_path: Path) -> None:
+def test_a_call_may_begin_in_the_second_of_the_previous_response(tmp_path: Path) -> None:
     result = judged(
         tmp_path,
         [("a", "write", 1, 1), ("b", "read", 1, 5), ("a", "write", 2, 5), ("b", "read", 1, 6)],

@@ -210,7 +210,7 @@ def test_guessed_results_of_open_removals_agree_with_the_definition(
 @pytest.mark.parametrize(
     "entry", [e for e in manifest() if e["path"].startswith("containers/")], ids=lambda e: e["path"]
 )
-def test_recorded_containers(entry: dict[str, Any]) -> None:
+def test_recorded_container_histories_get_the_expected_verdict(entry: dict[str, Any]) -> None:
     [trace] = read_traces(corpus(entry["path"]))
     result = analyze(Execution(trace), check=["consistency.linearizable"])
     assert str(result.verdict) == entry["expected"]
@@ -266,7 +266,7 @@ def test_each_mistake_has_its_name_and_few_events(
     assert all(names.index(e.start) < names.index(e.end) for e in violation.edges)
 
 
-def test_three_elements_of_a_queue_may_be_in_each_others_way_where_somebody_peeks() -> None:
+def test_a_peek_can_make_three_queue_elements_conflict() -> None:
     ops = [
         op("enqueue", 3, 0, 0), op("enqueue", 1, 1, 2), op("enqueue", 2, 0, 5),
         op("dequeue", 1, 1, 8), op("peek", 2, 1, 5), op("dequeue", 2, 9, 12), op("dequeue", 3, 6, 20),
@@ -277,7 +277,7 @@ def test_three_elements_of_a_queue_may_be_in_each_others_way_where_somebody_peek
     assert violation.anomaly == "out-of-order" and len(violation.facts["elements"]) == 3
 
 
-def test_a_removal_without_answer_may_have_taken_what_is_missing() -> None:
+def test_a_removal_without_response_may_have_taken_what_is_missing() -> None:
     ops = [
         op("enqueue", 1, 0, 1),
         Op("dequeue", None, None, "info", 2, None),
@@ -312,7 +312,7 @@ def powers(members: list[int]) -> list[tuple[int, ...]]:
     ]
 
 
-def test_sets_that_only_grow(search: Search) -> None:
+def test_grow_only_sets_agree_with_the_definition(search: Search) -> None:
     rng = random.Random(15)
     seen = {True: 0, False: 0}
     _, after = OBJECTS["set"]

@@ -127,7 +127,7 @@ def reachable(states: set[Any], ops: list[Op], certain: set[int]) -> set[Any]:
     return found
 
 
-def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search) -> None:
+def test_a_core_fails_from_every_state_that_its_prefix_can_reach(search: Search) -> None:
     rng = random.Random(9)
     seen = 0
     cuts = 0

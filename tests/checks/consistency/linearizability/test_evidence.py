@@ -40,7 +40,7 @@ def read(value: Any, start: int | None, end: int) -> Op:
 STALE = [write(1, 0, 10), write(2, 20, 30), read(1, 40, 50)]
 
 
-def test_a_stale_read_is_told_with_the_operations_that_matter() -> None:
+def test_a_stale_read_is_reported_with_only_the_relevant_operations() -> None:
     found = judge(trace_of(STALE, run=Run(clocks={"c0": "x", "c1": "x", "c2": "x"})), "register")
     [violation] = found.violations
     assert found.violations_total == 1 and violation.anomaly == "stale-read"
@@ -201,7 +201,7 @@ def test_an_operation_of_no_model_leaves_its_key_undecided() -> None:
 
 
 @pytest.mark.parametrize("coverage", [{"start": False, "end": True}, {"start": True, "end": False}])
-def test_what_was_not_recorded_may_excuse(coverage: dict[str, bool]) -> None:
+def test_unrecorded_operations_may_explain_a_violation(coverage: dict[str, bool]) -> None:
     found = judge(trace_of(STALE, run=Run(coverage={"c1": coverage})), "register")
     assert (
         found.verdict is Verdict.UNKNOWN
@@ -233,7 +233,9 @@ def test_a_late_start_leaves_the_initial_value_open() -> None:
         (SetAside("x:3", "not a history line"), Verdict.HOLDS),
     ],
 )
-def test_what_was_set_aside_spoils_what_it_could_change(entry: SetAside, verdict: Verdict) -> None:
+def test_skipped_rows_block_only_the_verdicts_that_they_could_change(
+    entry: SetAside, verdict: Verdict
+) -> None:
     trace = replace(trace_of([*STALE[:2], read(2, 90, 91)]), set_aside=SetAsides.of([entry]))
     assert judge(trace, "register").verdict is verdict
 
@@ -254,7 +256,7 @@ def test_an_exhausted_budget_is_unknown_and_says_where() -> None:
         assert "pending at once" in stopped.reasons[0] and stopped.tried
 
 
-def test_calls_of_no_model_decide_only_where_there_is_nothing_else() -> None:
+def test_the_check_is_required_for_unmodeled_calls_only_if_there_are_no_other_events() -> None:
     check = checks()["consistency.linearizable"]
     builder = TraceBuilder()
     builder.add({"process": "a", "kind": "internal"})
@@ -341,7 +343,9 @@ def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPat
     assert reason.startswith("key b is undecided (interrupted)")
 
 
-def test_a_slow_machine_finds_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_result_does_not_depend_on_the_speed_of_the_machine(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Work is counted, not timed: hours may pass between two steps."""
     rng = random.Random(4)
     pairs = [[rng.randrange(4), rng.randrange(4)] for _ in range(12)]

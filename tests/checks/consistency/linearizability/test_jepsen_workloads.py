@@ -41,7 +41,7 @@ def outcome(model: str | None, *calls: Call, **more: Any) -> str:
 
 
 @pytest.mark.slow
-def test_a_long_fork_is_two_reads_of_which_neither_saw_all_that_the_other_saw() -> None:
+def test_two_reads_that_each_miss_a_write_that_the_other_saw_are_a_long_fork() -> None:
     writes = [(key, "write", [["w", key, 1]], [["w", key, 1]]) for key in (0, 1)]
     for one, other in product([set(), {0}, {1}, {0, 1}], repeat=2):
         reads = [
@@ -96,7 +96,7 @@ def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("initial", [-1, 0])
-def test_increments_without_an_answer_explain_one_value_each_after_they_began(initial: int) -> None:
+def test_each_unanswered_increment_explains_one_value_after_it_began(initial: int) -> None:
     for one, other in product(range(4), repeat=2):
         first, second = ((2, "read", None, {3: initial + seen}) for seen in (one, other))
         found = judged(
@@ -153,7 +153,7 @@ def test_calls_of_another_workload_are_refused(model: str) -> None:
             judged(model, call)
 
 
-def test_transactions_are_no_calls_of_a_set() -> None:
+def test_transactions_are_not_calls_of_a_set() -> None:
     with pytest.raises(TracekitError, match="TK248"):
         judged("set-full", (0, "txn", [["w", 1, 1]], [["w", 1, 1]]))
 
@@ -192,7 +192,7 @@ DRAINED = (1, "drain", None, [2])
         ([(2, "take", None, 1), DRAINED], "unknown"),
     ],
 )
-def test_what_goes_into_a_total_queue_comes_out(calls: list[Call], expected: str) -> None:
+def test_a_total_queue_must_return_every_enqueued_element(calls: list[Call], expected: str) -> None:
     assert outcome("total-queue", (0, "enqueue", 1, 1), (0, "enqueue", 2, 2), *calls) == expected
 
 

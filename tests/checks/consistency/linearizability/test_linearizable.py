@@ -64,19 +64,19 @@ def certified(ops: list[Op], found: CheckResult, **oracle: Any) -> None:
 
 @MANY
 @given(histories(unique=True, most=7))
-def test_registers_of_unique_values(ops: list[Op]) -> None:
+def test_registers_with_unique_values_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "register")
 
 
 @MANY
 @given(histories(most=7))
-def test_registers_of_repeated_values(ops: list[Op]) -> None:
+def test_registers_with_repeated_values_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "register")
 
 
 @MANY
 @given(histories(("read", "write", "cas", "cas"), values=(1, 2)))
-def test_compare_and_set(ops: list[Op]) -> None:
+def test_compare_and_set_agrees_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "cas-register")
 
 
@@ -96,7 +96,7 @@ def test_a_read_of_nil_may_constrain_nothing(ops: list[Op]) -> None:
 @given(
     histories(("read", "write", "cas", "append", "append"), values=("", "a", "ab", "b"), lost=False)
 )
-def test_key_value_with_append(ops: list[Op]) -> None:
+def test_key_value_stores_with_append_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "kv", kv=True)
 
 
@@ -108,7 +108,7 @@ def test_an_absent_key_reads_as_null_or_as_empty(ops: list[Op]) -> None:
 
 @examples(100)
 @given(histories(("read", "write", "cas", "append"), values=("a", "ab", "b"), most=7))
-def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
+def test_the_compiled_search_agrees_with_python(ops: list[Op]) -> None:
     subhistories = without_unobserved(cells_of_ops(ops, "kv"))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "COMPILE_FROM", 1 << 60)
@@ -140,7 +140,7 @@ def test_configurations_are_bounded_by_what_is_open_at_once(ops: list[Op]) -> No
     histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False),
     st.sampled_from((1, 2, 9)),
 )
-def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
+def test_trying_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
     """Also where nearly all are left out at first: what then fails is not believed."""
     subhistories = cells_of_ops(ops, "cas-register")
     if not len(subhistories.key):

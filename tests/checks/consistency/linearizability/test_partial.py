@@ -75,7 +75,7 @@ def crowded(rng: random.Random) -> list[Op]:
 
 @pytest.mark.parametrize("model", ["cas-register", "counter", "set", "log", "stack"])
 @pytest.mark.usefixtures("one_step_at_a_time")
-def test_what_was_got_through_has_that_linearization(model: str, search: Search) -> None:
+def test_the_partial_linearization_of_a_prefix_is_valid(model: str, search: Search) -> None:
     rng = random.Random(4)
     seen = 0
     for _ in search.trials(150):
@@ -103,7 +103,7 @@ def test_what_was_got_through_has_that_linearization(model: str, search: Search)
         assert seen > 50
 
 
-def test_it_is_told() -> None:
+def test_an_undecided_key_reports_its_linearizable_prefix() -> None:
     builder = TraceBuilder()
     rows: list[tuple[str, str, str, Any]] = [("a", "invoke", "write", 0), ("a", "ok", "write", 0)]
     rng = random.Random(3)

@@ -22,7 +22,7 @@ from tracekit.results import Verdict
 
 
 @pytest.mark.parametrize(("model", "sweep"), [("queue", queues.Queue), ("stack", stacks.Stack)])
-def test_they_are_judged_as_they_are_defined(
+def test_containers_agree_with_the_definition(
     model: str, sweep: Any, search: Search, histories: int = 1500, seed: int = 3, most: int = 8
 ) -> None:
     rng = random.Random(seed)
@@ -79,7 +79,7 @@ def test_many_stacks_at_once_are_one_graph(wrong: bool) -> None:
         assert "it was empty" in violation.summary or "the top was" in violation.summary
 
 
-def test_pushes_without_an_answer_leave_a_stack_decidable() -> None:
+def test_pushes_without_a_response_leave_a_stack_decidable() -> None:
     crashed = [Op("push", i, None, "info", i, None) for i in range(40)]
     found = judged([*crashed, *pairs(20, wrong=False)], "stack")
     assert found is not None and found.verdict is Verdict.HOLDS
@@ -126,7 +126,7 @@ class Asked(Budget):
         return self.seconds
 
 
-def test_a_queue_that_runs_out_of_time_within_one_event_is_left() -> None:
+def test_a_timeout_within_one_event_leaves_a_queue_undecided() -> None:
     ops = [Op("enqueue", 1 + i % 2, None, "ok", 0, 9) for i in range(6)]
     ops += [Op("dequeue", None, 1 + i % 2, "ok", 2, 20 + i) for i in range(6)]
     subhistories = cells_of_ops(ops, "queue")

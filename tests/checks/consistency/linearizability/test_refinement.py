@@ -102,7 +102,7 @@ def assert_linearization(subhistories, order):
 @pytest.mark.parametrize(
     "family", FAMILIES, ids=lambda family: f"{family.model}{len(family.values)}"
 )
-def test_a_beam_accepts_too_little_and_merging_too_much_for_registers(family, search):
+def test_a_beam_underapproximates_and_merging_overapproximates_for_registers(family, search):
     rng = random.Random(1)
     for _ in search.trials(150):
         ops = [op for op in draw(family, rng) if op.start is not None]
@@ -113,7 +113,7 @@ def test_a_beam_accepts_too_little_and_merging_too_much_for_registers(family, se
 
 
 @pytest.mark.parametrize("model", OBJECT_CALLS)
-def test_a_beam_accepts_too_little_for_objects(model, search):
+def test_a_beam_underapproximates_for_objects(model, search):
     rng = random.Random(2)
     for _ in search.trials(75):
         ops = object_history(model, rng)
@@ -197,7 +197,7 @@ def test_a_read_that_nothing_explains_is_found_after_hundreds_of_timeouts(values
     assert violation.facts["minimal"] and len(violation.facts["core"]) == 2
 
 
-def test_a_violation_behind_a_stretch_that_is_too_hard_is_found():
+def test_a_violation_after_an_undecidable_section_is_found():
     """Whether these compare-and-sets form one chain is beyond the budget."""
     rng = random.Random(3)
     ops = [Op("write", 0, None, "ok", 0, 1)]

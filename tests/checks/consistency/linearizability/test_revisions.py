@@ -143,7 +143,7 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Searc
         assert min(seen.values()) > 100 and used > 200 and against > 50
 
 
-def test_asserted_it_is_part_of_the_definition(search: Search) -> None:
+def test_asserted_revisions_are_part_of_the_definition(search: Search) -> None:
     rng = random.Random(4)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}
     left = 0

@@ -181,7 +181,7 @@ def test_program_order_is_exact_however_large_the_skew() -> None:
     assert other.verdict is Verdict.HOLDS
 
 
-def test_the_smallest_skew_that_excuses_is_told() -> None:
+def test_the_smallest_skew_that_excuses_is_reported() -> None:
     calls = [
         Call("write", 1, None, "ok", 0, 10, 0, 0),
         Call("write", 2, None, "ok", 20, 30, 0, 1),
@@ -206,7 +206,7 @@ def test_the_smallest_skew_that_excuses_is_told() -> None:
     )
 
 
-def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
+def test_a_violation_that_no_skew_explains_says_so() -> None:
     """The witness spans two clients; but the reader's own calls, whose order no clock touches, are
     wrong as well.
     """

@@ -74,14 +74,14 @@ def test_several_may_drain_a_bag_at_once() -> None:
     )
 
 
-def test_a_failed_dequeue_may_say_that_nothing_was_there() -> None:
+def test_a_failed_dequeue_may_mean_that_the_queue_was_empty() -> None:
     calls = [*PUT[:1], ("b", "dequeue", None, None, "fail")]
     for model in ("queue", "bag"):
         assert judged([*calls, ("b", "dequeue", None, 1)], model).verdict is Verdict.HOLDS
         assert judged(calls, f"{model}:fail=empty").verdict is Verdict.VIOLATED
 
 
-def test_several_consumers_may_have_a_bag_unless_somebody_calls_it_a_queue() -> None:
+def test_several_consumers_leave_open_whether_it_is_a_bag_or_a_queue() -> None:
     assert judged([*PUT[:2], ("b", "dequeue", None, 2)]).verdict is Verdict.VIOLATED
     calls = [*PUT[:2], ("b", "dequeue", None, 2), ("c", "dequeue", None, 1)]
     silent = judged(calls)
@@ -93,14 +93,14 @@ def test_several_consumers_may_have_a_bag_unless_somebody_calls_it_a_queue() -> 
     assert judged([*calls, ("c", "dequeue", None, 1)]).verdict is Verdict.VIOLATED
 
 
-def test_ids_are_given_once() -> None:
+def test_ids_must_be_unique() -> None:
     ids = [(f"c{n}", "generate", None, f'"{n % 7}"') for n in range(8)]
     assert judged(ids[:7]).verdict is Verdict.HOLDS
     [violation] = judged(ids).violations
     assert [event.event for event in violation.events] == ["c0:1", "c7:1"]
 
 
-def test_accounts_hold_the_same_together() -> None:
+def test_the_total_of_all_accounts_must_stay_the_same() -> None:
     transfer = ("a", "transfer", '{"from":"x","to":"y","amount":5}', None)
     reads = [
         ("b", "read", None, balances)
@@ -111,7 +111,7 @@ def test_accounts_hold_the_same_together() -> None:
     assert "the accounts held a total of 20, not 15" in broken.violations[0].summary
 
 
-def test_answers_tell_a_set_from_a_counter() -> None:
+def test_responses_tell_a_set_from_a_counter() -> None:
     assert (
         "model: set (inferred)"
         in judged([("a", "add", 1, None), ("a", "read", None, "[1]")]).rests_on
@@ -122,7 +122,7 @@ def test_answers_tell_a_set_from_a_counter() -> None:
     )
 
 
-def test_what_was_broadcast_arrives_late_but_arrives() -> None:
+def test_a_broadcast_value_may_arrive_late_but_must_arrive() -> None:
     sent = [("a", "broadcast", 1, None), ("b", "broadcast", 2, None)]
     late = [*sent, ("b", "read", None, "[2]"), ("a", "read", None, "[1,2]")]
     assert judged(late, name=DURABLE).verdict is Verdict.HOLDS
@@ -137,7 +137,7 @@ def test_what_was_broadcast_arrives_late_but_arrives() -> None:
     assert "had been read earlier" in judged(vanished, name=DURABLE).violations[0].summary
 
 
-def test_of_reads_that_are_called_final_each_counts() -> None:
+def test_every_read_marked_final_is_checked() -> None:
     added = [
         ("a", "add", 1, None),
         ("b", "read", None, "[]"),
@@ -201,7 +201,7 @@ def test_calls_of_one_moment_keep_the_order_of_their_client() -> None:
         ), client
 
 
-def test_answers_alone_stand_in_the_order_of_calls() -> None:
+def test_responses_without_invocations_keep_their_program_order() -> None:
     builder = TraceBuilder()
     for f, value in (("write", 1), ("write", 2), ("read", 1)):
         builder.add({"process": "a", "kind": "ok", "f": f, "value": value})

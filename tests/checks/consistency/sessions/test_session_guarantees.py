@@ -66,11 +66,11 @@ def violated(text: str) -> set[str]:
         ("w(x1) | r(x9)", {"ryw", "mr", "mw", "wfr"}),
     ],
 )
-def test_what_each_guarantee_forbids(text: str, wrong: set[str]) -> None:
+def test_each_guarantee_forbids_its_own_anomalies(text: str, wrong: set[str]) -> None:
     assert violated(text) == wrong
 
 
-def test_what_holds_only_apart_is_said() -> None:
+def test_a_guarantee_that_holds_alone_but_not_with_another_gets_a_remark() -> None:
     stale = judged(trace_of(program("w(x1) w(x2) r(x1)")))["ryw"]
     assert stale.verdict is Verdict.HOLDS and stale.facts["holds_with_monotonic_writes"] is False
     assert stale.remark == (
@@ -90,7 +90,7 @@ def test_what_holds_only_apart_is_said() -> None:
     )
 
 
-def test_the_witness_of_two_sessions_that_disagree() -> None:
+def test_two_sessions_that_disagree_on_the_write_order_give_a_cycle_witness() -> None:
     violation = judged(trace_of(program("w(x1) | w(x2) | r(x1) r(x2) | r(x2) r(x1)")))[
         "mr"
     ].violations[0]
@@ -122,25 +122,25 @@ def compare(sessions: Program) -> None:
 
 @examples(100)
 @given(programs(most=6))
-def test_small_programs(sessions: list[list[Op]]) -> None:
+def test_small_programs_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
 @examples(100)
 @given(programs(most=7, keys="x", sessions=2))
-def test_small_programs_on_one_key(sessions: list[list[Op]]) -> None:
+def test_small_programs_on_one_key_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
 @examples(80)
 @given(programs(most=7, keys="x", sessions=1))
-def test_one_session_on_one_key(sessions: list[list[Op]]) -> None:
+def test_one_session_on_one_key_agrees_with_the_oracle(sessions: list[list[Op]]) -> None:
     compare(sessions)
 
 
 @examples(80)
 @given(programs(most=6, opens=True))
-def test_writes_without_answers(sessions: list[list[Op]]) -> None:
+def test_unanswered_writes_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     if any(not op.open for ops in sessions for op in ops if op.f == "r"):
         compare(sessions)
 
@@ -163,12 +163,12 @@ def test_values_written_twice_leave_it_open_if_the_guess_does_not_fit() -> None:
     assert "NP-hard" in found.reasons[0] and any("unique values" in way for way in found.tried)
 
 
-def test_a_violation_stands_beside_ambiguous_reads() -> None:
+def test_a_violation_remains_despite_ambiguous_reads() -> None:
     found = judged(trace_of(program("w(x1) w(x1) r(x1) | w(y1) r(y0)")))
     assert found["ryw"].verdict is Verdict.VIOLATED
 
 
-def test_operations_open_at_once_have_no_order() -> None:
+def test_guarantees_do_not_apply_to_overlapping_operations_of_one_client() -> None:
     builder = TraceBuilder()
     for kind in ("invoke", "ok"):
         for number in (1, 2):
@@ -182,7 +182,7 @@ def test_operations_open_at_once_have_no_order() -> None:
 
 @examples(80)
 @given(st.lists(st.tuples(st.integers(0, 7), st.integers(0, 7)), max_size=16))
-def test_components_and_cycles_by_networkx(edges: list[tuple[int, int]]) -> None:
+def test_components_and_cycles_agree_with_networkx(edges: list[tuple[int, int]]) -> None:
     edges = sorted({(a, b) for a, b in edges if a != b})
     graph = nx.DiGraph(edges)
     start, end = np.array(edges, np.int64).reshape(-1, 2).T
@@ -198,7 +198,7 @@ def test_components_and_cycles_by_networkx(edges: list[tuple[int, int]]) -> None
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(5))
-def test_many_random_operations_compiled(seed: int) -> None:
+def test_compiled_kernels_find_one_stale_read_among_many_operations(seed: int) -> None:
     """A single store answers, so all four hold; then one read goes back to a value replaced long
     ago.
     """

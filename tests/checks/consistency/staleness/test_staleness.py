@@ -69,7 +69,7 @@ LAGGING = [
 ]
 
 
-def test_without_a_bound_it_is_measured() -> None:
+def test_staleness_is_only_measured_without_a_bound() -> None:
     found = judged(trace_of(LAGGING))
     assert found.verdict is Verdict.NOT_APPLICABLE
     assert found.remark == "1 stale read (lag: 7 ms, 2 versions)"
@@ -108,7 +108,7 @@ def test_a_bound_on_time_without_times_is_unknown() -> None:
     assert judged(trace_of(LAGGING, clock="index")).remark == "1 stale read (lag: 2 versions)"
 
 
-def test_what_nobody_wrote_or_only_later_keeps_no_bound() -> None:
+def test_a_read_of_an_unwritten_or_future_value_violates_any_bound() -> None:
     run = Run(bounds={"staleness_versions": 100}, model="kv:initial=nil")
     future = judged(trace_of([r(1, 0, 1), w(1, 5, 6)], run))
     assert [v.anomaly for v in future.violations] == ["read-before-write"]
@@ -123,7 +123,7 @@ def test_clocks_that_cannot_be_compared_decide_nothing() -> None:
     assert near.facts["most_versions_behind"] == 1 and near.verdict is Verdict.HOLDS
 
 
-def test_unseen_writes_excuse() -> None:
+def test_unrecorded_writes_may_explain_a_stale_read() -> None:
     run = Run(bounds={"staleness_versions": 1}, coverage={"c0": {"start": True, "end": False}})
     assert judged(trace_of(LAGGING, run)).verdict is Verdict.UNKNOWN
 
@@ -154,7 +154,7 @@ def measured(ops: Sequence[Timed], skew: int = 0, keys: str = "") -> tuple[Stale
 
 @examples(100)
 @given(timed(), st.integers(0, 2))
-def test_versions_and_time_by_definition(ops: list[Timed], skew: int) -> None:
+def test_lag_in_versions_and_time_agrees_with_the_definition(ops: list[Timed], skew: int) -> None:
     if not {"r", "w"} <= {op.f for op in ops}:
         return
     found, reads = measured(ops, skew)
@@ -175,7 +175,7 @@ def test_versions_and_time_by_definition(ops: list[Timed], skew: int) -> None:
 
 @examples(100)
 @given(timed())
-def test_the_bounds_of_k_enclose_it_and_meet_where_it_is_small(ops: list[Timed]) -> None:
+def test_the_bounds_on_k_enclose_the_exact_value_and_meet_if_it_is_small(ops: list[Timed]) -> None:
     if not {"r", "w"} <= {op.f for op in ops}:
         return
     found, _ = measured(ops)
@@ -192,7 +192,7 @@ def test_the_bounds_of_k_enclose_it_and_meet_where_it_is_small(ops: list[Timed])
 
 @examples(80)
 @given(timed(most=8), st.text("xy", min_size=8, max_size=8))
-def test_keys_do_not_touch_each_other(ops: list[Timed], keys: str) -> None:
+def test_keys_are_independent(ops: list[Timed], keys: str) -> None:
     for key in "xy":
         own = [number for number in range(len(ops)) if keys[number] == key]
         written = {ops[n].value for n in own if ops[n].f == "w"} | {None}
@@ -219,7 +219,7 @@ def test_keys_do_not_touch_each_other(ops: list[Timed], keys: str) -> None:
     st.integers(0, 12),
     st.data(),
 )
-def test_the_kernel_by_counting(
+def test_the_counting_kernel_agrees_with_a_plain_count(
     writes: list[tuple[int, int]], queries: int, data: st.DataObject
 ) -> None:
     done = np.array([d for d, _ in writes], np.int64)
@@ -242,7 +242,7 @@ def test_the_kernel_by_counting(
 @given(
     st.lists(st.tuples(st.integers(0, 3), st.integers(0, 9)), max_size=12), st.booleans(), st.data()
 )
-def test_the_first_place_after_a_moment_by_looking(
+def test_the_search_for_the_first_position_after_a_time_agrees_with_a_scan(
     places: list[tuple[int, int]], strictly: bool, data: st.DataObject
 ) -> None:
     places.sort()
@@ -269,7 +269,7 @@ def test_the_first_place_after_a_moment_by_looking(
 
 @examples(100)
 @given(timed(most=8), st.integers(1, 2))
-def test_one_and_two_atomic_by_all_orders(ops: list[Timed], k: int) -> None:
+def test_one_and_two_atomicity_agree_with_trying_all_orders(ops: list[Timed], k: int) -> None:
     """Also where the bounds would not ask."""
     if not {"r", "w"} <= {op.f for op in ops}:
         return
