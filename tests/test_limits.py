@@ -274,7 +274,7 @@ class TestLines:
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("arguments", ["run.jsonl", "run.log --from calls.toml"])
-    def test_the_limit_itself_is_read(
+    def test_a_line_at_the_limit_is_read(
         self, arguments: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(text, "MAX_LINE", 3 * MB)
