@@ -494,9 +494,8 @@ class Ledger(Rejects):
         if not names_some_lock(group.shape):
             return False
         names = locks.texts.to_pylist()
-        have_names = naming(
-            self.take(sample(np.flatnonzero(self.status == USED))), names, "lock.name"
-        ).any()
+        used_lines = self.take(sample(np.flatnonzero(self.status == USED)))
+        have_names = naming(used_lines, names, "lock.name").any()
         return bool(have_names) and not naming(self.take(group.lines), names, "lock.name").any()
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
@@ -559,6 +558,7 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     for rows in sorted(np.split(order, np.flatnonzero(np.diff(groups[order])) + 1), key=len):
         shape = shapes.labels[shapes.codes[rows[0]]]
         example = texts[int(rows[0])].as_py().rstrip("\r\n")
+        fields: tuple[str, ...]
         if hiding[rows[0]]:
             fields = (ANY_FIELD,)
         elif judge:

@@ -110,6 +110,5 @@ def _gather(run: Kernels, text: Bytes, spans: Int64, kind: pa.DataType) -> pa.Ar
     np.cumsum(spans[:, 1] - spans[:, 0], out=offsets[1:])
     gathered = np.empty(offsets[-1], np.uint8)
     run.gather(text, np.ascontiguousarray(spans[:, 0]), offsets, gathered)
-    return pa.LargeStringArray.from_buffers(
-        len(spans), pa.py_buffer(offsets), pa.py_buffer(gathered)
-    ).cast(kind)
+    buffers = (pa.py_buffer(offsets), pa.py_buffer(gathered))
+    return pa.LargeStringArray.from_buffers(len(spans), *buffers).cast(kind)

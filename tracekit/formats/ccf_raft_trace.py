@@ -187,7 +187,8 @@ def _replay(events: list[Event], path: str) -> Trace:
     builder.run = Run(
         system="CCF", undecidable=NEED_CONTENTS + (() if elections else NEED_ELECTIONS)
     )
-    inferred = INFERRED + (VOTES_INFERRED,) * (len(builder) > len(events))
+    has_added_votes = len(builder) > len(events)
+    inferred = (*INFERRED, VOTES_INFERRED) if has_added_votes else INFERRED
     return as_log(builder.build(at=path, path=path, inferred=inferred))
 
 

@@ -120,11 +120,12 @@ def read(text: str, position: int) -> tuple[Any, int]:
         if group in ("open", "discard", "tag"):
             if len(stack) > MAX_DEPTH:
                 raise EdnError(f"nested deeper than {MAX_DEPTH}")
-            stack.append(
-                _Frame(
-                    token if group == "open" else "#_" if group == "discard" else f"#{token}", []
-                )
-            )
+            if group == "open":
+                stack.append(_Frame(token, []))
+            elif group == "discard":
+                stack.append(_Frame("#_", []))
+            else:
+                stack.append(_Frame(f"#{token}", []))
         elif group == "close":
             frame = stack.pop()
             if not stack or _CLOSING.get(frame.opened[-1:]) != token:
@@ -288,29 +289,30 @@ def _write_key(key: str) -> str:
 
 def _write(value: Any) -> str:
     if isinstance(value, Tagged):
-        if value.tag == "{":
-            return (
-                "{" + ", ".join(f"{_write(key)} {_write(item)}" for key, item in value.value) + "}"
-            )
-        return (
-            ("#{" + _write(value.value)[1:-1] + "}")
-            if value.tag == "{}"
-            else f"#{value.tag} {_write(value.value)}"
-        )
+        return _write_tagged(value)
     if isinstance(value, list):
         return "[" + " ".join(_write(item) for item in value) + "]"
-    if isinstance(value, Keyword | Symbol | Decimal | Fraction):
-        if isinstance(value, Keyword):
-            return f":{value}"
-        if isinstance(value, Decimal):
-            return f"{value}M"
+    if isinstance(value, Keyword):
+        return f":{value}"
+    if isinstance(value, Decimal):
+        return f"{value}M"
+    if isinstance(value, Symbol | Fraction):
         return str(value)
-    if isinstance(value, float) and not math.isfinite(value):
-        if math.isnan(value):
-            return "##NaN"
-        if value > 0:
-            return "##Inf"
-        return "##-Inf"
+    if isinstance(value, float) and math.isnan(value):
+        return "##NaN"
+    if isinstance(value, float) and math.isinf(value):
+        return "##Inf" if value > 0 else "##-Inf"
     if isinstance(value, exact_json.Numeral):
         return value.text
     return "nil" if value is None else json.dumps(value)
+
+
+def _write_tagged(tagged: Tagged) -> str:
+    """Writes a map, a set, or a value with a tag of its own."""
+    if tagged.tag == "{":
+        entries = ", ".join(f"{_write(key)} {_write(item)}" for key, item in tagged.value)
+        return "{" + entries + "}"
+    if tagged.tag == "{}":
+        members = _write(tagged.value)[1:-1]
+        return "#{" + members + "}"
+    return f"#{tagged.tag} {_write(tagged.value)}"

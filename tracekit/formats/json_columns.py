@@ -179,9 +179,8 @@ class JsonColumn:
 
         A negative range is absent, and an unreadable one goes to `bad`.
         """
-        return cls(
-            parallel_map(lambda rows: Part.of(source, spans[rows]), row_ranges(len(spans)))
-        ).report(bad)
+        parts = parallel_map(lambda rows: Part.of(source, spans[rows]), row_ranges(len(spans)))
+        return cls(parts).report(bad)
 
     def report(self, bad: Bad) -> JsonColumn:
         """Passes the rows that cannot be read to `bad`, and returns the column."""
@@ -266,11 +265,10 @@ class JsonColumn:
 
 def _unquoted(column: Column) -> Column:
     assert column.texts is not None, "JSON is text"
-    texts = column.texts.to_pylist()
-    names = [
-        text if text[0] != '"' else json.loads(text) if "\\" in text else text[1:-1]
-        for text in texts
-    ]
+    names = column.texts.to_pylist()
+    for code, text in enumerate(names):
+        if text[0] == '"':
+            names[code] = json.loads(text) if "\\" in text else text[1:-1]
     if len(set(names)) < len(names):
         return coded(names, column.values)
     return Column(column.values, column.valid, pa.array(names, pa.string()))

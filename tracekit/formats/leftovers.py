@@ -100,10 +100,14 @@ def dismissal(shape: str) -> str:
     """Returns the mapping line that declares a shape harmless."""
     if "'" not in shape and shape.isprintable():
         return f"harmless.'{shape}' = true"
-    escaped = "".join(
-        f"\\{c}" if c in '"\\' else c if c.isprintable() else f"\\U{ord(c):08x}" for c in shape
-    )
+    escaped = "".join(map(_escape_for_toml, shape))
     return f'harmless."{escaped}" = true'
+
+
+def _escape_for_toml(character: str) -> str:
+    if character in '"\\':
+        return f"\\{character}"
+    return character if character.isprintable() else f"\\U{ord(character):08x}"
 
 
 def is_dismissed(shape: str, dismissed: Sequence[str]) -> bool:

@@ -104,9 +104,8 @@ class _Parser:
         The bytes beyond ASCII are in a set if the first character beyond it is.
         """
         characters = pa.array([chr(min(byte, 128)) for byte in range(256)])
-        sets = np.array(
-            [matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms], np.bool_
-        ).reshape(-1, 256)
+        members = [matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms]
+        sets = np.array(members, np.bool_).reshape(-1, 256)
         return Program(np.array([*code, (ACCEPT, 0, 0, 0)], np.int64), sets, self.groups)
 
     def atom(self, text: str) -> _Piece:

@@ -145,25 +145,23 @@ def _ledger(
     """Returns the ledger of one execution. It includes the header or delimiter above it."""
 
     def line_after(offset: int) -> int:
-        return (
-            offset
-            if not offset or data[offset - 1] == ord("\n")
-            else data.find(b"\n", offset) + 1 or len(data)
-        )
+        """Returns the start of the first line that begins at or after an offset."""
+        if offset == 0 or data[offset - 1] == ord("\n"):
+            return offset
+        feed = data.find(b"\n", offset)
+        return feed + 1 if feed >= 0 else len(data)
 
     begin, end, _, _ = stretches[number - 1]
     start = line_after(stretches[number - 2][1]) if number > 1 else 0
     stop = line_after(end) if number < len(stretches) else len(data)
-    first, inside, after = (
-        np.searchsorted(feeds, [start, line_after(begin), line_after(end)]) + 1
-    ).tolist()
+    line_numbers = np.searchsorted(feeds, [start, line_after(begin), line_after(end)]) + 1
+    first, first_inside, first_below = line_numbers.tolist()
+    lines_below = data.count(b"\n", line_after(end), stop)
+    if stop > end:
+        lines_below += 1
+
     ledger = Ledger(path.name, NAME, data[start:stop], first)
-    ledger.use(
-        [
-            *range(first, inside),
-            *range(after, after + data.count(b"\n", line_after(end), stop) + (stop > end)),
-        ]
-    )
+    ledger.use([*range(first, first_inside), *range(first_below, first_below + lines_below)])
     return ledger
 
 

@@ -325,9 +325,9 @@ def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
     weekday = fields.get("weekday", 1)
     new_year = _first_of_month(year, 1)
     thursday = new_year + -new_year % 7 + 7 * (week - 1)  # day 0 was a Thursday
-    return thursday + weekday - 4, (week >= 1) & (thursday < _first_of_month(year, 13)) & (
-        weekday > 0
-    ) & (weekday < 8)
+    is_week = (week >= 1) & (thursday < _first_of_month(year, 13))
+    is_weekday = (weekday >= 1) & (weekday <= 7)
+    return thursday + weekday - 4, is_week & is_weekday
 
 
 def _first_of_month(year: Any, month: Any) -> Any:

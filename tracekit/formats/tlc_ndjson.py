@@ -168,10 +168,8 @@ def _clocks(packets: list[dict[str, Any]]) -> Clocks:
 
 
 def _texts(values: list[Any]) -> AnyColumn:
-    return from_values(
-        [None if v is None else v if isinstance(v, str) else json_text(v) for v in values],
-        pa.string(),
-    )
+    texts = [v if v is None or isinstance(v, str) else json_text(v) for v in values]
+    return from_values(texts, pa.string())
 
 
 def _scalars(values: list[Any]) -> AnyColumn:

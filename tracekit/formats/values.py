@@ -107,10 +107,9 @@ class Values:
     def of(cls, codes: Codes, items: list[Any]) -> Values:
         """Builds a column from Python values. None is absent."""
         if None in items:
-            table = np.cumsum([item is not None for item in items], dtype=np.int32) - 1
-            codes = np.append(np.where([item is None for item in items], -1, table), -1).astype(
-                np.int32
-            )[codes]
+            is_present = [item is not None for item in items]
+            new_codes = np.where(is_present, np.cumsum(is_present, dtype=np.int32) - 1, -1)
+            codes = np.append(new_codes, -1).astype(np.int32)[codes]
             items = [item for item in items if item is not None]
         kinds = set(map(type, items))
         if kinds <= {str}:
@@ -158,9 +157,8 @@ class Values:
         """The distinct values as Python objects. Whole numbers are integers."""
         if isinstance(self.distinct, list):
             return self.distinct
-        items: list[Any] = (
-            spell_instants(self.distinct) if self.are_instants else self.distinct
-        ).to_pylist()
+        array = spell_instants(self.distinct) if self.are_instants else self.distinct
+        items: list[Any] = array.to_pylist()
         return list(map(whole, items)) if pa.types.is_floating(self.distinct.type) else items
 
     @cached_property

@@ -177,10 +177,14 @@ def parse_clock(value: Any) -> list[int] | dict[str, int]:
 
 
 def _counts(value: Any) -> list[int]:
-    counts = [
-        0 if n is None else int(n) if isinstance(n, str) or (type(n) is float and n % 1 == 0) else n
-        for n in value
-    ]
+    counts = []
+    for entry in value:
+        if entry is None:
+            counts.append(0)
+        elif isinstance(entry, str) or (type(entry) is float and entry % 1 == 0):
+            counts.append(int(entry))
+        else:
+            counts.append(entry)
     if not all(type(n) is int and -(2**63) <= n < 2**63 for n in counts):
         raise ValueError(value)
     return counts

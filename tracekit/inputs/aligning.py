@@ -46,33 +46,44 @@ def align(logs: Sequence[Trace]) -> list[Trace]:
 def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
     logs = _with_largest_error([past_rollovers(log) for log in logs])
-    if len(logs) < 2 or not any(
-        _fact(log, "period_ns") or _fact(log, "local_times") for log in logs
-    ):
+    may_move = (_fact(log, "period_ns") or _fact(log, "local_times") for log in logs)
+    if len(logs) < 2 or not any(may_move):
         return list(logs)
-    hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
-    logs = [_in_winter_time(log, hour) if hour else log for log in logs]
-    yearless = [log for log in logs if _fact(log, "period_ns") == YEAR]
-    if any((times := time_range(log)) and rollovers.is_in_leap_year(times[0]) for log in yearless):
-        logs = [in_every_reading(_in_leap_year, log) if log in yearless else log for log in logs]
+    logs = _on_one_calendar(logs)
+
     ranges = {log: times for log in logs if (times := time_range(log))}
     if not ranges:
         return logs
     periods = {log: _fact(log, "period_ns") or 0 for log in ranges}
-    # only a log that passes one o'clock shows that the clock has twelve hours
+    # Only a log that passes one o'clock shows that the clock has twelve hours.
     if DAY // 2 in periods.values():
-        periods |= {
-            log: DAY // 2 for log in ranges if periods[log] == DAY and ranges[log][1] < 13 * HOUR
-        }
-    fixed = max(
-        ranges, key=lambda log: (not periods[log], periods[log], ranges[log][1] - ranges[log][0])
-    )
+        for log, (_, last) in ranges.items():
+            if periods[log] == DAY and last < 13 * HOUR:
+                periods[log] = DAY // 2
+
+    def certainty(log: Trace) -> tuple[bool, int, int]:
+        """Prefers a log with full dates, then the longest period, then the longest log."""
+        first, last = ranges[log]
+        return not periods[log], periods[log], last - first
+
+    anchor = max(ranges, key=certainty)
     return [
-        _beside(log, ranges[log], periods[log], fixed, ranges[fixed])
-        if log in ranges and log is not fixed
+        _move_near(log, ranges[log], periods[log], anchor, ranges[anchor])
+        if log in ranges and log is not anchor
         else log
         for log in logs
     ]
+
+
+def _on_one_calendar(logs: Sequence[Trace]) -> list[Trace]:
+    """Applies the end of summer time and the leap year that one log shows to the others."""
+    repeated_hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
+    if repeated_hour:
+        logs = [_in_winter_time(log, repeated_hour) for log in logs]
+    yearless = [log for log in logs if _fact(log, "period_ns") == YEAR]
+    if any((times := time_range(log)) and rollovers.is_in_leap_year(times[0]) for log in yearless):
+        return [in_every_reading(_in_leap_year, log) if log in yearless else log for log in logs]
+    return list(logs)
 
 
 def _with_largest_error(logs: Sequence[Trace]) -> Sequence[Trace]:
@@ -136,67 +147,73 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
     )
 
 
-def _beside(
-    log: Trace, times: tuple[int, int], period: int, fixed: Trace, target: tuple[int, int]
+def _move_near(
+    log: Trace, times: tuple[int, int], period: int, anchor: Trace, anchor_times: tuple[int, int]
 ) -> Trace:
-    """Moves a log as near to another as its period allows, and offers the other places that it
-    would fit.
+    """Moves a log as near to another as its period allows, and offers the other shifts that would
+    fit.
     """
-    shift = nearest_multiple((sum(target) - sum(times)) // 2, period) if period else 0
-    if period == YEAR and shift:
-        shift = (
-            rollovers.moved_to_year(times[0], rollovers.date_of(times[0]).year + shift // YEAR)
-            - times[0]
-        )
-    log = in_every_reading(partial(_shifted, ns=shift), log) if shift else log
+    shift = _nearest_shift(times, period, anchor_times)
+    if shift:
+        log = in_every_reading(partial(_shifted, ns=shift), log)
     first = times[0] + shift
     last = times[1] + shift
-    name, other = (Path(trace.path or "a log").name for trace in (log, fixed))
-    gap = max(first - target[1], target[0] - last)
-    apart = (sum(target) - first - last) // 2
-    slack = abs((target[1] - target[0]) - (last - first)) // 2
-    moves: dict[int, tuple[str, str]] = {}
+    anchor_first, anchor_last = anchor_times
+
+    name = Path(log.path or "a log").name
+    anchor_name = Path(anchor.path or "a log").name
+    gap = max(first - anchor_last, anchor_first - last)
+    between_centers = (anchor_first + anchor_last - first - last) // 2
+    length = last - first
+    anchor_length = anchor_last - anchor_first
+
+    # Each further shift comes with its evidence, and the line of a mapping that would settle it.
+    shifts: dict[int, tuple[str, str]] = {}
     if period:
+        # Within this distance of the centers, the shorter log lies inside the longer one.
+        slack = abs(anchor_length - length) // 2
         steps = [
             k * period
             for k in range(-MAX_DAYS, MAX_DAYS + 1)
-            if k and abs(apart - k * period) <= slack
+            if k and abs(between_centers - k * period) <= slack
         ]
         if gap > period // 4:
-            steps.append(period if apart > 0 else -period)
-        moves = dict.fromkeys(
-            steps, ("its times fit another day just as well", 'date = "YYYY-MM-DD"')
+            steps.append(period if between_centers > 0 else -period)
+        for step in steps:
+            shifts[step] = ("its times fit another day just as well", 'date = "YYYY-MM-DD"')
+
+    zone_shift = nearest_multiple(between_centers, HOUR)
+    is_local = _fact(log, "local_times") or _fact(anchor, "local_times")
+    would_meet = abs(between_centers - zone_shift) <= (anchor_length + length) // 2 + HOUR // 60
+    if is_local and gap > HOUR // 2 and would_meet and abs(zone_shift) <= MAX_ZONE_HOURS * HOUR:
+        evidence = f"it is almost exactly {_in_hours(zone_shift)} apart from {anchor_name}"
+        shifts[zone_shift] = (evidence, 'zone = "+HH:MM"')
+
+    guesses = []
+    for ns, (evidence, line) in shifts.items():
+        shifted = Alternative(
+            f"the times of {name} are {_in_hours(ns)} {'behind' if ns > 0 else 'ahead'}",
+            evidence,
+            f"give each log a mapping with its own {line}",
+            partial(_shifted, log, ns),
         )
-    hours = nearest_multiple(apart, HOUR)
-    is_local = _fact(log, "local_times") or _fact(fixed, "local_times")
-    reach = (target[1] - target[0] + last - first) // 2 + HOUR // 60
-    if (
-        is_local
-        and gap > HOUR // 2
-        and abs(apart - hours) <= reach
-        and abs(hours) <= MAX_ZONE_HOURS * HOUR
-    ):
-        moves[hours] = (
-            f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}",
-            'zone = "+HH:MM"',
-        )
-    guesses = [
-        Guess(
-            Assumed.READER,
-            f"{name} and {other} use the same {'time zone' if ns == hours else 'day'}",
-            "assumed",
-            f"write {line} in their mapping",
-            [
-                Alternative(
-                    f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} "
-                    f"{'behind' if ns > 0 else 'ahead'}",
-                    evidence,
-                    f"give each log a mapping with its own {line}",
-                    partial(_shifted, log, ns),
-                )
-            ],
-            mapping=name,
-        )
-        for ns, (evidence, line) in moves.items()
-    ]
+        shared = "time zone" if ns == zone_shift else "day"
+        chosen = f"{name} and {anchor_name} use the same {shared}"
+        declare = f"write {line} in their mapping"
+        guesses.append(Guess(Assumed.READER, chosen, "assumed", declare, [shifted], mapping=name))
     return replace(log, inferred=(*log.inferred, *guesses)) if guesses else log
+
+
+def _nearest_shift(times: tuple[int, int], period: int, target: tuple[int, int]) -> int:
+    """Returns the whole periods, in nanoseconds, that bring a range of times nearest to another."""
+    if not period:
+        return 0
+    shift = nearest_multiple((sum(target) - sum(times)) // 2, period)
+    if period == YEAR and shift:  # Years differ in length.
+        year = rollovers.date_of(times[0]).year + shift // YEAR
+        return rollovers.moved_to_year(times[0], year) - times[0]
+    return shift
+
+
+def _in_hours(ns: int) -> str:
+    return count(abs(ns) // HOUR, "hour")

@@ -252,10 +252,9 @@ class _Parser:
         self.monitors = values.get("monitor", self.monitors)
         # checks may name the monitors' rules
         for key in sorted(values, key=lambda key: key != "monitor"):
+            alone = {"monitor": self.monitors if key == "check" else (), key: values[key]}
             with self.pointing_at(key):
-                Settings(
-                    **{"monitor": self.monitors if key == "check" else (), key: values[key]}
-                ).validate()
+                Settings(**alone).validate()
         return Section(paths, values, written)
 
     def value(self, key: str, value: Any) -> Any:

@@ -190,12 +190,9 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
     named = rows[matches(programs, ".")[rows]]
     if len(named):
         rows = named
-    table = pa.table(
-        {"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}
-    ).take(rows)
-    writers = table.group_by(["host", "unit", "program"], use_threads=False).aggregate(
-        [("row", "list")]
-    )
+    columns = {"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}
+    groups = pa.table(columns).take(rows).group_by(["host", "unit", "program"], use_threads=False)
+    writers = groups.aggregate([("row", "list")])
     rows_of_writer = [numbers_of(own.values) for own in writers["row_list"]]
     identities = writers.select(["host", "unit", "program"]).to_pylist()
 

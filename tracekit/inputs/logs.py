@@ -400,26 +400,27 @@ def draft_for(files: Mapping[str, Path]) -> Draft:
 
 def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     """Leaves a file apart, with the reading in which it is a piece of the rotated log."""
-    chosen = "a separate run"
-    evidence = "there are long pauses between them"
-    apart = "--separate"
-    together = "--join"
+    if not isinstance(piece, list):
+        return piece
+
     if rotated.may_be_nodes:
         chosen = "a different process"
         evidence = "they record different processes"
         apart = "name them n1.log, n2.log and so on"
         together = f"rename the newest to {rotated.live.name}"
-    # nodes are joined, and each would be the whole
-    reread = None if rotated.may_be_nodes else partial(replace, whole)
-    other = Alternative(
+        reread = None  # Nodes are joined, and each would be the whole.
+    else:
+        chosen = "a separate run"
+        evidence = "there are long pauses between them"
+        apart = "--separate"
+        together = "--join"
+        reread = partial(replace, whole)
+
+    one_log = Alternative(
         "they are one log", "the files are named like a rotated log", together, reread
     )
-    guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])
-    return (
-        [replace(log, inferred=(*log.inferred, guess)) for log in piece]
-        if isinstance(piece, list)
-        else piece
-    )
+    guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [one_log])
+    return [replace(log, inferred=(*log.inferred, guess)) for log in piece]
 
 
 def _single_logs(outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Trace]:

@@ -252,38 +252,48 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     join: whether the user says that they are one run.
     """
     paths = list(candidate.files)
-    names = [*_parse_all(candidate.files).values()]
+    names = list(_parse_all(candidate.files).values())
     has_live = has_live_file(candidate)
     is_dated = any(name.date for name in names)
+    names_suffice = has_live or (join and is_dated)
     if len(logs) == len(paths) and any("span.id" in log for log in logs.values()):
         return None  # files of spans are merged anyway
     if any(map(_is_foreign_binary, candidate.files.values())):
         return None
-    if not (has_live or (join and is_dated) or all(name.stands_alone for name in names)):
+    if not names_suffice and not all(name.stands_alone for name in names):
         return None
+
+    # The times must go on from file to file.
     ranges = {path: times for path in paths if path in logs and (times := _dated_range(logs[path]))}
     is_timed = len(ranges) == len(logs) > 1
     if is_timed and not follow_each_other(list(ranges.values())):
-        # Log4j gives the highest number to the newest file
+        # Log4j gives the highest number to the newest file.
         older = paths[:-1] if has_live else paths
         paths = [*reversed(older), *paths[len(older) :]]
         if is_dated or not follow_each_other([ranges[path] for path in paths if path in ranges]):
             return None
+
+    # So must the counters.
     ordered = [logs[path] for path in paths if path in logs]
     if any(starts_again(before, after) for before, after in pairwise(map(counters_of, ordered))):
         return None
+
+    # Nothing contradicts one log, but something must also speak for it.
     shares_process = any(
         first_seqs(before).keys() & first_seqs(after).keys() for before, after in pairwise(ordered)
     )
-    by_times = is_timed and (is_dated or paths == list(candidate.files))
-    if not (has_live or by_times or (shares_process and (join or is_timed)) or (join and is_dated)):
+    times_suffice = is_timed and (is_dated or paths == list(candidate.files))
+    processes_suffice = shares_process and (join or is_timed)
+    if not (names_suffice or times_suffice or processes_suffice):
         return None
-    is_doubtful = not (join or has_live) and has_long_pause(
-        [ranges[path] for path in paths if path in ranges]
+
+    ordered_ranges = [ranges[path] for path in paths if path in ranges]
+    return replace(
+        candidate,
+        files={path: candidate.files[path] for path in paths},
+        is_doubtful=not (join or has_live) and has_long_pause(ordered_ranges),
+        may_be_nodes=not (has_live or is_dated or shares_process),
     )
-    files = {path: candidate.files[path] for path in paths}
-    may_be_nodes = not (has_live or is_dated or shares_process)
-    return replace(candidate, files=files, is_doubtful=is_doubtful, may_be_nodes=may_be_nodes)
 
 
 def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[Rotated]:

@@ -271,9 +271,10 @@ def is_one_log(before: Member, after: Member) -> bool:
     if steps and min(steps) == 1:
         return True
     ending = _processes_at_edge(after.log, 0, (Kind.OK, Kind.FAIL, Kind.INFO))
-    return bool(
-        ending and ending & _processes_at_edge(before.log, 1, (Kind.INVOKE,))
-    ) and keeps_order(before, after)
+    if not ending:
+        return False
+    waiting = _processes_at_edge(before.log, 1, (Kind.INVOKE,))
+    return bool(ending & waiting) and keeps_order(before, after)
 
 
 def _processes_at_edge(log: Trace, edge: int, kinds: Sequence[Kind]) -> set[str]:

@@ -42,7 +42,7 @@ from tracekit.inputs.readers import (
 )
 from tracekit.inputs.recognition import INFER, format_named, own_reader, recognise
 from tracekit.inputs.unwrapping import Unwrapped
-from tracekit.trace.accounts import UNREAD
+from tracekit.trace.accounts import UNREAD, Account
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.join import has_line_order, index_from_line_order, join, without_line_order
@@ -356,10 +356,11 @@ def _with_unread(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str], clu
     for source in sources:
         log = unwrapped.log([source])
         account, _ = Ledger(log.name, UNREAD, log.read_bytes()).settle(clues, trace)
-        unread = with_origin(
-            replace(trace, columns={}, inferred=(), accounts=(account,)), log
-        ).accounts
-        trace = in_every_reading(
-            lambda one, unread=unread: replace(one, accounts=(*one.accounts, *unread)), trace
-        )  # type: ignore[misc]
+        only_account = replace(trace, columns={}, inferred=(), accounts=(account,))
+        unread = with_origin(only_account, log).accounts
+        trace = in_every_reading(partial(_add_accounts, accounts=unread), trace)
     return trace
+
+
+def _add_accounts(trace: Trace, accounts: Sequence[Account]) -> Trace:
+    return replace(trace, accounts=(*trace.accounts, *accounts))

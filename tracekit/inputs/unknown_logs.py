@@ -92,10 +92,8 @@ class Survey:
         else:
             hidden = len(shapes) - COMMONEST - RAREST
             # A rare line with hardly any values is more likely a banner than an event.
-            rare = sorted(
-                shapes[COMMONEST:], key=lambda shape: min(shape.template.count(VALUE), 2)
-            )[-RAREST:]
-            rare.sort(key=lambda shape: -len(shape.lines))
+            rest = sorted(shapes[COMMONEST:], key=lambda shape: min(shape.template.count(VALUE), 2))
+            rare = sorted(rest[-RAREST:], key=lambda shape: -len(shape.lines))
             options = [
                 *map(self._option, shapes[:COMMONEST]),
                 f"({hidden:,} more shapes; tracekit convert FILES --infer lists all of them)",

@@ -118,9 +118,8 @@ def _is_syslog(matches: Sequence[re.Match[str]]) -> bool:
     """Without a pid, ``TIME n1 vote: granted`` has the same form."""
     if any(re.fullmatch(LEVEL, match["host"]) for match in matches):
         return False
-    if _mostly(rf"{OWN_TIME}|^\{{", matches) or 2 * sum(
-        len(match["pid"] or "") > 1 for match in matches
-    ) >= len(matches):
+    long_pids = sum(len(match["pid"] or "") > 1 for match in matches)
+    if _mostly(rf"{OWN_TIME}|^\{{", matches) or 2 * long_pids >= len(matches):
         return True
     programs = {match["program"] for match in matches}
     has_pids = 2 * sum(bool(match["pid"]) for match in matches) >= len(matches)

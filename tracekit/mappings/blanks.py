@@ -199,12 +199,10 @@ class Blanks:
         blank = writes & ~values.present & (presence.applies | presence.passed_over)
         swaps = writes & columns["f"].map(str.lower).among(("cas",))
         if swaps.any():
-            blank |= (
-                swaps
-                & values.map(
-                    lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None
-                ).present
+            without_new_value = values.map(
+                lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None
             )
+            blank |= swaps & without_new_value.present
         if self._means_nil(target):
             return np.zeros(len(writes), np.bool_)
         blank &= ~self._says(blank, f"{self._nil(target, NIL)}|{_word(DELETES)}")
@@ -230,50 +228,59 @@ class Blanks:
         if target not in columns:
             reason = f"the result of the read is not mapped; map `{target}` in {self.mapping.title}"
             return self._reject(reads, reason, "value")
+
         presence = self.presence[target]
-        declared = self._means_nil(target)
+        blank_means_nil = self._means_nil(target)
         blank = reads & ~columns[target].present & (presence.applies | presence.passed_over)
-        if declared or not blank.any():
+        if blank_means_nil or not blank.any():
             return np.zeros(len(reads), np.bool_)
+
+        # A line may say in words that the read found nothing.
         markers = "|".join([NIL, *map(re.escape, sorted(self.mapping.layout.absent - {""}))])
-        stated = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
-        self.states_nil |= bool(stated.any())
-        silent = blank & ~stated
-        found = presence.found
+        says_nil = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
+        self.states_nil |= bool(says_nil.any())
+        silent = blank & ~says_nil
+
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
-        lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")
-        silent &= ~found
-        odd = silent & presence.passed_over
-        if odd.any():
-            evidence = "has a value that `when` leaves out"
-        elif stated.any():
-            odd = silent
-            evidence = "is blank, while other reads say explicitly that they found nothing"
-        elif np.array_equal(silent, reads) and (other := self._column_of_results(columns, reads)):
-            odd = silent
-            evidence = f"has a previously written value in `{other}`"
-        else:
-            is_text = self.mapping.layout.kind == "text"
-            odd = silent & is_text & ~self._says(silent & is_text, EMPTY_SLOT)
-            evidence = "does not show a result"
-        if declared is False:
-            return lost | silent
+        reason = f"the result of the read was not captured; {advice}"
+        uncaptured = self._reject(silent & presence.found, reason)
+        silent &= ~presence.found
+
+        suspicious, evidence = self._evidence_against_nil(columns, target, reads, silent, says_nil)
+        if blank_means_nil is False:
+            return uncaptured | silent
         if silent.any():
-            reading = "its result was not recorded"
-            line = _option(target, "nil = false")
-            changes = self.guesses.with_options(target, nil=False)
-            others = (
-                [self.guesses.other(reading, f"{self._place(odd)} {evidence}", line, **changes)]
-                if odd.any()
-                else []
+            self._guess_nil(target, suspicious, evidence)
+        return uncaptured
+
+    def _evidence_against_nil(
+        self, columns: Mapping[str, Values], target: str, reads: Bool, silent: Bool, says_nil: Bool
+    ) -> tuple[Bool, str]:
+        """Returns the silent reads whose result may just not be recorded, and what suggests it."""
+        filtered = silent & self.presence[target].passed_over
+        if filtered.any():
+            return filtered, "has a value that `when` leaves out"
+        if says_nil.any():
+            return silent, "is blank, while other reads say explicitly that they found nothing"
+        if np.array_equal(silent, reads) and (other := self._column_of_results(columns, reads)):
+            return silent, f"has a previously written value in `{other}`"
+        in_text = silent & (self.mapping.layout.kind == "text")
+        return in_text & ~self._says(in_text, EMPTY_SLOT), "does not show a result"
+
+    def _guess_nil(self, target: str, suspicious: Bool, evidence: str) -> None:
+        """Records the guess that a blank result is nil, with an alternative if there is doubt."""
+        changes = self.guesses.with_options(target, nil=False)
+        alternatives = []
+        if suspicious.any():
+            alternative = self.guesses.other(
+                "its result was not recorded",
+                f"{self._place(suspicious)} {evidence}",
+                _option(target, "nil = false"),
+                **changes,
             )
-            self.guesses.add(
-                "a read without a result returned nil",
-                "assumed",
-                _option(target, "nil = true"),
-                *others,
-            )
-        return lost
+            alternatives.append(alternative)
+        declare = _option(target, "nil = true")
+        self.guesses.add("a read without a result returned nil", "assumed", declare, *alternatives)
 
     def _column_of_results(self, columns: Mapping[str, Values], reads: Bool) -> str | None:
         """Finds a column that the mapping overlooks, in which reads have values that were

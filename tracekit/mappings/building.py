@@ -41,55 +41,67 @@ excerpt."""
 
 def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Events) -> Trace:
     mapping = guesses.mapping
+    inferred = [*guesses.made, *reader.assumed, *events.assumed]
+    if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
+        inferred.append(
+            "messages that fit no template of the mapping matter only if they look like events "
+            "(assumed)"
+        )
+    columns = _scalar_columns(path, guesses, reader, events)
+
+    processes = mapping.processes
+    for target in VECTORS:
+        if target not in events.columns:
+            continue
+        processes, columns[target], conventions = _clocks(
+            target, events.columns, processes, reader, events.rows
+        )
+        if target == "vclock":
+            inferred += conventions
+
+    has_times = "time_ns" in columns or "true_time_ns" in columns
+    if "index" not in columns and (mapping.one_recorder or not has_times):
+        columns["index"] = Column(np.arange(len(events.rows)))
+        why = "the mapping sets one_recorder" if mapping.one_recorder else ""
+        inferred.append(index_from_line_order(why))
+
+    run = mapping.run
+    if events.error_ns:
+        skew_ns = run.bounds.get("skew_ns", 0) + events.error_ns
+        run = replace(run, bounds={**run.bounds, "skew_ns": skew_ns})
+
+    at = str(path)
+    trace = assemble(
+        columns, at=at, path=at, processes=processes, run=run, inferred=tuple(inferred)
+    )
+    # The values may all be `null`.
+    has_values = "value" in events.columns and events.columns["value"].present.any()
+    return spell_out_nil(trace) if reader.states_nil or has_values else trace
+
+
+def _scalar_columns(
+    path: Path, guesses: Guesses, reader: ColumnReader, events: Events
+) -> dict[str, AnyColumn]:
+    """Returns the location of each event, and all mapped columns except vector clocks."""
+    table = reader.table
     rows = events.rows
     columns: dict[str, AnyColumn] = {
         "source": constant(path.name, len(rows)),
-        "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
+        "line": Column(reader.rejects.line_of(table.lines[rows])),
     }
-    if mapping.layout.kind == "spans":
-        columns["source"] = _column(
-            "source", reader.table.column("span.source").take(rows), typed=True, appends=False
-        )
-    processes = mapping.processes
-    inferred = (*guesses.made, *reader.assumed, *events.assumed)
-    if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
-        inferred += (
-            (
-                "messages that fit no template of the mapping matter only if they look like events "
-                "(assumed)"
-            ),
-        )
+    if guesses.mapping.layout.kind == "spans":
+        files = table.column("span.source").take(rows)
+        columns["source"] = _column("source", files, typed=True, appends=False)
+
     appends = "f" in events.columns and "append" in events.columns["f"].labels
     for target, values in events.columns.items():
         if target not in VECTORS:
-            columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
+            columns[target] = _column(target, values, typed=table.typed, appends=appends)
     if "value" in columns:
-        columns |= value_columns(columns["value"], as_integers=not reader.table.typed)
+        columns |= value_columns(columns["value"], as_integers=not table.typed)
     if "op" in events.columns and guesses.excerpt.is_piece:
-        columns |= _op_names(events.columns["op"], typed=reader.table.typed)
-    for target in (name for name in VECTORS if name in events.columns):
-        processes, columns[target], conventions = _clocks(
-            target, events.columns, processes, reader, rows
-        )
-        inferred += conventions if target == "vclock" else ()
-    if "index" not in columns and (
-        mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)
-    ):
-        columns["index"] = Column(np.arange(len(rows)))
-        inferred += (
-            index_from_line_order("the mapping sets one_recorder" if mapping.one_recorder else ""),
-        )
-    run = mapping.run
-    if events.error_ns:
-        run = replace(
-            run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns}
-        )
-    trace = assemble(
-        columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred
-    )
-    # They may all be `null`.
-    has_values = "value" in events.columns and events.columns["value"].present.any()
-    return spell_out_nil(trace) if reader.states_nil or has_values else trace
+        columns |= _op_names(events.columns["op"], typed=table.typed)
+    return columns
 
 
 _ARROW = {

@@ -47,9 +47,8 @@ def complete_channels(events: Events, mapping: MappingFile) -> Events:
     if {"name", SENDER} <= events.columns.keys():
         events = _collect_messages(events)
     columns = dict(events.columns)
-    for target, per in {
-        source.target: source.per for source in mapping.sources if source.per
-    }.items():
+    numbered = {source.target: source.per for source in mapping.sources if source.per}
+    for target, per in numbered.items():
         columns[target] = (
             message_ids(columns, per) if target == "message" else _snapshot_ids(columns, target)
         )

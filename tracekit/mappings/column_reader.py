@@ -271,36 +271,42 @@ class ColumnReader:
         A domain's field is state, which may have changed unrecorded. So it is carried only if the
         next recorded value is the same, or there is none.
         """
-        of = np.zeros(len(values), np.int32) if process is None else process.codes
-        order = order_by(of)
+        # Sort the rows by process. All positions below refer to that order.
+        owner = np.zeros(len(values), np.int32) if process is None else process.codes
+        order = order_by(owner)
+        sorted_owner = owner[order]
         codes = values.codes[order]
-        places = np.arange(len(values))
-        first = np.searchsorted(of[order], of[order])
-        last = np.maximum.accumulate(np.where(codes >= 0, places, -1))
-        known = last >= first
+        positions = np.arange(len(values))
+        previous = np.maximum.accumulate(np.where(codes >= 0, positions, -1))
+        is_known = previous >= np.searchsorted(sorted_owner, sorted_owner)
+
         if "." in source.target:
-            following = np.minimum.accumulate(np.where(codes >= 0, places, len(codes))[::-1])[::-1]
-            ends = np.searchsorted(of[order], of[order], side="right")
-            alike = np.append(
-                numbers_of(pa.array(values.labels, pa.string()).dictionary_encode().indices), -1
-            )[codes]
-            known &= (following >= ends) | (
-                alike[np.minimum(following, len(codes) - 1)] == alike[last]
-            )
+            recorded_at = np.where(codes >= 0, positions, len(codes))
+            following = np.minimum.accumulate(recorded_at[::-1])[::-1]
+            is_last = following >= np.searchsorted(sorted_owner, sorted_owner, side="right")
+            # Different codes may have the same label.
+            label_codes = pa.array(values.labels, pa.string()).dictionary_encode().indices
+            label = np.append(numbers_of(label_codes), -1)[codes]
+            is_unchanged = label[np.minimum(following, len(codes) - 1)] == label[previous]
+            is_known &= is_last | is_unchanged
         filled = np.empty_like(values.codes)
-        filled[order] = np.where(known, codes[last], codes)
+        filled[order] = np.where(is_known, codes[previous], codes)
+
         lines = self.table.lines
-        number = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
+        carried = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
         if self.excerpt.is_piece:
             origins = lines.copy()
-            origins[order[known]] = lines[order[last[known]]]
+            origins[order[is_known]] = lines[order[previous[is_known]]]
             self.excerpt.needs.append((lines, origins))
-            given = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
-            self.excerpt.keep += lines[given[np.unique(of[given], return_index=True)[1]]].tolist()
+            # The next piece needs each process's last value.
+            newest_first = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
+            _, firsts = np.unique(owner[newest_first], return_index=True)
+            self.excerpt.keep += lines[newest_first[firsts]].tolist()
+
         tally = Tally(CARRIED, source.target, self.carried_sources[source.target])
         self.carried_sources[source.target] += 1
-        if number:
-            self.assumed.append(tally.statement(number))
+        if carried:
+            self.assumed.append(tally.statement(carried))
         return Values(filled, values.distinct)
 
 
@@ -388,10 +394,9 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
 
 def _first_captures(pattern: Pattern, values: Values) -> Values:
     """Returns each value's first capture that is not empty."""
-    groups = pattern.extract(
-        values.distinct if values.is_text else pa.array(values.labels, pa.string())
-    ).flatten()
-    cut = Values.of_texts(
-        pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups))
-    )
-    return Values(np.append(cut.codes, np.int32(-1))[values.codes], cut.distinct, unique=True)
+    texts = values.distinct if values.is_text else pa.array(values.labels, pa.string())
+    groups = pattern.extract(texts).flatten()
+    non_empty = (pc.if_else(pc.equal(group, ""), None, group) for group in groups)
+    captures = Values.of_texts(pc.coalesce(*non_empty))
+    codes = np.append(captures.codes, np.int32(-1))[values.codes]
+    return Values(codes, captures.distinct, unique=True)

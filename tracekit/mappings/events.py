@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
@@ -154,49 +154,38 @@ def _one_after_another(
 
     stamp: the one of `start` and `end` that was logged. It is kept.
     """
-    mapping = guesses.mapping
+    sequential = guesses.mapping.sequential
     start = numbers(columns["start"])
     end = numbers(columns["end"])
+    logged = start if stamp == "start" else end
+
+    # Sort the calls by process and time, so that each can be compared with the next.
     rows = np.flatnonzero(columns["start"].present & columns["end"].present)
-    times = start if stamp == "start" else end
-    rows = rows[:: _direction(times[rows])]
-    rows = rows[order_by(columns["process"].codes[rows], times[rows])]
-    rows, copies, originals = _without_copies(rows, times, table)
-    process = columns["process"].codes[rows]
-    overlap = np.where(process[1:] == process[:-1], end[rows[:-1]] - start[rows[1:]], 0)
-    # a call may outlast its timeout
-    large = (overlap > rounding) & ~columns["outcome"].among(("info",))[rows[:-1]]
-    small = (overlap > 0) & (overlap <= rounding)
-    if not mapping.sequential:
-        small &= ~isin(process[1:], process[1:][large])
-    if mapping.sequential is None and guesses.excerpt.is_piece:
+    rows = rows[:: _direction(logged[rows])]
+    rows = rows[order_by(columns["process"].codes[rows], logged[rows])]
+    rows, copies, originals = _without_copies(rows, logged, table)
+    earlier = rows[:-1]
+    later = rows[1:]
+    processes = columns["process"].codes[rows]
+    process = processes[1:]
+    overlap = np.where(process == processes[:-1], end[earlier] - start[later], 0)
+
+    # A call may outlast its timeout.
+    is_large = (overlap > rounding) & ~columns["outcome"].among(("info",))[earlier]
+    is_small = (overlap > 0) & (overlap <= rounding)
+    if not sequential:
+        is_small &= ~isin(process, process[is_large])
+    if sequential is None and guesses.excerpt.is_piece:
         _compare_with_earlier(
-            columns["process"], process[1:][small], process[1:][large], guesses.excerpt
+            columns["process"], process[is_small], process[is_large], guesses.excerpt
         )
-    if mapping.sequential is False or not small.any():
+    if sequential is False or not is_small.any():
         return {}
-    if mapping.sequential is None:
-        names = [
-            *(path for s in mapping.operation if s.target == "process" for path in s.paths),
-            *columns["process"].labels[:1],
-        ]
-        other = guesses.other(
-            "a process makes several calls at once",
-            "nothing shows that a process is a single client",
-            "sequential = false",
-            sequential=False,
-        )
-        is_doubtful = (
-            mapping.drafted
-            and not any(map(CLIENT.search, names))
-            and not THREAD.search(table.text(0))
-        )
-        chosen = (
-            "a process's calls are sequential if they overlap only because their times are rounded"
-        )
-        guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
-    earlier = rows[:-1][small]
-    later = rows[1:][small]
+    if sequential is None:
+        _guess_sequential(columns["process"], table, guesses)
+
+    earlier = earlier[is_small]
+    later = later[is_small]
     if stamp == "start":
         end[earlier] = start[later]
         end[copies] = end[originals]
@@ -204,6 +193,29 @@ def _one_after_another(
     start[later] = end[earlier]
     start[copies] = start[originals]
     return {"start": as_values(start, columns["start"].present)}
+
+
+def _guess_sequential(processes: Values, table: Table, guesses: Guesses) -> None:
+    """Records the guess that a process makes one call at a time.
+
+    It is in doubt if the mapping is a draft and nothing suggests a client or a thread.
+    """
+    mapping = guesses.mapping
+    sources = [source for source in mapping.operation if source.target == "process"]
+    names = [path for source in sources for path in source.paths]
+    names += processes.labels[:1]
+    concurrent = guesses.other(
+        "a process makes several calls at once",
+        "nothing shows that a process is a single client",
+        "sequential = false",
+        sequential=False,
+    )
+    is_doubtful = (
+        mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
+    )
+    alternatives = [concurrent] if is_doubtful else []
+    chosen = "a process's calls are sequential if they overlap only because their times are rounded"
+    guesses.add(chosen, "assumed", "sequential = true", *alternatives)
 
 
 def _compare_with_earlier(
@@ -244,44 +256,49 @@ def _direction(times: Int64) -> int:
 
 def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Events:
     """Returns the invocations and completions of operations that have a start."""
-    start = columns["start"]
-    end = columns["end"]
-    answer = columns.get("answer")
-    lost = np.flatnonzero(~start.present)
+    lost = np.flatnonzero(~columns["start"].present)
     rejects.add_many(
         table.lines[lost].tolist(), "the operation has no start", lambda k: table.text(int(lost[k]))
     )
-    begun = np.flatnonzero(start.present)
-    ended = np.flatnonzero(start.present & end.present)
-    rows = np.concatenate([begun, ended])
-    completion = np.arange(len(rows)) >= len(begun)
-    begins = numbers(start)[rows]
-    ends = np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
-    time = np.where(completion, ends, begins)
-    # At equal times, earlier operations end first, then come those of zero length, and then the
-    # others start.
-    tie_break = np.where(begins == ends, 1, np.where(completion, 0, 2))
-    direction = min(_direction(numbers(start)[begun]), _direction(numbers(end)[ended]))
-    order = order_by(time, tie_break, rows * direction, completion)
-    rows = rows[order]
-    completion = completion[order]
-    time = time[order]
+    rows, is_completion, time = _order_calls(columns["start"], columns["end"])
+
     events = {name: columns[name].take(rows) for name in INVOKED if name in columns}
-    events |= {
-        name: values.take(rows).only(completion)
-        for name, values in columns.items()
-        if name not in (*INVOKED, *ANSWERED)
-    }
-    given, got = (
-        Values.absent(len(table)) if v is None else v for v in (columns.get("argument"), answer)
-    )
-    events["value"] = given.take(rows).only(~completion).or_else(got.take(rows).only(completion))
-    events["kind"] = (
-        columns["outcome"].take(rows).only(completion).or_else(Values.constant("invoke", len(rows)))
-    )
+    for name, values in columns.items():
+        if name not in INVOKED and name not in ANSWERED:
+            events[name] = values.take(rows).only(is_completion)
+
+    def values_at(name: str, chosen: Bool) -> Values:
+        values = columns[name] if name in columns else Values.absent(len(table))
+        return values.take(rows).only(chosen)
+
+    invoke = Values.constant("invoke", len(rows))
+    arguments = values_at("argument", ~is_completion)
+    events["value"] = arguments.or_else(values_at("answer", is_completion))
+    events["kind"] = values_at("outcome", is_completion).or_else(invoke)
     events["op"] = Values(rows.astype(np.int32), pa.array(np.arange(len(table))))
     events["time_ns"] = Values(np.arange(len(rows), dtype=np.int32), pa.array(time))
     return Events(rows, events)
+
+
+def _order_calls(start: Values, end: Values) -> tuple[Int64, Bool, Int64]:
+    """Sorts all invocations and completions by time.
+
+    Returns the row of each, whether it is a completion, and its time.
+    """
+    begun = np.flatnonzero(start.present)
+    ended = np.flatnonzero(start.present & end.present)
+    rows = np.concatenate([begun, ended])
+    is_completion = np.arange(len(rows)) >= len(begun)
+    begins = numbers(start)[rows]
+    ends = np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
+    time = np.where(is_completion, ends, begins)
+
+    # At equal times, earlier operations end first, then come those of zero length, and then the
+    # others start.
+    tie_break = np.where(begins == ends, 1, np.where(is_completion, 0, 2))
+    direction = min(_direction(numbers(start)[begun]), _direction(numbers(end)[ended]))
+    order = order_by(time, tie_break, rows * direction, is_completion)
+    return rows[order], is_completion[order], time[order]
 
 
 def _completions(columns: Mapping[str, Values], rows: int) -> Events:

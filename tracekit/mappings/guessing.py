@@ -175,11 +175,14 @@ class Guesses:
             for source in self.mapping.sources
             if (source.target, source.only) == (other.target, other.only)
         ]
-        changes = self._with_sources(
-            lambda source: (
-                list(other.sources) if source in own[:1] else [source] * (source not in own)
-            )
-        )
+
+        def substitute(source: Source) -> list[Source]:
+            """Puts the other reading's sources where the first of the target's own was."""
+            if source not in own:
+                return [source]
+            return list(other.sources) if source == own[0] else []
+
+        changes = self._with_sources(substitute)
         advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(

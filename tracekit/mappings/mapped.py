@@ -163,7 +163,7 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
         trace = with_span_rows(
             paths, mapping, lambda table, ledger: _apply(path, guesses, table, ledger)
         )
-    assumed = ["the files record one run (if not, use --separate)"] * (len(paths) > 1)
+    assumed = ["the files record one run (if not, use --separate)"] if len(paths) > 1 else []
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 

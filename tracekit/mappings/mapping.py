@@ -464,48 +464,30 @@ class _Parser:
             if key not in TOP:
                 raise self.unknown("mappings have no key", key, self.at(key), TOP)
         described = self.table_of_lines(raw)
-        events = raw.get("event", [] if "operation" in raw or "lines" in raw else {})
-        tables = events if isinstance(events, list) else [events]
-        run = raw.get("run", {})
-        operation = raw.get("operation")
-        for name, table in (
-            *(("event", table) for table in tables),
-            ("run", run),
-            ("operation", operation or {}),
-        ):
-            if not isinstance(table, dict):
-                raise self.invalid(name, table, f"a [{name}] table")
-        for table in tables:
-            self.require(table, "event", *REQUIRED)
-        if operation is not None:
-            operation = SPAN_OPERATION | operation if "spans" in raw else operation
-            self.require(operation, "operation", "f")
-            if "end" not in operation and not {"start", "duration"} <= operation.keys():
-                raise self.invalid("operation", sorted(operation), "end, or start and duration")
-            if not {"process", "start", "duration", "transaction"} & operation.keys():
-                operation.setdefault("unsure", {"process": ONE_CLIENT})
-            operation.setdefault("process", "@file")
+        event_tables, run, operation = self.main_tables(raw)
         self.check_spelling(raw)
-        others = list[OtherReading]()
-        asked = {
-            sort: self.questions(sort, [*tables, operation or {}, described], others)
-            for sort in ("unsure", "unread")
-        }
-        run = run | asked
-        if misspelled := self.misspelled(operation or {}):
-            run = run | {sort: [*run[sort], *misspelled] for sort in ("unsure", "unread")}
+
+        # Open questions may be in any table. The run collects them.
+        other_readings = list[OtherReading]()
+        sorts = ("unsure", "unread")
+        tables = [*event_tables, operation, described]
+        run = run | {sort: self.questions(sort, tables, other_readings) for sort in sorts}
+        if misspelled := self.misspelled(operation):
+            run |= {sort: [*run[sort], *misspelled] for sort in sorts}
+
         processes = self.texts("processes", run.pop("processes", []))
         layout = self.layout(raw)
-        events = tuple(map(self.sources, tables))
-        calls = self.sources(operation or {})
-        declared = replace(
-            Run.from_json(json.dumps(run), f"{self.path}, [run]"), unsure=tuple(run["unsure"])
-        )
+        events = tuple(map(self.sources, event_tables))
+        calls = self.sources(operation)
+        layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
+
+        declared = Run.from_json(json.dumps(run), f"{self.path}, [run]")
+        declared = replace(declared, unsure=tuple(run["unsure"]))
         is_draft = bool(self.flag("drafted", raw))
-        # Earlier releases did not write it.
+        # The drafts of earlier releases did not claim the defaults.
         if is_draft and declared.claims and DEFAULTS not in declared.claims:
             declared = replace(declared, claims=(*declared.claims, DEFAULTS))
-        layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
+
         return MappingFile(
             self.path,
             replace(layout, keep_colours=self.keep_colours),
@@ -515,7 +497,7 @@ class _Parser:
             processes,
             bool(self.flag("one_recorder", raw)),
             drafted=is_draft,
-            other_readings=tuple(others),
+            other_readings=tuple(other_readings),
             date=self.date(raw.get("date")),
             zone=self.zone(raw.get("zone")),
             in_order=self.flag("in_order", raw),
@@ -527,6 +509,36 @@ class _Parser:
             tests=bool(self.flag("tests", raw)),
             lines=self.meanings(described) if "lines" in raw else (),
         )
+
+    def main_tables(
+        self, raw: dict[str, Any]
+    ) -> tuple[list[dict[str, Any]], dict[str, Any], dict[str, Any]]:
+        """Validates and returns the [event] tables, [run] and [operation]. Any may be empty."""
+        needs_event = "operation" not in raw and "lines" not in raw
+        events = raw.get("event", {} if needs_event else [])
+        if not isinstance(events, list):
+            events = [events]
+        run = raw.get("run", {})
+        operation = raw.get("operation")
+
+        named = [("event", table) for table in events]
+        for name, table in [*named, ("run", run), ("operation", operation or {})]:
+            if not isinstance(table, dict):
+                raise self.invalid(name, table, f"a [{name}] table")
+        for table in events:
+            self.require(table, "event", *REQUIRED)
+        if operation is None:
+            return events, run, {}
+
+        if "spans" in raw:
+            operation = SPAN_OPERATION | operation
+        self.require(operation, "operation", "f")
+        if "end" not in operation and not {"start", "duration"} <= operation.keys():
+            raise self.invalid("operation", sorted(operation), "end, or start and duration")
+        if not {"process", "start", "duration", "transaction"} & operation.keys():
+            operation.setdefault("unsure", {"process": ONE_CLIENT})
+        operation.setdefault("process", "@file")
+        return events, run, operation
 
     def table_of_lines(self, raw: Mapping[str, Any]) -> dict[str, Any]:
         """Returns [lines], or an empty table.
@@ -848,13 +860,66 @@ class _Parser:
 
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
-        if target in RESERVED or value is None:
-            want = (
-                "a trace column that can be mapped" if target in RESERVED else "at least one source"
+        options = self.source_options(target, value)
+
+        columns = self.texts(target, options.get("column", []))
+        members = self.texts(target, options.get("list", []))
+        joined = self.texts(target, options.get("join", []))
+        if joined:
+            columns = (":".join(f"{{{column}}}" for column in joined),)
+        if not (columns or members or "constant" in options):
+            raise self.invalid(target, options, "at least one column")
+
+        values = options.get("values")
+        when = options.get("when", {})
+        unit = options.get("unit", "")
+        if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
+            expected = (
+                f"tables for `values` and `when`, and a `unit` that is {', '.join(UNITS)} or a "
+                "format like %H:%M:%S"
             )
-            raise self.invalid(target, value, want)
+            raise self.invalid(target, options, expected)
+        if "per" in options and (target, options["per"]) not in PER:
+            expected = (
+                'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`'
+            )
+            raise self.invalid(target, options, expected)
+
+        pattern = options.get("pattern")
+        if pattern is not None:
+            pattern = self.pattern(str(pattern), at(self.path, number, text), unnamed=True)
+        return Source(
+            target,
+            number,
+            text,
+            columns=columns,
+            members=members,
+            constant=options.get("constant"),
+            pattern=pattern,
+            base=self.number(target, options.get("base"), 2, 36),
+            bits=self.bits(target, options.get("bits")),
+            values=values,
+            default=options.get("default"),
+            keep=bool(options.get("keep")),
+            when=self.condition(target, when),
+            unless=self.condition(target, options.get("unless", {})),
+            absent=options.get("absent"),
+            each=bool(options.get("each")),
+            carry=bool(options.get("carry")),
+            unit=unit,
+            optional=bool(options.get("optional")),
+            nil=self.flag("nil", options),
+            per=options.get("per", ""),
+        )
+
+    def source_options(self, target: str, value: Any) -> dict[str, Any]:
+        """Returns a source as a table of known options, exactly one of which is its origin."""
+        if target in RESERVED:
+            raise self.invalid(target, value, "a trace column that can be mapped")
+        if value is None:
+            raise self.invalid(target, value, "at least one source")
         if isinstance(value, str):
-            value = {"column": value}
+            return {"column": value}
         if not isinstance(value, dict):
             raise self.invalid(target, value, 'the name of a column, or { column = "...", ... }')
         for option in value:
@@ -864,54 +929,7 @@ class _Parser:
                 )
         if sum(origin in value for origin in ORIGINS) != 1:
             raise self.invalid(target, value, f"one of {', '.join(ORIGINS)}")
-        columns, members, joined = (
-            self.texts(target, value.get(name, [])) for name in ("column", "list", "join")
-        )
-        if joined:
-            columns = (":".join(f"{{{column}}}" for column in joined),)
-        values = value.get("values")
-        when = value.get("when", {})
-        unit = value.get("unit", "")
-        if not (columns or members or "constant" in value):
-            raise self.invalid(target, value, "at least one column")
-        if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
-            raise self.invalid(
-                target,
-                value,
-                f"tables for `values` and `when`, and a `unit` that is {', '.join(UNITS)} or a "
-                "format like %H:%M:%S",
-            )
-        if "per" in value and (target, value["per"]) not in PER:
-            raise self.invalid(
-                target,
-                value,
-                'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`',
-            )
-        pattern = value.get("pattern")
-        place = at(self.path, number, text)
-        return Source(
-            target,
-            number,
-            text,
-            columns=columns,
-            members=members,
-            constant=value.get("constant"),
-            pattern=None if pattern is None else self.pattern(str(pattern), place, unnamed=True),
-            base=self.number(target, value.get("base"), 2, 36),
-            bits=self.bits(target, value.get("bits")),
-            values=values,
-            default=value.get("default"),
-            keep=bool(value.get("keep")),
-            when=self.condition(target, when),
-            unless=self.condition(target, value.get("unless", {})),
-            absent=value.get("absent"),
-            each=bool(value.get("each")),
-            carry=bool(value.get("carry")),
-            unit=unit,
-            optional=bool(value.get("optional")),
-            nil=self.flag("nil", value),
-            per=value.get("per", ""),
-        )
+        return value
 
     def number(self, target: str, value: Any, least: int, most: int) -> int | None:
         if value is not None and (type(value) is not int or not least <= value <= most):
@@ -969,10 +987,11 @@ def _pop_harmless(value: Any) -> Iterator[str]:
         shapes = value.get("harmless")
         if isinstance(shapes, dict) and all(isinstance(flag, bool) for flag in shapes.values()):
             yield from (shape for shape, flag in value.pop("harmless").items() if flag)
-    for inner in (
-        value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    ):
-        yield from _pop_harmless(inner)
+        for inner in value.values():
+            yield from _pop_harmless(inner)
+    elif isinstance(value, list):
+        for inner in value:
+            yield from _pop_harmless(inner)
 
 
 def _is_unit(unit: Any) -> bool:

@@ -103,9 +103,9 @@ def _spread(names: list[str], state: Int64) -> Values:
 
 def _has_several(names: Values, excerpt: Excerpt, sort: str) -> bool:
     """Whether the log has had events of two tests or steps so far."""
-    seen = excerpt.memory[f"{sort} names"] = sorted(
-        {*excerpt.memory.get(f"{sort} names", ()), *names.labels}
-    )[:2]
+    key = f"{sort} names"
+    seen = sorted({*excerpt.memory.get(key, ()), *names.labels})
+    excerpt.memory[key] = seen[:2]
     return len(seen) > 1
 
 

@@ -74,33 +74,36 @@ class Servers:
         self.rules = guesses.mapping.servers
         self.mapping = guesses.mapping
         self.of_locks = "lock.mutual-exclusion" in (guesses.mapping.run.claims or ())
-        prose = _is_prose(table)
-        unknown = (
-            table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))
-        ) & ~prose
-        for row in np.flatnonzero(unknown).tolist():
+
+        is_prose = _is_prose(table)
+        is_unknown = table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))
+        is_unknown &= ~is_prose
+        for row in np.flatnonzero(is_unknown).tolist():
             ledger.add(int(table.lines[row]), UNKNOWN_LINE, table.texts[row].as_py())
-        is_timed = (
-            self.rules.own.found_in(ledger.texts)
-            if self.rules.own
-            else np.zeros(len(ledger.texts), np.bool_)
-        )
-        slots = (table.column(name).present for name in guesses.mapping.layout.slots)
-        says = np.logical_or.reduce(list(slots)) & ~unknown & ~prose
-        is_timed[table.lines[says] - 1] = True
-        lines = np.flatnonzero(is_timed)
-        self.stamps = find_stamps(ledger.texts.take(lines))
-        others = np.flatnonzero(~is_timed)
-        self.captions = {
-            int(others[k]) + 1: n for k, n in authors.captions_in(ledger.texts.take(others)).items()
-        }
-        self.breaks = (
-            others[numbers_of(pc.match_substring_regex(ledger.texts.take(others), authors.BREAK))]
-            + 1
-        )
-        ledger.ignore(table.lines[~unknown])
-        self.table = table.take(np.flatnonzero(says))
-        self.stamp = np.searchsorted(lines, self.table.lines - 1)
+        slots = [table.column(name).present for name in self.mapping.layout.slots]
+        is_understood = np.logical_or.reduce(slots) & ~is_unknown & ~is_prose
+
+        # Times come only from the system's own lines.
+        if self.rules.own:
+            is_own = self.rules.own.found_in(ledger.texts)
+        else:
+            is_own = np.zeros(len(ledger.texts), np.bool_)
+        is_own[table.lines[is_understood] - 1] = True
+        own_lines = np.flatnonzero(is_own)
+        self.stamps = find_stamps(ledger.texts.take(own_lines))
+
+        # The other lines may name a server, or separate two logs.
+        other_lines = np.flatnonzero(~is_own)
+        other_texts = ledger.texts.take(other_lines)
+        captions = authors.captions_in(other_texts)
+        self.captions = {int(other_lines[k]) + 1: name for k, name in captions.items()}
+        is_break = numbers_of(pc.match_substring_regex(other_texts, authors.BREAK))
+        self.breaks = other_lines[is_break] + 1
+        del other_texts
+
+        ledger.ignore(table.lines[~is_unknown])
+        self.table = table.take(np.flatnonzero(is_understood))
+        self.stamp = np.searchsorted(own_lines, self.table.lines - 1)
         self.piece = np.zeros(len(self.table), np.int64)
 
     def assign(self, apply: Callable[[Table, Sequence[Source]], dict[str, Values]]) -> Table:
@@ -232,77 +235,81 @@ class Servers:
         together, and the rows that follow a cut. A lock's holder may still write long after its
         rival took over, so no pause rules that out.
         """
-        whole = self.piece
+        uncut = self.piece
         is_once = np.zeros(len(self.piece), np.bool_)
-        is_merged = np.zeros(len(self.piece), np.bool_)
+        is_unclear_cut = np.zeros(len(self.piece), np.bool_)
         meaning = self.table.column(MEANING)
         texts = Values.of_texts(self.table.texts).codes
-        # A lock is with its first holder up to the second line.
-        time = self.time * (not self.of_locks)
+        # A lock is with its first holder up to the second line, so pauses do not count.
+        time = np.zeros_like(self.time) if self.of_locks else self.time
         run = self.piece + np.cumsum(meaning.among((START,)))
+
         for name, column in self.rules.once.items():
             key = _codes(self.table.column(column))
             rows = np.flatnonzero(meaning.among((name,)) & (key >= 0))
             # A line may be shipped twice.
-            rows = np.sort(rows[np.unique(texts[rows], return_index=True)[1]])
-            cuts = authors.cut_at_repeats(
-                rows, run[rows] * len(run) + factorize(key[rows])[1], time
-            )
+            _, first_copies = np.unique(texts[rows], return_index=True)
+            rows = np.sort(rows[first_copies])
             is_once[rows] = True
-            is_merged |= (cuts > 0) & (
-                self.of_locks | (np.diff(self.time, prepend=0) < authors.SECOND)
-            )
+
+            run_and_key = run[rows] * len(run) + factorize(key[rows])[1]
+            cuts = authors.cut_at_repeats(rows, run_and_key, time)
+            follows_closely = np.diff(self.time, prepend=0) < authors.SECOND
+            is_unclear_cut |= (cuts > 0) & (self.of_locks | follows_closely)
             self.piece = self.piece + np.cumsum(cuts)
-        has_names = _rows_around("@several", _codes(stated), whole) >= 0
+
+        has_names = _rows_around("@several", _codes(stated), uncut) >= 0
         # A cut may leave all the names on one side.
         has_names &= isin(self.piece, self.piece[stated.present])
-        mixed = isin(whole, whole[is_merged]) & ~is_once & ~stated.present & ~has_names
-        return mixed, self.piece != self.piece[np.searchsorted(whole, whole)]
+        mixed = isin(uncut, uncut[is_unclear_cut]) & ~is_once & ~stated.present & ~has_names
+        follows_cut = self.piece != self.piece[np.searchsorted(uncut, uncut)]
+        return mixed, follows_cut
 
     def _name(self, stated: Values, mixed: Bool, follows_cut: Bool) -> None:
         """Adds `SERVER`. A piece that names no server is called after its caption or its file."""
-        names = list(dict.fromkeys(stated.labels))
-        follows_break = np.diff(np.searchsorted(self.breaks, self.table.lines), prepend=0) != 0
         # A break outweighs any pause.
+        follows_break = np.diff(np.searchsorted(self.breaks, self.table.lines), prepend=0) != 0
         time = self.time + np.minimum(np.cumsum(follows_break), MAX_BREAKS) * DAY
-        found = authors.find_authors(_codes(stated), self.piece, time)
-        doubtful = (found.doubtful | mixed) & self.table.column(MEANING).present
-        server = found.under(self.rules.reading)
+        writers = authors.find_authors(_codes(stated), self.piece, time)
+        writers = replace(writers, doubtful=writers.doubtful | mixed)
+        has_meaning = self.table.column(MEANING).present
+        doubtful = writers.doubtful & has_meaning
+        server = writers.under(self.rules.reading)
+
+        names = list(dict.fromkeys(stated.labels))
         unnamed = list(self._unnamed_pieces(server))
         for number, rows in enumerate(unnamed, 1):
-            line = int(self.table.lines[rows.start])
-            name = self.mapping.layout.file_names.get(self.path.name) or authors.name_of_file(
-                self.path
-            )
-            caption = next(
-                (text for at, text in reversed(self.captions.items()) if at < line), name
-            )
-            name = (
-                caption
-                if caption not in names and (caption != name or len(unnamed) == 1)
-                else f"{caption}#{number}"
-            )
             server[rows] = len(names)
-            names = [*names, name]
+            line = int(self.table.lines[rows.start])
+            names.append(self._name_piece(line, number, names, is_only=len(unnamed) == 1))
+
         if unnamed and len(unique(server[server >= 0])) > 1:
             self.guesses.made.append(authors.guess_pieces())
         if doubtful.any():
-            self.guesses.made.append(
-                authors.guess_authors(self._place(int(doubtful.argmax())), self._reread)
-            )
+            place = self._place(int(doubtful.argmax()))
+            self.guesses.made.append(authors.guess_authors(place, self._reread))
+
         if self.rules.reading == authors.ABOVE and self.of_locks:
             moved = np.flatnonzero(mixed & follows_cut)
             above = np.searchsorted(self.piece, self.piece[moved]) - 1
             server[moved] = server[above]
             self.piece[moved] = self.piece[above]
-        found = replace(found, doubtful=found.doubtful | mixed)
+
         self.table.columns[SERVER] = Values(
             server.astype(np.int32), pa.array(names, pa.string()), unique=True
         )
-        self._keep(
-            (server >= 0)
-            & found.kept(self.rules.reading, self.table.column(MEANING).present & (server >= 0))
-        )
+        has_server = server >= 0
+        self._keep(has_server & writers.kept(self.rules.reading, has_meaning & has_server))
+
+    def _name_piece(self, line: int, number: int, taken: list[str], *, is_only: bool) -> str:
+        """Names the piece that starts at a line. Its number is added if the name is ambiguous."""
+        file_name = self.mapping.layout.file_names.get(self.path.name)
+        file_name = file_name or authors.name_of_file(self.path)
+        captions_above = (text for at, text in reversed(self.captions.items()) if at < line)
+        name = next(captions_above, file_name)
+        if name in taken or (name == file_name and not is_only):
+            return f"{name}#{number}"
+        return name
 
     def _unnamed_pieces(self, server: Int64) -> Iterator[slice]:
         """The pieces that name no server, except those that say nothing, or only quote lines of

@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import parallel_map
 from tracekit.formats.captures import SLICE, bytes_of
@@ -98,30 +98,36 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     O(templates × distinct messages).
     """
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
-    left = np.arange(len(texts))
+    # Each template sees only the messages that no earlier one has matched.
     unfitted = texts
+    unfitted_codes = np.arange(len(texts))
     parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
     for template in templates:
-        fits = template.expression.found_in(unfitted) if len(left) else np.zeros(0, np.bool_)
-        if fits.all():
-            fitted = unfitted
-        elif fits.any():
-            fitted = unfitted.filter(pa.array(fits))
-        else:
-            fitted = unfitted[:0]
+        fits = template.expression.found_in(unfitted) if len(unfitted) else np.zeros(0, np.bool_)
+        fitted = _select(unfitted, fits)
         if template.meaning:
-            parts[MEANING].append((left[fits], pa.repeat(template.meaning, len(fitted))))
+            meanings = pa.repeat(template.meaning, len(fitted))
+            parts[MEANING].append((unfitted_codes[fits], meanings))
         if names := template.expression.groups:
             for name, captured in zip(names, _extract(template.expression, fitted), strict=True):
-                parts.setdefault(name, []).append((left[fits], captured))
+                parts.setdefault(name, []).append((unfitted_codes[fits], captured))
         if len(fitted):
-            left = left[~fits]
+            unfitted_codes = unfitted_codes[~fits]
             unfitted = unfitted.filter(pa.array(~fits))
-    parts[UNFITTED] = [(left, unfitted)]
-    columns = (parallel_map if len(texts) > SLICE else map)(
-        partial(_spread, messages), list(parts.values())
-    )
+    parts[UNFITTED] = [(unfitted_codes, unfitted)]
+
+    map_parts = parallel_map if len(texts) > SLICE else map
+    columns = map_parts(partial(_spread, messages), list(parts.values()))
     return dict(zip(parts, columns, strict=True))
+
+
+def _select(texts: pa.Array, chosen: Bool) -> pa.Array:
+    """Filters strings, without a copy if all or none are chosen."""
+    if chosen.all():
+        return texts
+    if chosen.any():
+        return texts.filter(pa.array(chosen))
+    return texts[:0]
 
 
 def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:

@@ -121,9 +121,8 @@ def keep_understood(
     has_event = _rows_with(events.rows[valid], size)
     has_content = _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
-        has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])[
-            "f"
-        ].present
+        sources_of_f = [source for source in mapping.operation if source.target == "f"]
+        has_event |= apply(table, sources_of_f)["f"].present
         has_content |= has_event
     # such an event says only that its process wrote something
     blank = has_event & unfitted & ~has_content
@@ -264,9 +263,8 @@ def _judge(
     rows = np.flatnonzero(chosen & unfitted.present)
     if len(rows):
         messages = table.column(list(mapping.layout.templates)[-1])
-        models = messages.take(
-            sample(np.flatnonzero(table.column(MEANING).present & messages.present))
-        ).texts()
+        understood = np.flatnonzero(table.column(MEANING).present & messages.present)
+        models = messages.take(sample(understood)).texts()
         ledger.messages.append(
             Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking)
         )

@@ -137,22 +137,22 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
     start = data.find(b"[")
     end = data.rfind(b"]") + 1
     with suppress(orjson.JSONDecodeError):
-        plain = pc.match_substring_regex(
+        is_plain = pc.match_substring_regex(
             pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$"
-        ).as_py()
-        if plain and _json_data(data[:start] + b"[]" + data[end:]) == []:
+        )
+        if is_plain.as_py() and _json_data(data[:start] + b"[]" + data[end:]) == []:
             return data[start:end]
     try:
-        data = orjson.dumps(sessions := _json_data(data), option=orjson.OPT_SORT_KEYS)
+        sessions = _json_data(data)
+        data = orjson.dumps(sessions, option=orjson.OPT_SORT_KEYS)
     except (orjson.JSONDecodeError, orjson.JSONEncodeError) as error:
         raise malformed(str(path), str(error), "JSON") from None
     if not isinstance(sessions, list) or not all(isinstance(session, list) for session in sessions):
         raise malformed(str(path), "no list of sessions", JSON)
     for number, session in enumerate(sessions, 1):
         for place, one in enumerate(session, 1):
-            if not re.fullmatch(
-                txn, text := orjson.dumps(one, option=orjson.OPT_SORT_KEYS).decode()
-            ):
+            text = orjson.dumps(one, option=orjson.OPT_SORT_KEYS).decode()
+            if not re.fullmatch(txn, text):
                 raise malformed(
                     f"{path}, session {number}, transaction {place}", shorten(text), JSON[2:-2]
                 )

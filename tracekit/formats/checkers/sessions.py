@@ -194,9 +194,8 @@ class Text:
         columns.
         """
         blanked = self.data.translate(bytes.maketrans(separators, b" " * len(separators))).strip()
-        words = pc.ascii_split_whitespace(
-            pa.array([blanked] if blanked else [], pa.large_string())
-        ).values
+        text = pa.array([blanked] if blanked else [], pa.large_string())
+        words = pc.ascii_split_whitespace(text).values
         return [words.take(np.arange(k, len(words), width)) for k in range(width)]
 
 

@@ -130,6 +130,13 @@ def _servers(files: Sequence[File]) -> Trace:
     is_excerpt = (
         not all(ends["start"] for ends in coverage.values()) or elections.has_absent_members
     )
+    undecidable: tuple[str, ...] = NEED_MESSAGES
+    if not logs:
+        undecidable += NEED_LOGS
+    if not segments:
+        undecidable += NEED_WALS
+    if is_excerpt:
+        undecidable += NEED_WHOLE
     run = Run(
         system="etcd",
         n=len(coverage),
@@ -138,13 +145,11 @@ def _servers(files: Sequence[File]) -> Trace:
             for member, ends in sorted(coverage.items())
             if not all(ends.values())
         },
-        undecidable=NEED_MESSAGES
-        + NEED_LOGS * (not logs)
-        + NEED_WALS * (not segments)
-        + NEED_WHOLE * is_excerpt,
+        undecidable=undecidable,
     )
     set_aside = sum((file.set_aside for file in files), SetAsides.of(elections.set_aside))
-    inferred = (INTERLEAVED,) * any(len(wals[member]) for member in elections.steps)
+    is_interleaved = any(len(wals[member]) for member in elections.steps)
+    inferred = (INTERLEAVED,) if is_interleaved else ()
     accounts = tuple(account for file in files for account in file.accounts)
     return replace(
         trace,

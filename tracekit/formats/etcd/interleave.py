@@ -23,9 +23,8 @@ from tracekit.kernels.etcd_wal import ENTRY, STATE
 def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     """Returns how many records precede each step. O((records + steps) log records)."""
     what = np.array([step.what for step in steps])
-    term, commit, last_term, last_index = np.array(
-        [(s.term, s.commit, s.last_term, s.last_index) for s in steps]
-    ).T
+    numbers = np.array([(s.term, s.commit, s.last_term, s.last_index) for s in steps])
+    term, commit, last_term, last_index = numbers.T
     reached = np.maximum.accumulate(wal.term)
     committed = wal.highest(wal.index)
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))

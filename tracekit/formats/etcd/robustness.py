@@ -133,7 +133,7 @@ def read(path: Path) -> list[Trace]:
     if all(access.f == "write" for request in requests for access in request.accesses):
         # only watches saw the writes
         builder.run = replace(builder.run, undecidable=("consistency.linearizable",))
-    inferred = (INFERRED,) * bool(requests)
+    inferred = (INFERRED,) if requests else ()
     set_aside = sum((skipped for _, skipped in settled), SetAsides())
     trace = builder.build(at=str(path), path=str(path), set_aside=set_aside, inferred=inferred)
     if path.is_dir():  # a report has all clients of its test

@@ -201,12 +201,11 @@ class Wal:
         voted_for = [names.get(hexadecimal(c), hexadecimal(c)) if c else "" for c in candidates]
         offsets = np.append(0, np.cumsum(entry))
         taken = snapshot & (self.index <= self.highest(self.index))
+        events = ["raft.persist", "raft.take_snapshot"] if taken.any() else ["raft.persist"]
         columns: dict[str, AnyColumn] = {
             "process": constant(name, len(self)),
             "kind": constant("internal", len(self)),
-            "name": coded(
-                ["raft.persist", *["raft.take_snapshot"] * bool(taken.any())], taken.astype(np.int8)
-            ),
+            "name": coded(events, taken.astype(np.int8)),
             "source": coded(
                 [f"{name}/{segment.path.name}" for segment in self.segments], self.segment
             ),

@@ -118,36 +118,34 @@ def read(path: Path) -> list[Trace]:
         events = list(
             heapq.merge(*logs.values(), key=lambda event: (event.time_ns or 0, event.line))
         )
-        late = {
-            name: {"start": False, "end": True}
-            for name, log in logs.items()
-            if log[0].name != "InitState"
-        }
-        builder = TraceBuilder(
-            run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS)
-        )
+
+        late_starters = [name for name, log in logs.items() if log[0].name != "InitState"]
+        coverage = {name: {"start": False, "end": True} for name in late_starters}
+        run = Run(system="etcd raft library", coverage=coverage, undecidable=NEED_CONTENTS)
+        builder = TraceBuilder(run=run)
         unreadable = rejects.result().count_of(SkipKind.UNREADABLE)
-        rows = _Rows(path.name, whole=not late and not unreadable)
+        rows = _Rows(path.name, whole=not late_starters and not unreadable)
         undone = undone_lines(events)
         for event in events:
             if event.line not in undone:
                 builder.add(rows.row(event))
     if not events:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+
     rejects.use(list(undone))
-    lost = f"ignoring {count(len(undone), 'step')} lost in a crash and never seen by another node"
-    inferred = INFERRED + (lost,) * bool(undone)
+    inferred: tuple[str, ...] = INFERRED
+    if undone:
+        steps = count(len(undone), "step")
+        inferred += (f"ignoring {steps} lost in a crash and never seen by another node",)
     trace = rejects.close(builder.build(at=str(path), path=str(path), inferred=inferred), CLUES)
-    if number := rows.configurations.unexplained:
+
+    if line := rows.configurations.unexplained:
         why = (
             "configurations in the logs are not reconstructed, because the recorded changes do not "
-            f"explain line {number}"
+            f"explain line {line}"
         )
-        columns = {
-            name: column
-            for name, column in trace.columns.items()
-            if name != "raft.entry_configurations"
-        }
+        columns = dict(trace.columns)
+        columns.pop("raft.entry_configurations", None)
         trace = replace(trace, columns=columns, inferred=(*inferred, why))
     return [as_log(trace)]
 

@@ -121,10 +121,70 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     Raises TracekitError like `read`. apart: see `_clients`.
     """
     maps, pasted = _scan(path)
-    if pasted and pasted.are_cited:
+    are_cited = pasted is not None and pasted.are_cited
+    if are_cited:
         excerpt.require_whole("operations that a checker cites")
     rejects = Ledger(path.name, NAME, maps.whole_text, excerpt=excerpt)
     rows = _Rows(maps, rejects)
+    _skip_malformed(maps, rows, rejects)
+
+    process = maps.names["process"]
+    kind = maps.names["type"]
+    is_invoke = rows.usable & kind.present & (kind.values == kind.code("invoke"))
+    is_call = is_invoke | (rows.usable & kind.present & (kind.values == kind.code("ok")))
+    is_anonymous = bool(is_call.any() and not (process.present & is_call).any())
+    if is_anonymous:
+        excerpt.require_whole("a history without :process", "give every operation a :process")
+    rows.skip(~process.present & (not is_anonymous), "the operation has no process")
+    is_known_kind = np.array([text in KINDS for text in texts_of(kind)] + [False])
+    rows.skip(~is_known_kind[kind.values], "the operation's type is not invoke, ok, fail or info")
+    if not rows.usable.any():
+        raise _no_operations(path, maps)
+
+    if is_anonymous:
+        process = _clients(path, process, kind, rows, apart)
+    columns, inferred = _columns(path, maps, rows, process)
+    if is_anonymous and not apart:
+        inferred += (_guess_clients(path, bool(is_invoke.any())),)
+    if maps.open > 0:
+        reason = "the list of operations is not closed, so its end may be missing"
+        rejects.add(len(rejects.status) + 1, reason)
+
+    lines = rows.lines
+    if are_cited or not rows.usable.all():
+        kept = np.flatnonzero(rows.usable)
+        if are_cited and isinstance(index := columns.get("index"), Column):
+            kept = kept[order_by(index.values[kept])]
+        lines = lines[kept]
+        for name in columns:
+            columns[name] = columns[name].take(kept)
+    # Values stay even if all are nil, which is a result too.
+    always_kept = {"value"} if maps.has_values else set()
+    columns = {
+        name: column
+        for name, column in columns.items()
+        if name in always_kept or column.present.any()
+    }
+
+    trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
+    ellipses = find_ellipses(rejects, lines)
+    trace = real_time(rejects.close(trace, CLUES, rows=lines))
+    if pasted and not are_cited and not excerpt.is_piece:
+        trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
+
+    text = maps.whole_text
+    del maps, rows, rejects  # What follows may need as much memory as an analysis.
+    text.release()
+
+    trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
+    if pasted and are_cited:
+        return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
+    start = Start.UNKNOWN if excerpt.is_start else Start.EARLIER
+    return with_test(trace, path, pasted.test if pasted else None, start)
+
+
+def _skip_malformed(maps: Maps, rows: _Rows, rejects: Ledger) -> None:
+    """Skips the forms that the scanner could not read as maps, each with its reason."""
     unclosed = np.flatnonzero(maps.status == UNCLOSED)
     deep = [
         row
@@ -136,70 +196,16 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
         rows.skip(maps.status == status, reason)
     rejects.doubt(rows.lines[maps.status == NO_MAP])
     _ignore_discarded(maps, rejects)
-    process = maps.names["process"]
-    kind = maps.names["type"]
-    invoke, ok = (
-        rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok")
-    )
-    anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
-    if anonymous:
-        excerpt.require_whole("a history without :process", "give every operation a :process")
-    rows.skip(~process.present & (not anonymous), "the operation has no process")
-    known = np.array([text in KINDS for text in texts_of(kind)] + [False])
-    rows.skip(~known[kind.values], "the operation's type is not invoke, ok, fail or info")
-    if not rows.usable.any() and (maps.status == TOO_MANY).any() and TYPE.search(head_of(path)):
-        raise TracekitError(
+
+
+def _no_operations(path: Path, maps: Maps) -> TracekitError:
+    """Returns the error for a file without a usable operation."""
+    if (maps.status == TOO_MANY).any() and TYPE.search(head_of(path)):
+        return TracekitError(
             "TK117", REASONS[TOO_MANY], at=str(path), help="move rare keys into one nested map"
         )
-    if not rows.usable.any():
-        raise wrong_format(
-            path,
-            NAME,
-            first_line(with_plain_spaces(read_bytes(path))),
-            f"operations such as  {EXAMPLE}",
-        )
-    columns, inferred = _columns(
-        path, maps, rows, _clients(path, process, kind, rows, apart) if anonymous else process
-    )
-    if anonymous and not apart:
-        inferred += (_guess_clients(path, bool(invoke.any())),)
-    if maps.open > 0:
-        rejects.add(
-            len(rejects.status) + 1,
-            "the list of operations is not closed, so its end may be missing",
-        )
-    # nil is a result too
-    lines = rows.lines
-    always_kept = {"value"} if maps.has_values else set()
-    if (pasted and pasted.are_cited) or not rows.usable.all():
-        kept = np.flatnonzero(rows.usable)
-        if pasted and pasted.are_cited and isinstance(index := columns.get("index"), Column):
-            kept = kept[order_by(index.values[kept])]
-        lines = lines[kept]
-        for name in columns:
-            columns[name] = columns[name].take(kept)
-    columns = {
-        name: column
-        for name, column in columns.items()
-        if name in always_kept or column.present.any()
-    }
-    trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
-    ellipses = find_ellipses(rejects, lines)
-    trace = real_time(rejects.close(trace, CLUES, rows=lines))
-    if pasted and not pasted.are_cited and not excerpt.is_piece:
-        trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
-    text = maps.whole_text
-    del maps, rows, rejects  # What follows may need as much memory as an analysis.
-    text.release()
-    trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
-    if pasted and pasted.are_cited:
-        return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
-    return with_test(
-        trace,
-        path,
-        pasted.test if pasted else None,
-        Start.UNKNOWN if excerpt.is_start else Start.EARLIER,
-    )
+    found = first_line(with_plain_spaces(read_bytes(path)))
+    return wrong_format(path, NAME, found, f"operations such as  {EXAMPLE}")
 
 
 def _scan(path: Path) -> tuple[Maps, Pasted | None]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -55,76 +55,78 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
     value = history.get("value")
     if f is None or value is None or not any(name in CALLS for name in texts_of(f)):
         return history
-    first = np.flatnonzero(
-        f.present & value.present & isin(f.values, [f.code(name) for name in CALLS])
-    )[:1]
+    is_call = f.present & value.present & isin(f.values, [f.code(name) for name in CALLS])
+    first = np.flatnonzero(is_call)[:1]
     if not any(FIRST_STEP.match(str(value.at(row)).encode()) for row in first.tolist()):
         return history
     return _restate(history, f, ellipses, stay=False)
 
 
 def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
-    """stay: see `_Client`."""
+    """Translates the completions of a history into partition events. stay: see `_Client`."""
     builder = TraceBuilder(run=Run(claims=CLAIMS))
     clients = defaultdict[str, _Client](lambda: _Client(stay))
     rejects = Rejects(str(history.fields(0).get("source")))
+
+    ellipses_above = np.searchsorted(ellipses, history.get("line").values)  # type: ignore[union-attr]
+    follows_ellipsis = np.diff(ellipses_above, prepend=0) > 0
+    may_miss_records = _may_hide_records(history, f) | follows_ellipsis
+    rows = np.flatnonzero(~history.is_kind(Kind.INVOKE) | may_miss_records)
     index = history.get("index")
-    missed = _may_hide_records(history, f)
-    parts = np.searchsorted(ellipses, history.get("line").values)  # type: ignore[union-attr]
-    resumes = np.diff(parts, prepend=0) > 0
-    missed |= resumes
-    rows = np.flatnonzero(~history.is_kind(Kind.INVOKE) | missed)
+    if index is not None:
+        rows = rows[order_by(index.values[rows])]
+
     with collector_paused():
-        for row in (rows if index is None else rows[order_by(index.values[rows])]).tolist():
+        for row in rows.tolist():
             operation = history.fields(row)
             process = history.processes[history.process[row]]
-            origin = {name: operation.get(name) for name in ("source", "line", "time_ns")}
-            for client in clients.values() if resumes[row] else ():
-                client.assigned = set()
+            if follows_ellipsis[row]:
+                for client in clients.values():
+                    client.assigned = set()
+
             try:
                 events = list(clients[process].events(Kind(history.kind[row]), operation))
-                events += [{"name": "partition.miss"}] if missed[row] else []
             except MALFORMED:
-                rejects.add(
-                    operation["line"],
-                    "not an operation of the kafka workload",
-                    str(operation.get("value")),
-                )
+                reason = "not an operation of the kafka workload"
+                rejects.add(operation["line"], reason, str(operation.get("value")))
                 continue
+            if may_miss_records[row]:
+                events.append({"name": "partition.miss"})
+
+            origin = {name: operation.get(name) for name in ("source", "line", "time_ns")}
             for event in events:
-                builder.add(
-                    {
-                        "process": process,
-                        "kind": "internal",
-                        "index": len(builder),
-                        **origin,
-                        **event,
-                    }
-                )
-    # an empty trace would be an error
+                defaults = {"process": process, "kind": "internal", "index": len(builder)}
+                builder.add({**defaults, **origin, **event})
+
+    # An empty trace would be an error.
     if not any(client.has_records for client in clients.values()):
         return replace(history, run=Run(claims=("partition.*",)))
     trace = builder.build(
         at=history.path or "", path=history.path, set_aside=history.set_aside + rejects.result()
     )
     if not stay and any(client.is_unsure for client in clients.values()):
-        declare = "include each consumer's :assign or :subscribe"
-        other = Alternative(
-            "they were assigned their keys",
-            "the history does not show how they got their keys",
-            declare,
-            lambda: _restate(history, f, ellipses, stay=True),
-            reverses=(PASS,),
-        )
-        guess = Guess(
-            Assumed.READER,
-            "consumers may change position between polls",
-            "as subscribers do",
-            declare,
-            [other],
-        )
+        guess = _guess_subscribers(lambda: _restate(history, f, ellipses, stay=True))
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return replace(trace, accounts=history.accounts)
+
+
+def _guess_subscribers(read_as_assigned: Callable[[], Trace]) -> Guess:
+    """Returns the guess that consumers subscribed, for a history that does not say."""
+    declare = "include each consumer's :assign or :subscribe"
+    assigned = Alternative(
+        "they were assigned their keys",
+        "the history does not show how they got their keys",
+        declare,
+        read_as_assigned,
+        reverses=(PASS,),
+    )
+    return Guess(
+        Assumed.READER,
+        "consumers may change position between polls",
+        "as subscribers do",
+        declare,
+        [assigned],
+    )
 
 
 def _may_hide_records(history: Trace, f: Column) -> Bool:

@@ -146,45 +146,43 @@ def _history(
 
     feeds: the offsets of all line feeds.
     """
-    rejects = Ledger(
-        path.name, NAME, data[begin:end], int(np.searchsorted(feeds, begin)) + 1, excerpt
-    )
+    first_line_number = int(np.searchsorted(feeds, begin)) + 1
+    rejects = Ledger(path.name, NAME, data[begin:end], first_line_number, excerpt)
+
+    def skip(numbers: Int64, reason: str) -> None:
+        rejects.add_many(
+            numbers.tolist(), reason, lambda k: _text_of_line(data, feeds, int(numbers[k]))
+        )
+
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
     rejects.use(lines)
     rejects.ignore(_other_output(rejects, lines))
-    rest = rejects.unexplained(r"\S")
-    rejects.add_many(
-        rest.tolist(), NOT_AN_EVENT, lambda k: _text_of_line(data, feeds, int(rest[k]))
-    )
-    columns, inferred, bad = _columns(data, spans)
-    double = _with_second_operation(data, spans)
-    bad = difference(bad, double)
-    rejects.add_many(
-        lines[bad].tolist(),
-        "the value is not EDN",
-        lambda k: _text_of_line(data, feeds, lines[bad[k]]),
-    )
-    rejects.add_many(
-        lines[double].tolist(), DAMAGED, lambda k: _text_of_line(data, feeds, lines[double[k]])
-    )
-    kept = np.delete(np.arange(len(spans)), np.append(bad, double))
+    skip(rejects.unexplained(r"\S"), NOT_AN_EVENT)
+
+    columns, inferred, unparsed = _columns(data, spans)
+    glued = _with_second_operation(data, spans)
+    unparsed = difference(unparsed, glued)
+    skip(lines[unparsed], "the value is not EDN")
+    skip(lines[glued], DAMAGED)
+
+    kept = np.delete(np.arange(len(spans)), np.append(unparsed, glued))
     columns = {
-        n: column.take(kept)
-        for n, column in columns.items()
-        if n in (*REQUIRED, "value") or column.present[kept].any()
+        name: column.take(kept)
+        for name, column in columns.items()
+        if name in (*REQUIRED, "value") or column.present[kept].any()
     }
-    columns |= {
-        "index": Column(np.arange(len(kept))),
-        "line": Column(lines[kept]),
-        "source": constant(path.name, len(kept)),
-    }
+    columns["index"] = Column(np.arange(len(kept)))
+    columns["line"] = Column(lines[kept])
+    columns["source"] = constant(path.name, len(kept))
+
+    # What the clients do after the recovery is final.
     recovery = data.find(RECOVERY, begin, end)
     if recovery >= 0:
         excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
-        final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(
-            data, spans[kept, LINE.groupindex["process"]]
-        )
-        columns["final?"] = coded(["true"], np.where(final, 0, -1))
+        is_client = ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
+        is_final = is_client & (spans[kept, 0, 0] > recovery)
+        columns["final?"] = coded(["true"], np.where(is_final, 0, -1))
+
     trace = assemble(
         columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order())
     )
@@ -195,8 +193,10 @@ def _history(
         trace = with_logger_times(
             trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test
         )
+
     ellipses = find_ellipses(rejects, lines)
-    return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
+    trace = as_partitions(rejects.close(trace, CLUES), ellipses)
+    return with_ellipses(trace, ellipses)
 
 
 def _with_second_operation(data: bytes, spans: Int64) -> Int64:

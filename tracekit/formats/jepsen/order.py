@@ -120,9 +120,8 @@ def _ranks(times: Column | None) -> Column | None:
             numbers = times.texts.cast(kind)
         except pa.ArrowInvalid:
             continue
-        ranks = np.unique(
-            numbers_of(numbers if kind == pa.float64() else numbers.cast(pa.int64())),
-            return_inverse=True,
-        )[1]
+        if kind != pa.float64():
+            numbers = numbers.cast(pa.int64())
+        _, ranks = np.unique(numbers_of(numbers), return_inverse=True)
         return Column(ranks[times.values].astype(np.int64), times.valid)
     return None

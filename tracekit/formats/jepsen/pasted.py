@@ -80,15 +80,18 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
     TracekitError: TK201 for the results of Knossos, whose operations are its attempts and not what
         happened.
     """
-    if (
-        len(data) > MAX_BYTES
-        or re.search(rb"#_(?!=>)", data)
-        or not (spans := _operations(_out_of_strings(data)))
-    ):
+    if len(data) > MAX_BYTES or re.search(rb"#_(?!=>)", data):
         return None
-    data, has_results = _out_of_strings(data), _RESULTS.search(data) is not None
-    own = [span for span in spans if not has_results or not _is_cited(data, *span)]
-    if not own and _KNOSSOS.search(data):
+    text = _out_of_strings(data)
+    spans = _operations(text)
+    if not spans:
+        return None
+
+    # Operations that a checker cites count only if there are no others.
+    has_results = _RESULTS.search(data) is not None
+    uncited = [span for span in spans if not has_results or not _is_cited(text, *span)]
+    are_cited = not uncited
+    if are_cited and _KNOSSOS.search(text):
         raise TracekitError(
             "TK201",
             "this is output from Knossos, not a history",
@@ -99,35 +102,47 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
                 "these operations"
             ),
         )
-    kept = re.compile((_TYPE if has_results else suspect.encode()) + b"|" + ELLIPSIS.encode())
-    chosen = set(own or spans)
-    parts = []
-    end = 0
-    seen = set()
-    for start, stop in [*spans, (len(data), len(data))]:
-        between = data[end:start].split(b"\n")
-        parts.append(b"\n".join(line if kept.search(line) else b"" for line in between) + b" ")
-        operation = re.sub(rb" \.\.\. ?\}$", b"}", data[start:stop])
-        words = tuple(operation.replace(b",", b" ").split())
-        is_new = (start, stop) in chosen and (bool(own) or words not in seen)
-        parts.append(operation if is_new else b"\n" * operation.count(b"\n"))
-        seen.add(words)
-        end = stop
-    bare = b"".join(parts).rstrip(b" ")
-    levels = b" ".join(_LEVELS.findall(data))
-    if not own:
-        bare = _with_invocations(data, spans, bare)
-        if not levels and _IN_SESSION.search(data) and not _INVOKED.search(data):
+
+    remains = _TYPE if has_results else suspect.encode()
+    history = _blank_other_text(text, spans, set(uncited), remains)
+    levels = b" ".join(_LEVELS.findall(text))
+    if are_cited:
+        history = _with_invocations(text, spans, history)
+        if not levels and _IN_SESSION.search(text) and not _INVOKED.search(text):
             levels = b":strong-session-serializable"
     test = b"{:consistency-models [%b]}" % levels if levels else b""
-    matches = (
-        match
+
+    successions = [
+        (match["later"], match["earlier"], match["key"])
         for sentence in _SUCCESSIONS
-        for match in sentence.finditer(data.decode("utf-8", "replace"))
-    )
-    return Pasted(
-        bare, not own, test, [(match["later"], match["earlier"], match["key"]) for match in matches]
-    )
+        for match in sentence.finditer(text.decode("utf-8", "replace"))
+    ]
+    return Pasted(history, are_cited, test, successions)
+
+
+def _blank_other_text(
+    text: bytes, spans: list[tuple[int, int]], uncited: set[tuple[int, int]], remains: bytes
+) -> bytes:
+    """Leaves only operations, their remains and ellipses, each on its original line.
+
+    The uncited operations are kept. If there are none, each cited one is kept once.
+    """
+    worth_keeping = re.compile(remains + b"|" + ELLIPSIS.encode())
+    parts = []
+    previous_end = 0
+    seen = set()
+    for start, end in [*spans, (len(text), len(text))]:
+        between = text[previous_end:start].split(b"\n")
+        kept = (line if worth_keeping.search(line) else b"" for line in between)
+        parts.append(b"\n".join(kept) + b" ")
+
+        operation = re.sub(rb" \.\.\. ?\}$", b"}", text[start:end])
+        words = tuple(operation.replace(b",", b" ").split())
+        is_kept = (start, end) in uncited if uncited else words not in seen
+        parts.append(operation if is_kept else b"\n" * operation.count(b"\n"))
+        seen.add(words)
+        previous_end = end
+    return b"".join(parts).rstrip(b" ")
 
 
 def as_selection(trace: Trace, pasted: Pasted) -> Trace:

@@ -151,13 +151,11 @@ class Maps:
             _shifted([(line, batch.lasts) for line, batch in batches]) if is_long else self.lines
         )
         self.values = _ranges(np.concatenate([batch.sizes for _, batch in batches]))
-        self.columns = {
-            name: JsonColumn(
-                [b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]
-            ).report(self._note)
-            for key, name in names.items()
-            if any(key in batch.parts for _, batch in batches)
-        }
+        self.columns: dict[str, JsonColumn] = {}
+        for key, name in names.items():
+            if any(key in batch.parts for _, batch in batches):
+                parts = [b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]
+                self.columns[name] = JsonColumn(parts).report(self._note)
         self.has_values = self.columns.pop("value", None) is not None
         nothing = JsonColumn([Part.absent(len(self.status))])
         named = self.each(JsonColumn.names, [self.columns.get(key, nothing) for key in NAMED])

@@ -173,9 +173,10 @@ def independent(
     if len(splits) < len(row_ranges(len(spans))):
         return None
     keys, values, new = (JsonColumn(parts) for parts in zip(*splits, strict=True))
-    if (present & (keys.kind == NULL)).any() or not (
-        present & (cas | (invoke & (values.kind == NULL)))
-    ).any():
+    if (present & (keys.kind == NULL)).any():
+        return None
+    shows_pairs = present & (cas | (invoke & (values.kind == NULL)))
+    if not shows_pairs.any():
         return None
     key = keys.key()
     open_row = np.full(int(process.max()) + 2, -1)

@@ -55,9 +55,9 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     guarded: the fields that make a line ambiguous if it has two values for one. work: as for
         `kernels`.
     """
-    spans = np.stack(
-        [np.append(0, piece.feeds + 1), np.append(piece.feeds, len(piece.data))], axis=1
-    )[: piece.lines]
+    starts = np.append(0, piece.feeds + 1)
+    ends = np.append(piece.feeds, len(piece.data))
+    spans = np.stack([starts, ends], axis=1)[: piece.lines]
     split = split_records(piece.data, spans, work)
     if split is None:
         return None

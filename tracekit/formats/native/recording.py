@@ -370,9 +370,9 @@ class _Log:
         if "value" in columns and "value" not in metadata.columns:
             columns |= value_columns(columns["value"])
         if metadata.typed:
-            columns = {
-                name: columns[name] for name in metadata.columns if name in columns
-            } | columns
+            # The declared columns come first.
+            declared = [name for name in metadata.columns if name in columns]
+            columns = {name: columns[name] for name in [*declared, *columns]}
         lines = np.concatenate([np.empty(0, np.int64), *self.lines])
         del clocks, vectors, self.lines[:]
         self.text.release()

@@ -100,9 +100,9 @@ def between_rows(header: Header) -> Callable[[bytes], int]:
         start = len(data) - len(rest[-1]) if len(rest) > above else len(data)
         if b'"' in data:
             kernel = kernels("csv_rows", len(data) // BYTES_PER_STEP)
-            end: int = kernel.rows(
-                data, start, ord(header.delimiter), int(header.padded), np.empty((0, 2), np.int64)
-            )[1]
+            delimiter = ord(header.delimiter)
+            no_spans = np.empty((0, 2), np.int64)
+            end: int = kernel.rows(data, start, delimiter, int(header.padded), no_spans)[1]
         else:
             end = after_last_line(data) if start < len(data) else 0
         above = 0 if end else above
@@ -231,9 +231,8 @@ def _without_padding(piece: Piece, start: int, delimiter: str) -> Piece:
     if not any(space.encode() in piece.data for space in f"{spaces}\r"):
         return piece
     edge = rf"(?:^|$|[\r\n\x{ord(delimiter):02x}])"
-    if not matching(
-        slices(piece.data, np.array([start])), rf"{edge}[{spaces}]|[{spaces}]{edge}|\r[^\n]"
-    ).any():
+    padding = rf"{edge}[{spaces}]|[{spaces}]{edge}|\r[^\n]"
+    if not matching(slices(piece.data, np.array([start])), padding).any():
         return piece
     out = np.empty(len(piece.data), np.uint8)
     size = kernels("csv_rows", len(out) // BYTES_PER_STEP).remove_padding(

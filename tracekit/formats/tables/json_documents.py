@@ -138,13 +138,12 @@ def _is_page(value: Any, names: Collection[str]) -> bool:
     waiting = list(value.values())
     while waiting:
         inner = waiting.pop()
-        if isinstance(inner, list) and any(
-            isinstance(row, dict) and row.keys() & names for row in inner
-        ):
-            return True
-        waiting += (
-            inner.values() if isinstance(inner, dict) else inner if isinstance(inner, list) else ()
-        )
+        if isinstance(inner, dict):
+            waiting += inner.values()
+        elif isinstance(inner, list):
+            if any(isinstance(row, dict) and row.keys() & names for row in inner):
+                return True
+            waiting += inner
     return False
 
 

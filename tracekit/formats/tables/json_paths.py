@@ -173,9 +173,8 @@ class _Node:
             )
             return pc.binary_join_element_wise("[", pc.binary_join(lists, ","), "]", "")
         index = int(step.place)
-        return self._child(
-            step, partial(elements.at, offsets[:-1] + index, lengths > index)
-        ).follow(rest)
+        child = self._child(step, partial(elements.at, offsets[:-1] + index, lengths > index))
+        return child.follow(rest)
 
     def _child(self, step: Step, find: Callable[[], Cells]) -> _Node:
         if step not in self._children:

@@ -152,7 +152,10 @@ class _Log:
             flow = self.flows[event.get("cat"), name, identity]
         elif "bind_id" in event:
             flow = self.flows[event["bind_id"],]
-            parts += (IN,) * bool(event.get("flow_in")) + (OUT,) * bool(event.get("flow_out"))
+            if event.get("flow_in"):
+                parts += (IN,)
+            if event.get("flow_out"):
+                parts += (OUT,)
         label = self.names[VERBS.get(phase, "") + name]
         end = time + length if length >= 0 else OPEN_END
         return [(what, self.threads[where], time, end, label, flow, line) for what in parts]
@@ -248,57 +251,65 @@ def _trace(path: Path, log: _Log, entries: Any) -> Trace:
     processes = log.processes()
     names = list(log.names)
     events, span = _events(entries, slices)
+
+    # Each flow is a message, numbered by its position in `sends` and `receives`.
     sends, receives = _flows(events)
     kind = np.zeros(len(events), np.int64)
     message = np.full(len(events), -1)
     peer = np.full(len(events), -1)
-    for rows, way, others in ((sends, Kind.SEND, receives), (receives, Kind.RECEIVE, sends)):
+    for rows, way, other_ends in ((sends, Kind.SEND, receives), (receives, Kind.RECEIVE, sends)):
         kind[rows] = way
         message[rows] = np.arange(len(rows))
-        peer[rows] = events["thread"][others]
+        peer[rows] = events["thread"][other_ends]
+
     begins = events["what"] == BEGIN
     ends = events["what"] == END
+    name_codes = np.select([begins, ends], [0, 1], events["name"] + 2)
     columns: dict[str, AnyColumn] = {
         "process": coded(processes, events["thread"]),
         "kind": coded([kind.label for kind in Kind], kind),
-        "name": coded(
-            ["span.start", "span.end", *names],
-            np.select([begins, ends], [0, 1], events["name"] + 2),
-        ),
+        "name": coded(["span.start", "span.end", *names], name_codes),
         "time_ns": Column(events["time"].copy()),
         "message": Column(message, message >= 0),
         "peer": coded(processes, peer),
         "source": constant(path.name, len(events)),
         "line": Column(events["line"].copy()),
     }
+
+    def of_own_slice(values: Int64) -> Int64:
+        """Returns the value of each event's slice, or -1 if it has none."""
+        return np.append(values, -1)[span]
+
     ids = pa.array(np.arange(len(slices.parent)) + 1).cast(pa.string())
-    parent, root, start = (
-        np.append(of, -1)[span]
-        for of in (slices.parent, roots(slices.parent)[0], slices.entries["time"])
-    )
-    for name, codes in (
-        ("span.id", span),
-        ("span.parent", np.where(begins, parent, -1)),
-        ("span.trace", root),
-    ):
+    parent = np.where(begins, of_own_slice(slices.parent), -1)
+    root = of_own_slice(roots(slices.parent)[0])
+    for name, codes in (("span.id", span), ("span.parent", parent), ("span.trace", root)):
         columns[name] = Column(codes.astype(np.int32), codes >= 0, ids)
     columns["span.name"] = coded(names, np.where(span >= 0, events["name"], -1))
+    start = of_own_slice(slices.entries["time"])
     columns["span.duration_ns"] = Column(events["time"] - start, ends)
-    loose = int((events["what"] >= OUT).sum()) - 2 * len(sends)
-    inferred = [
-        f"{count(loose, 'flow event')} without a matching end, not used to order events"
-    ] * (loose > 0)
-    inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects ignored"] * (
-        log.skipped > 0
-    )
+
+    unmatched = int((events["what"] >= OUT).sum()) - 2 * len(sends)
     return assemble(
         columns,
         at=str(path),
         path=str(path),
         run=Run(system="Chrome trace"),
         set_aside=log.rejects.result(),
-        inferred=tuple(inferred),
+        inferred=_describe_unused(unmatched, log.skipped),
     )
+
+
+def _describe_unused(flows: int, records: int) -> tuple[str, ...]:
+    """Says how many flow events have no other end, and how many records are not events."""
+    notes = []
+    if flows > 0:
+        notes.append(
+            f"{count(flows, 'flow event')} without a matching end, not used to order events"
+        )
+    if records > 0:
+        notes.append(f"{count(records, 'record')} of counters, samples and objects ignored")
+    return tuple(notes)
 
 
 FORMAT = Format(

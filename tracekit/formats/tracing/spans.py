@@ -273,20 +273,21 @@ class _TraceMaker:
         """
         lines = self.number["line"]
         start = self.number["start"]
-        rejects = self.spans.rejects
-        good = np.ones(self.spans.count, np.bool_)
-        for mask, why in (
-            (~self.text["id"].present, "the span has no id"),
-            (start < (1 if start.max(initial=0) > YEAR_NS else 0), "the span has no start time"),
-        ):
-            bad = np.flatnonzero(good & mask)
-            rejects.add_many(
-                lines[bad].tolist(),
-                why,
-                lambda k, bad=bad: str(self.text["name"].at(int(bad[k])) or ""),
-            )  # type: ignore[misc]
-            good &= ~mask
-        return np.flatnonzero(good)
+
+        def skip(mask: Bool, reason: str) -> None:
+            rows = np.flatnonzero(mask)
+            self.spans.rejects.add_many(
+                lines[rows].tolist(),
+                reason,
+                lambda k: str(self.text["name"].at(int(rows[k])) or ""),
+            )
+
+        has_id = self.text["id"].present
+        are_dates = start.max(initial=0) > YEAR_NS
+        has_start = start > 0 if are_dates else start >= 0
+        skip(~has_id, "the span has no id")
+        skip(has_id & ~has_start, "the span has no start time")
+        return np.flatnonzero(has_id & has_start)
 
     def _drop_duplicates(self) -> None:
         """Drops duplicates. An exporter that gets no response sends its spans again."""
@@ -416,49 +417,49 @@ class _TraceMaker:
 
         At equal times, ends come before starts.
         """
-        n = len(self.family)
-        end = np.flatnonzero(self.end >= 0)
-        asks = np.flatnonzero(~pairs.is_response)
-        # the one that a span's start receives
-        taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]
-        takes = np.zeros(n, np.bool_)
-        takes[pairs.receiver[asks]] = True
-        asked = asks[~takes[pairs.sender[asks]]]
-        # the one that it sends, if it receives none
-        sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]
-        back = np.flatnonzero(pairs.is_response)
-        kind = np.full(2 * n, int(Kind.INTERNAL))
-        message = np.full(2 * n, -1)
-        peer = np.full(2 * n, -1)
-        for some, at, way, other in (
-            (sent, pairs.sender[sent], Kind.SEND, pairs.receiver),
-            (taken, pairs.receiver[taken], Kind.RECEIVE, pairs.sender),
-            (back, n + pairs.sender[back], Kind.SEND, pairs.receiver),
-            (back, n + pairs.receiver[back], Kind.RECEIVE, pairs.sender),
+        spans = len(self.family)
+        sender = pairs.sender
+        receiver = pairs.receiver
+        requests = np.flatnonzero(~pairs.is_response)
+        responses = np.flatnonzero(pairs.is_response)
+
+        # A span's start receives its first request. If it receives none, it sends its first one.
+        received_at_start = requests[np.unique(receiver[requests], return_index=True)[1]]
+        is_receiver = np.zeros(spans, np.bool_)
+        is_receiver[receiver[requests]] = True
+        sendable = requests[~is_receiver[sender[requests]]]
+        sent_at_start = sendable[np.unique(sender[sendable], return_index=True)[1]]
+
+        # These arrays have a slot for the start of each span, and then one for each end.
+        kind = np.full(2 * spans, int(Kind.INTERNAL))
+        message = np.full(2 * spans, -1)
+        peer = np.full(2 * spans, -1)
+        for messages, slots, way, other_end in (
+            (sent_at_start, sender[sent_at_start], Kind.SEND, receiver),
+            (received_at_start, receiver[received_at_start], Kind.RECEIVE, sender),
+            (responses, spans + sender[responses], Kind.SEND, receiver),
+            (responses, spans + receiver[responses], Kind.RECEIVE, sender),
         ):
-            kind[at] = way
-            message[at] = some
-            peer[at] = other[some]
-        some = np.concatenate([np.arange(n), n + end])
-        sends, takes_more = (np.setdiff1d(asks, done, assume_unique=True) for done in (sent, taken))
+            kind[slots] = way
+            message[slots] = messages
+            peer[slots] = other_end[messages]
+        used = np.concatenate([np.arange(spans), spans + np.flatnonzero(self.end >= 0)])
+
+        # The remaining ends of requests become events of their own.
+        sends = np.setdiff1d(requests, sent_at_start, assume_unique=True)
+        receives = np.setdiff1d(requests, received_at_start, assume_unique=True)
+        sizes = [len(sends), len(receives)]
         rows = _Rows(
-            np.concatenate([some % max(n, 1), pairs.sender[sends], pairs.receiver[takes_more]]),
-            np.concatenate(
-                [some // max(n, 1), np.full(len(sends), SEND), np.full(len(takes_more), RECEIVE)]
-            ),
-            np.concatenate(
-                [kind[some], np.full(len(sends), Kind.SEND), np.full(len(takes_more), Kind.RECEIVE)]
-            ),
-            np.concatenate([message[some], sends, takes_more]),
-            np.concatenate([peer[some], pairs.receiver[sends], pairs.sender[takes_more]]),
+            span=np.concatenate([used % max(spans, 1), sender[sends], receiver[receives]]),
+            what=np.concatenate([used // max(spans, 1), np.repeat([SEND, RECEIVE], sizes)]),
+            kind=np.concatenate([kind[used], np.repeat([Kind.SEND, Kind.RECEIVE], sizes)]),
+            message=np.concatenate([message[used], sends, receives]),
+            peer=np.concatenate([peer[used], receiver[sends], sender[receives]]),
         )
+
         order = np.lexsort(self._order(rows))
-        return _Rows(
-            *(
-                column[order]
-                for column in (rows.span, rows.what, rows.kind, rows.message, rows.peer)
-            )
-        )
+        columns = (rows.span, rows.what, rows.kind, rows.message, rows.peer)
+        return _Rows(*(column[order] for column in columns))
 
     def _order(self, rows: _Rows) -> tuple[Int64, ...]:
         _, depth = self.family.roots

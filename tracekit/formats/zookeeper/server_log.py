@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import isin, unique
+from tracekit.base.arrays import Int64, isin, unique
 from tracekit.formats import authors
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.captures import extract_groups
@@ -116,40 +116,49 @@ def _with_servers(
     """
     if all(row["process"] for row in rows):
         return rows, []
+
     lines = ledger.texts
-    at = np.array([row["line"] - 1 for row in rows])
     ids = pc.struct_field(extract_groups(lines, MY_ID), [0]).cast(pa.int64()).fill_null(-1)
     time = find_stamps(lines).ns
-    captions = authors.captions_in(lines)
-    piece = np.cumsum(
-        authors.goes_back(time, authors.SECOND) | isin(np.arange(len(lines)), list(captions)),
-        dtype=np.int64,
-    )
-    leads = list({row["time_ns"]: row for row in rows if "zab.epoch" in row}.values())
-    leading, epochs = (
-        np.array([row[key] for row in leads], np.int64) for key in ("line", "zab.epoch")
-    )
-    piece += np.cumsum(
-        authors.cut_at_repeats(leading - 1, epochs * (piece[-1] + 1) + piece[leading - 1], time)
-    )
-    found = authors.find_authors(numbers_of(ids), piece, time)
-    server = found.under(reading)[at]
-    piece = piece[at]
-    doubtful = found.doubtful[at]
-    unnamed = unique(piece[server < 0]).tolist()
-    is_alone = len(unnamed) == 1 and (server < 0).all()
-    for row, number, of in zip(rows, server.tolist(), piece.tolist(), strict=True):
-        if number >= 0:
-            row["process"] = SERVER.format(number)
-        elif is_alone:
+    piece_of_line = _pieces(rows, lines, time)
+    writers = authors.find_authors(numbers_of(ids), piece_of_line, time)
+
+    at = np.array([row["line"] - 1 for row in rows])
+    servers = writers.under(reading)[at]
+    pieces = piece_of_line[at]
+    unnamed = unique(pieces[servers < 0]).tolist()
+    is_one_server = len(unnamed) == 1 and (servers < 0).all()
+    for row, server, piece in zip(rows, servers.tolist(), pieces.tolist(), strict=True):
+        if server >= 0:
+            row["process"] = SERVER.format(server)
+        elif is_one_server:
             row["process"] = str(path)
         else:
-            row["process"] = f"{path}#{of + 1}"
-    guesses = [authors.guess_pieces()] if unnamed and not is_alone else []
+            row["process"] = f"{path}#{piece + 1}"
+
+    guesses = [authors.guess_pieces()] if unnamed and not is_one_server else []
+    doubtful = writers.doubtful[at]
     if doubtful.any():
         place = f"{path.name}:{at[doubtful.argmax()] + 1}"
         guesses.append(authors.guess_authors(place, lambda other: read(path, other)[0]))
-    return list(compress(rows, found.kept(reading, isin(np.arange(len(lines)), at))[at])), guesses
+
+    has_row = isin(np.arange(len(lines)), at)
+    is_kept = writers.kept(reading, has_row)[at]
+    return list(compress(rows, is_kept)), guesses
+
+
+def _pieces(rows: list[Row], lines: pa.Array, time: Int64) -> Int64:
+    """Numbers the lines by the log that they seem to come from, if several were concatenated."""
+    is_caption = isin(np.arange(len(lines)), list(authors.captions_in(lines)))
+    piece = np.cumsum(authors.goes_back(time, authors.SECOND) | is_caption, dtype=np.int64)
+
+    # An epoch that occurs twice in one piece also starts a new one.
+    with_epoch = list({row["time_ns"]: row for row in rows if "zab.epoch" in row}.values())
+    at = np.array([row["line"] - 1 for row in with_epoch], np.int64)
+    epochs = np.array([row["zab.epoch"] for row in with_epoch], np.int64)
+    epoch_and_piece = epochs * (piece[-1] + 1) + piece[at]
+    piece += np.cumsum(authors.cut_at_repeats(at, epoch_and_piece, time))
+    return piece
 
 
 def _rows(data: bytes, rejects: Rejects) -> Iterator[Row]:

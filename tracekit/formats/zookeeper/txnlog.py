@@ -134,43 +134,53 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     if not MAGIC.startswith(contents[: len(MAGIC)]):  # a crash may leave a new file empty
         raise wrong_format(path, NAME, first_line(contents), "a file that begins with ZKLG")
     data = np.frombuffer(contents.rstrip(b"\0"), np.uint8)
-    offsets, digests = np.empty((2, len(data) // (FRAME + HEADER) + 1), np.int64)
-    offsets[0] = FILE_HEADER
-    count = kernels("zookeeper", work=len(data)).records(data, offsets, digests)
-    rejects.total = count + bool(offsets[count] < len(data))
-    good = np.flatnonzero(digests[:count] >= 0)
-    bad = np.flatnonzero(digests[:count] < 0)
-    rejects.add_many(
-        (bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}"
-    )
-    if rest := data[offsets[count] :].tobytes():
-        torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= MAX_RECORD
-        why = TORN if torn else "the file is damaged from this record on"
-        rejects.add(count + 1, why, f"{len(rest):,} bytes starting at byte {offsets[count]}")
+    offsets, digests, good = _find_records(data, rejects)
+
     start = offsets[good] + FRAME
     end = offsets[good + 1] - 1
     header = _gather(data, start, HEADER).view(RECORD)[:, 0]
-    zxid, time_ms, session, kind = (
-        header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type")
-    )
-    kinds, which = factorize(kind)
-    operations = pa.array(
-        [OPERATIONS.get(code, f"type {code}") for code in kinds.tolist()], pa.string()
-    )
+    zxid = header["zxid"].astype(np.int64)
+    types = header["type"].astype(np.int64)
+    distinct_types, type_codes = factorize(types)
+    operations = [OPERATIONS.get(code, f"type {code}") for code in distinct_types.tolist()]
     return pa.table(
         {
             "name": pa.repeat("zab.log", len(good)),
             "source": pa.repeat(path.name, len(good)),
             "line": good + 1,
-            "time_ns": time_ms * 10**6,
+            "time_ns": header["time_ms"].astype(np.int64) * 10**6,
             "zab.zxid": zxid,
             "zab.epoch": zxid >> 32,
             "zab.digest": digests[good],
-            "zab.session": session,
-            "zab.operation": operations.take(which),
-            "zab.path": _paths(data, start + HEADER, end, isin(kind, list(WITH_PATH))),
+            "zab.session": header["session"].astype(np.int64),
+            "zab.operation": pa.array(operations, pa.string()).take(type_codes),
+            "zab.path": _paths(data, start + HEADER, end, isin(types, list(WITH_PATH))),
         }
     )
+
+
+def _find_records(data: Bytes, rejects: Rejects) -> tuple[Int64, Int64, Int64]:
+    """Returns the offsets and digests of all records, and which of them are intact.
+
+    The others, and whatever follows the last record, go to `rejects`.
+    """
+    max_records = len(data) // (FRAME + HEADER)
+    offsets, digests = np.empty((2, max_records + 1), np.int64)
+    offsets[0] = FILE_HEADER
+    count = kernels("zookeeper", work=len(data)).records(data, offsets, digests)
+    rest = data[offsets[count] :].tobytes()
+    rejects.total = count + 1 if rest else count
+
+    bad = np.flatnonzero(digests[:count] < 0)
+    rejects.add_many(
+        (bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}"
+    )
+    if rest:
+        declared_size = FRAME + int.from_bytes(rest[8:FRAME])
+        is_torn = len(rest) <= declared_size <= MAX_RECORD
+        why = TORN if is_torn else "the file is damaged from this record on"
+        rejects.add(count + 1, why, f"{len(rest):,} bytes starting at byte {offsets[count]}")
+    return offsets, digests, np.flatnonzero(digests[:count] >= 0)
 
 
 def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:

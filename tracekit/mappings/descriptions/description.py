@@ -95,9 +95,8 @@ class Description:
     def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
         """Returns the column that a field goes to, or None if the verb has no such field."""
         if time := TIME_FIELD.fullmatch(field):
-            is_call = (
-                "f" in clause.verb.constants and not clause.is_instant
-            ) or clause.name in RESPONSES
+            is_request = "f" in clause.verb.constants and not clause.is_instant
+            is_call = is_request or clause.name in RESPONSES
             return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
         column = clause.verb.fields.get(field)
         is_set = field in ONLY_IF_SET and field in clause.settings and column is None

@@ -5,6 +5,7 @@ response.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import permutations
@@ -201,51 +202,44 @@ class _Calls:
         return None
 
     def tables(self) -> Tables:
+        # The order matters: a column that one step takes is not free for the later ones.
         log = self.log
         times = self.times()
         phase = None if "start" in times else log.take(self.phase)
-        op = log.take(log.named("op", list(filter(log.is_pair, log.free())))) if phase else None
+        op = None
+        if phase:
+            op = log.take(log.named("op", list(filter(log.is_pair, log.free()))))
         rows = self.rows() | log.present(op)
-        if set(self.names.values()) <= TIMELESS and not self.member and not log.named("argument"):
-            self.member = log.take(log.named("member"))
-        keyed = self.rows() & ~self.rows(*BOUNDS)
-        key = log.take(
-            log.covering(keyed, "key", share=1 if self.member else 0.45) or self.unnamed_key()
-        )
-        server = log.take(
-            next(
-                (path for path in log.ranked("replica.server") if not is_named(path, "process")),
-                None,
-            )
-        )
+        key = self._take_key()
+        servers = (path for path in log.ranked("replica.server") if not is_named(path, "process"))
+        server = log.take(next(servers, None))
         process = log.process(rows, "client", "process", threads=True)
         self.ignore_idle_calls(key)
         log.needed.add(op or self.f)
         outcome = self.outcome(phase)
         key, arguments, answers = self.values(key)
+
         lines = self.name_lines() + log.scoped("key", key)
-        if set(self.names.values()) == {"inc"} and (
-            number := log.named("answer") or log.named("argument")
-        ):
+        only_increments = set(self.names.values()) == {"inc"}
+        if only_increments and (number := log.named("answer") or log.named("argument")):
             # A client that only increments a counter wants a unique number.
             lines = ['f = { constant = "generate" }']
             arguments = []
             answers = [{"join": [key, number]} if key else {"column": number}]
-        server = server or next(
-            (p for p in log.ranked("replica.server") if len(log.labels(p, rows)) > 1), None
-        )
+        server = server or self._varying_server(rows)
         lines += log.line("replica.server", None if self.transaction else log.take(server))
-        checkable = bool(answers) or not (
-            self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2
+
+        has_intervals = len(times) + bool(phase) >= 2
+        checkable = bool(answers) or (
+            has_intervals and not self.words(*ANSWERED) and not log.templates
         )
         if phase or not (times or self.transaction):
-            lines += self.event_lines(
-                op, outcome if phase else [*outcome, {"constant": "ok"}], arguments, answers
-            )
+            kinds = outcome if phase else [*outcome, {"constant": "ok"}]
+            lines += self.event_lines(op, kinds, arguments, answers)
             lines += log.time("time_ns", times.get("end"))
-            return Tables(
-                "one line per invocation or response", ["[event]", *process, *lines], checkable
-            )
+            table = ["[event]", *process, *lines]
+            return Tables("one line per invocation or response", table, checkable)
+
         if self.words(*ANSWERED) and not answers:
             outcome = [{"constant": "info"}]
             lines.append("# No column holds the responses, so nothing can be checked.")
@@ -253,16 +247,27 @@ class _Calls:
             outcome = [{"constant": "info"}]
             checkable = False
             lines.append("# No column holds the written values, so nothing can be checked.")
-        lines += (
-            assignment("argument", arguments)
-            + assignment("answer", answers)
-            + assignment("outcome", outcome)
-        )
-        return Tables(
-            "one line per operation",
-            ["[operation]", *process, *lines, *self.time_lines(times)],
-            checkable,
-        )
+        lines += assignment("argument", arguments)
+        lines += assignment("answer", answers)
+        lines += assignment("outcome", outcome)
+        lines += self.time_lines(times)
+        return Tables("one line per operation", ["[operation]", *process, *lines], checkable)
+
+    def _take_key(self) -> str | None:
+        """Takes the column of the keys, after that of the members if the calls may have some."""
+        log = self.log
+        if set(self.names.values()) <= TIMELESS and not self.member and not log.named("argument"):
+            self.member = log.take(log.named("member"))
+        keyed = self.rows() & ~self.rows(*BOUNDS)
+        share = 1 if self.member else 0.45
+        return log.take(log.covering(keyed, "key", share=share) or self.unnamed_key())
+
+    def _varying_server(self, rows: Bool) -> str | None:
+        """Returns the likeliest column of servers that has several values in these rows."""
+        for path in self.log.ranked("replica.server"):
+            if len(self.log.labels(path, rows)) > 1:
+                return path
+        return None
 
     def event_lines(
         self, op: str | None, kinds: list[Source], arguments: list[Source], answers: list[Source]
@@ -275,9 +280,8 @@ class _Calls:
         plain = [
             answer["column"] for answer in answers if "column" in answer and "unless" not in answer
         ]
-        values = [
-            argument for argument in arguments if argument.get("column") not in plain
-        ] + answers
+        values = [argument for argument in arguments if argument.get("column") not in plain]
+        values += answers
         return assignment("kind", kinds) + self.log.line("op", op) + assignment("value", values)
 
     def time_lines(self, times: dict[str, str]) -> list[str]:
@@ -537,33 +541,39 @@ class _Calls:
         If `required`, a call without one is reported.
         """
         log = self.log
-        mixed = self.is_mixed(path)
-        tries = self.words("cas", "acquire")
-        texts = [text for text in log.table.column(path).labels if not (mixed and text.isdecimal())]
-        known = {text: meant for text in texts if (meant := outcome_of(text))}
+        is_mixed = self.is_mixed(path)
+        statuses = log.table.column(path).labels
+        if is_mixed:
+            statuses = [status for status in statuses if not status.isdecimal()]
+        outcomes = {status: outcome for status in statuses if (outcome := outcome_of(status))}
+        if not log.templates and "ok" not in outcomes.values():
+            outcomes |= {status: "ok" for status in statuses if status.lower() in ACKS}
+
+        sources = self._failures(path, list(outcomes))
+        if is_mixed:
+            # An unknown outcome stays as it is, so that it is reported.
+            unknown = sorted(log.labels(path, self.rows("write", "cas")) - outcomes.keys())
+            unchanged = {status: status for status in unknown if status.isalpha()}
+            sources.append(log.source(path, values=outcomes | unchanged, default="ok"))
+        else:
+            has_gaps = required and not log.present(path)[self.rows()].all()
+            absent = "not given" if has_gaps else None
+            sources.append(log.source(path, values=outcomes, keep=True, absent=absent))
+        return sources
+
+    def _failures(self, path: str, statuses: list[str]) -> list[Source]:
+        """Returns the sources for statuses that mean failure only for some functions."""
         sources: list[Source] = []
-        if not log.templates and "ok" not in known.values():
-            known |= {text: "ok" for text in texts if text.lower() in ACKS}
-        if tries and (refused := [text for text in known if text.lower() in listed("@lost_race")]):
-            sources.append({"constant": "fail", "when": {self.f: tries, path: refused}})
-        absent = list(filter(MISSING.fullmatch, known))
-        if (self.rows("write", "cas") & log.table.column(path).among(absent)).any():
-            sources.append(
-                {"constant": "fail", "when": {self.f: self.words("write", "cas"), path: absent}}
-            )
-        if mixed:  # an unknown outcome stays as it is, so that it is reported
-            changes = sorted(log.labels(path, self.rows("write", "cas")) - known.keys())
-            return [
-                *sources,
-                log.source(
-                    path, values=known | {t: t for t in changes if t.isalpha()}, default="ok"
-                ),
-            ]
-        has_gaps = required and not log.present(path)[self.rows()].all()
-        return [
-            *sources,
-            log.source(path, values=known, keep=True, absent="not given" if has_gaps else None),
-        ]
+        attempts = self.words("cas", "acquire")
+        lost_race = [status for status in statuses if status.lower() in listed("@lost_race")]
+        if attempts and lost_race:
+            sources.append({"constant": "fail", "when": {self.f: attempts, path: lost_race}})
+
+        not_found = list(filter(MISSING.fullmatch, statuses))
+        if (self.rows("write", "cas") & self.log.table.column(path).among(not_found)).any():
+            writes = self.words("write", "cas")
+            sources.append({"constant": "fail", "when": {self.f: writes, path: not_found}})
+        return sources
 
     def outcome(self, phase: str | None) -> list[Source]:
         """Returns the sources for a call's outcome, and for whether a line is its request."""
@@ -602,52 +612,66 @@ class _Calls:
     def values(self, key: str | None) -> tuple[str | None, list[Source], list[Source]]:
         """Returns the key, and the sources for arguments and for results."""
         log = self.log
-        asked = self.rows(*ANSWERED, REPLY)
-        changes = self.rows() & ~asked & ~self.rows(*BOUNDS)
-        asked = asked | ~log.present(self.f)
-        old = log.take(log.covering(self.rows("cas"), "expected", share=0.3))
-        new = log.covering(self.rows("cas"), "new", "argument", share=0.3)
-        plain = changes & ~self.rows("cas")
-        argument = self.member or log.covering(plain, "argument", share=0.01) or new
+        reads = self.rows(*ANSWERED, REPLY)
+        updates = self.rows() & ~reads & ~self.rows(*BOUNDS)
+        with_result = reads | ~log.present(self.f)
+
+        # First try the columns whose names say what they hold.
+        swaps = self.rows("cas")
+        old = log.take(log.covering(swaps, "expected", share=0.3))
+        new = log.covering(swaps, "new", "argument", share=0.3)
+        argument = self.member or log.covering(updates & ~swaps, "argument", share=0.01) or new
         if set(self.names.values()) <= TIMELESS and not argument and not log.named("answer"):
-            key, argument = None, key
-        # Jepsen's reads are invoked with [key, nil].
-        paired = bool(self.phase) and asked.any() and log.present(argument)[asked].all()
-        if not key and argument and log.lengths(argument) in ({1, 2}, {2} if paired else None):
-            # get(key), put(key, value)
+            argument = key
+            key = None
+        if not key and argument and self._starts_with_key(argument, with_result):
             key = f"{argument}[0]"
             argument = f"{argument}[1]"
-        answers = [*log.ranked("answer"), *filter(None, [argument])]
+        results = list(log.ranked("answer"))
+        if argument:
+            results.append(argument)
+
+        # Then guess from the contents.
         if not argument and (bodies := self.bodies()):
             argument = bodies[0]
-            answers = [bodies[1]]
+            results = [bodies[1]]
         if not argument:
-            variety = {path: len(log.labels(path, changes)) for path in reversed(self.shared())}
-            argument = max(
-                (path for path in variety if variety[path] > 1),
-                key=variety.__getitem__,
-                default=None,
-            )
-            answers += filter(None, [argument])
-        if asked.any():  # try the columns that only writes have, and those that only reads have
-            argument = argument or next(
-                (path for path in log.free() if (log.present(path) == changes).all()), None
-            )
-            answers += [path for path in log.free() if (log.present(path) == asked).all()]
-        given: list[Source] = (
-            [{"list": [old, new], "when": {self.f: self.words("cas")}}] if old and new else []
-        )
-        if argument and changes.any():
-            given.append(self.without(argument, {self.f: self.words("delete", *ANSWERED)}))
-        if log.templates and not asked.any():
-            return key, given, []
-        return (
-            key,
-            given,
-            self.answer(
-                answers, asked, changes, log.labels(argument, changes) if argument else set()
-            ),
-        )
+            argument = self._most_varied(updates)
+            if argument:
+                results.append(argument)
+        if with_result.any():
+            argument = argument or next(self._present_only_in(updates), None)
+            results += self._present_only_in(with_result)
+
+        arguments: list[Source] = []
+        if old and new:
+            arguments.append({"list": [old, new], "when": {self.f: self.words("cas")}})
+        if argument and updates.any():
+            arguments.append(self.without(argument, {self.f: self.words("delete", *ANSWERED)}))
+        if log.templates and not with_result.any():
+            return key, arguments, []
+        written = log.labels(argument, updates) if argument else set()
+        return key, arguments, self.answer(results, with_result, updates, written)
+
+    def _starts_with_key(self, argument: str, reads: Bool) -> bool:
+        """Whether the arguments are lists such as those of get(key) and put(key, value)."""
+        lengths = self.log.lengths(argument)
+        # Jepsen's reads are invoked with [key, nil].
+        if lengths == {2} and self.phase and reads.any():
+            return bool(self.log.present(argument)[reads].all())
+        return lengths == {1, 2}
+
+    def _most_varied(self, rows: Bool) -> str | None:
+        """Returns the shared column with the most different values in these rows, if any varies."""
+        variety = {path: len(self.log.labels(path, rows)) for path in reversed(self.shared())}
+        varying = [path for path in variety if variety[path] > 1]
+        return max(varying, key=variety.__getitem__, default=None)
+
+    def _present_only_in(self, rows: Bool) -> Iterator[str]:
+        """Yields the free columns that have a value in exactly these rows."""
+        for path in self.log.free():
+            if (self.log.present(path) == rows).all():
+                yield path
 
     def answer(
         self, paths: list[str], asked: Bool, changes: Bool, written: set[str]

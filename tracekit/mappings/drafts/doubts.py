@@ -90,6 +90,7 @@ def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
             for k, line in enumerate([*lines, ""])
             if not line or line.startswith(f"{as_key(target)} =")
         )
+        entry: str | dict[str, Any] | list[dict[str, Any]]
         if isinstance(question, str):
             entry = clean(question)
         elif len(question) > 1:
@@ -283,7 +284,8 @@ class _Trial:
                 self.of["lock.name"][k],
                 self.of["lock.mode"][k],
             )
-            repeats += [k] * (before.get(who) == self.of[target][k] == word)
+            if before.get(who) == self.of[target][k] == word:
+                repeats.append(k)
             before[who] = self.of[target][k]
         return repeats
 
@@ -559,9 +561,8 @@ class _Trial:
                 "name",
                 "A process acquires a lock twice in a row. Does another message release it?",
             )
-        if self.repeated("name", rows, "lock.release") or len(
-            self.where("name", "lock.release")
-        ) * 2 > len(rows):
+        are_mostly_releases = 2 * len(self.where("name", "lock.release")) > len(rows)
+        if are_mostly_releases or self.repeated("name", rows, "lock.release"):
             yield Doubt(
                 "unread",
                 "name",

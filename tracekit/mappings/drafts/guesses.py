@@ -223,9 +223,8 @@ def plain_numbers(texts: Iterable[str]) -> list[str]:
     ]
     column = pa.array(cells, pa.string())
     if may_have_separators(column):  # If 1,500 may be a fraction, the unit must leave room for one.
-        cells = in_plain_notation(
-            column, notation_of(column, EITHER_MARK) or EITHER_MARK
-        ).to_pylist()
+        notation = notation_of(column, EITHER_MARK) or EITHER_MARK
+        cells = in_plain_notation(column, notation).to_pylist()
     return [re.sub(r"^(\d{16,})\.0+$", r"\1", without_exponent(cell)) for cell in cells]
 
 

@@ -446,28 +446,24 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
     nested.
     """
     some = lines[:SAMPLE]
-    if lines[0].lstrip()[:1] in ("[", "{") or sum(
-        line.lstrip()[:1] == "{" for line in some
-    ) * 2 > len(some):
-        texts = (
-            read_table("\n".join(lines).encode(), Layout("jsonl"), path, Needs(), Rejects(""))
-            .texts[:SAMPLE]
-            .to_pylist()
-        )
+    starts_like_json = lines[0].lstrip().startswith(("[", "{"))
+    are_mostly_objects = 2 * sum(line.lstrip().startswith("{") for line in some) > len(some)
+    if starts_like_json or are_mostly_objects:
+        table = read_table("\n".join(lines).encode(), Layout("jsonl"), path, Needs(), Rejects(""))
+        texts = table.texts[:SAMPLE].to_pylist()
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
-            return [
-                ([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])
-            ]
+            paths = list(dict.fromkeys(path for row in objects for path in _paths(row)))
+            return [([], paths[:PATHS])]
     if max(map(len, lines)) > MAX_LINE:
         raise _no_draft(path, shorten(lines[0]))
     cells = [line for line in some if not re.search(RULED, line)]
     for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
         if names := _header(cells[title:]):
-            ruled = [f"ignore = '{RULED}'    # the table's borders and footer", ""] * (
-                len(cells) < len(some)
-            )
-            return [([*ruled, "[csv]", ""], names)]
+            toml = ["[csv]", ""]
+            if len(cells) < len(some):
+                toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
+            return [(toml, names)]
     layouts = _aligned_layout(cells) + _without_header(cells)
     for pattern in patterns_of(lines):
         quotes = "'''" if "'" in pattern else "'"

@@ -173,9 +173,8 @@ def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
         varying = {
             context: frozenset(words) for context, words in fillers.items() if len(words) > 1
         }
-        chosen = [
-            context for context in varying if _are_values(fillers[context])
-        ] or _recurring_names(varying)
+        with_values = [context for context in varying if _are_values(fillers[context])]
+        chosen = with_values or _recurring_names(varying)
         if not chosen:
             break
         remaining = {shape.tokens: shape for shape in shapes}

@@ -230,9 +230,8 @@ class LogColumns:
             there = self.words(path)
             known = {word: number for word, number in there.items() if meaning(word, table)}
             number = sum(known.values())
-            fits = {meaning(word, table) for word in known} & set(
-                least
-            ) and number >= share * there.total()
+            has_required = any(meaning(word, table) in least for word in known)
+            fits = has_required and number >= share * there.total()
             # A logger named StoreClient is on every line too, but never changes.
             if fits and (number, len(there) > 1) > most:
                 best = path

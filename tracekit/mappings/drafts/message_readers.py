@@ -40,23 +40,23 @@ def _ends(s: Sentence, act: str) -> dict[str, int | None]:
     """Finds the peer, and who acts: ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1``,
     ``received by P2``.
     """
-    to, origin = (first(*map(s.name_after, s.positions(word))) for word in ("to", "from"))
+    receiver = first(*map(s.name_after, s.positions("to")))
+    sender = first(*map(s.name_after, s.positions("from")))
     arrow = s.like(ARROWS)
     if arrow is not None and s.is_process(after := s.name_after(arrow), numbers=True):
-        if s.is_process(arrow - 1, numbers=True) and re.fullmatch(ARROW, s.at(arrow).text):
-            to = first(to, after)
-            origin = first(origin, arrow - 1)
-        else:
-            to = first(to, after)
-            origin = first(origin, after)
-    own, peer = (origin, to) if act == "send" else (to, origin)
-    # not "updated to 5"
-    is_own = act and own not in (None, peer) and (s.is_process(own) or s.at(own or 0).words)
-    subject = first(
-        *filter(s.is_process, map(s.name_after, s.positions("at by in on"))),
-        own if is_own else None,
-    )
-    return {"subject": subject} | ({"to" if act == "send" else "from": peer} if act else {})
+        # An arrow with only one name points at the peer, whichever end that is.
+        has_both = s.is_process(arrow - 1, numbers=True) and re.fullmatch(ARROW, s.at(arrow).text)
+        receiver = first(receiver, after)
+        sender = first(sender, arrow - 1 if has_both else after)
+
+    own, peer = (sender, receiver) if act == "send" else (receiver, sender)
+    # The 5 in "updated to 5" is not a name.
+    is_name = act and own not in (None, peer) and (s.is_process(own) or s.at(own or 0).words)
+    actors = filter(s.is_process, map(s.name_after, s.positions("at by in on")))
+    slots = {"subject": first(*actors, own if is_name else None)}
+    if act:
+        slots["to" if act == "send" else "from"] = peer
+    return slots
 
 
 def _with_other_values(s: Sentence, reading: Reading) -> Reading:
@@ -156,27 +156,33 @@ def _begins_contents(s: Sentence, position: int) -> bool:
 
 def _steps(s: Sentence, contents: int | None, *, is_message: bool) -> list[str]:
     """Returns what a line says about a snapshot, apart from sending or receiving."""
-    records = s.stated_verb("@records")
+    verb = s.stated_verb("@records")
     starts = s.stated("@starts")
     closes = s.stated("@closes")
-    is_detailed = records is not None or contents is not None or closes or s.stated("@state")
-    channel = s.stated("@in_flight") or (s.stated("@channel") and (is_detailed or not is_message))
-    if (s.stated("@summary @total") and not (is_message or channel)) or (
-        s.stated("@job_ends") and s.stated("@snapshot")
-    ):
+    is_detailed = verb is not None or contents is not None or closes or s.stated("@state")
+    is_about_channel = s.stated("@in_flight") or (
+        s.stated("@channel") and (is_detailed or not is_message)
+    )
+
+    is_summary = s.stated("@summary @total") and not (is_message or is_about_channel)
+    if is_summary or (s.stated("@job_ends") and s.stated("@snapshot")):
         return ["done"]
-    if records is None:  # "SNAPSHOT", "snapshot: balance=100"
-        is_state = not is_message and not starts and s.positions("@snapshot")[:1] in ([0], [1])
-        is_state = is_state and (len(s.tokens) == 1 or s.labelled("@balance") is not None)
-    else:
-        is_state = len(s.tokens) == 1 or s.in_clause(records, "@snapshot @balance")
-    steps = ["record"] if is_state and (not channel or s.stated("@own_state")) else []
-    if channel and (not steps or contents is not None):
-        return [
-            *steps,
-            "channel",
-            "list" if contents is not None else "start" if starts else "end" if closes else "",
-        ]
+
+    is_one_word = len(s.tokens) == 1
+    if verb is not None:
+        records_state = is_one_word or s.in_clause(verb, "@snapshot @balance")
+    elif is_message or starts or s.positions("@snapshot")[:1] not in ([0], [1]):
+        records_state = False
+    else:  # "SNAPSHOT", "snapshot: balance=100"
+        records_state = is_one_word or s.labelled("@balance") is not None
+    steps = ["record"] if records_state and (not is_about_channel or s.stated("@own_state")) else []
+
+    if is_about_channel and contents is not None:
+        return [*steps, "channel", "list"]
+    if is_about_channel and not steps:
+        if starts:
+            return ["channel", "start"]
+        return ["channel", "end" if closes else ""]
     if steps or is_message:
         return steps
     if starts and s.stated("@snapshot"):

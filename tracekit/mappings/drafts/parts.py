@@ -216,9 +216,8 @@ class Parts:
     def conditions(self, parts: Sequence[Part]) -> list[Condition] | None:
         """Finds for each part a condition that selects its rows, and none of the others'."""
         table = self.log.table.take(np.arange(len(self.log.table)))
-        for column, templates in parse_mapping(
-            _joint_templates(parts, self.layout), UNSAVED
-        ).layout.templates.items():
+        joint = parse_mapping(_joint_templates(parts, self.layout), UNSAVED)
+        for column, templates in joint.layout.templates.items():
             add_templates(table, column, templates)
         log = replace(self.log, table=table)
         conditions = []

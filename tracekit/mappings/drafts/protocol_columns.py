@@ -353,7 +353,11 @@ def commit(log: LogColumns) -> Fields | None:
         + assignment("commit.vote", voted)
         + log.line("commit.txn", txn)
     )
-    rules = ["agreement", "irrevocable"] * bool(decided) + ["one-vote"] * bool(voted)
+    rules = []
+    if decided:
+        rules += ["agreement", "irrevocable"]
+    if voted:
+        rules.append("one-vote")
     commits = log.meant("commit") | _rows_meaning(log, decision, DECISIONS, "commit")
     refusals = log.meant("no") | _rows_meaning(log, vote, VOTES, "no")
     voters = (
@@ -364,7 +368,8 @@ def commit(log: LogColumns) -> Fields | None:
     if txn and voters:
         log.one_recorder = True
         lines += assignment("commit.participants", [{"constant": voters, "when": {txn: "*"}}])
-    rules += ["validity"] * bool(voters or refusals.any() or (voted and not log.log.any()))
+    if voters or refusals.any() or (voted and not log.log.any()):
+        rules.append("validity")
     return Fields(lines, rows, tuple(f"atomic-commit.{rule}" for rule in rules))
 
 
@@ -439,7 +444,7 @@ def lock(log: LogColumns) -> Fields | None:
             digits = max(len(text.partition(".")[0]) for text in log.labels(lease, grants))
             log.units[lease] = "s" if digits < 4 else "ms"
         lines += log.time("lock.lease_ns", lease)
-    claims = ("lock.mutual-exclusion", *["lock.fencing"] * bool(token))
+    claims = ("lock.mutual-exclusion", "lock.fencing") if token else ("lock.mutual-exclusion",)
     return Fields(lines + mode + log.line("lock.token", token), rows, claims, clients=True)
 
 

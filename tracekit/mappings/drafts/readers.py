@@ -21,7 +21,15 @@ from tracekit.mappings.drafts.guesses import (
     any_of,
     outcome_of,
 )
-from tracekit.mappings.drafts.sentences import ARROW, LABELS, Reading, Sentence, first, tokenize
+from tracekit.mappings.drafts.sentences import (
+    ARROW,
+    LABELS,
+    Reading,
+    Sentence,
+    Token,
+    first,
+    tokenize,
+)
 from tracekit.mappings.templates import DURATION
 
 NAME = r"[\"'].*|\S*\d\S*"
@@ -43,47 +51,53 @@ def _takes(s: Sentence, position: int) -> bool:
     """Whether the speaker takes the role at a position, as opposed to mentioning another process or
     the past.
     """
-    token = s.at(position)
-    following = position + 1 + (s.at(position + 1).text == ":")
-    if (
-        s.in_clause(position, "@hedges @verbs.message.send @mentions_role")
-        or s.at(position - 1).text == "from"
-    ):
+    if _only_mentions(s, position):
         return False
-    if token.says("@vague_role") and (
+
+    # In "leader: n2", the role labels somebody's name.
+    following = position + 2 if s.at(position + 1).text == ":" else position + 1
+    has_value = s.value_after(position, loose=True) == following
+    is_label = has_value and not s.at(following).says("@state")
+
+    before = _word_before(s, position)
+    if before is None:  # "leader in term 3"
+        if is_label or s.positions("@news") or s.at(position + 1).says(r"\w{5,}"):
+            return False
+        return 1 < len(s.tokens) < 7
+    if before.says("to as"):
+        if is_label:
+            return False
+        return bool(s.stated("@moves @state @announces from")) or len(s.stated("@role")) > 1
+    if is_label and before.says("@announces"):
+        return False
+    is_arrow = not before.words
+    return is_arrow or before.says("@becomes @state @announces")
+
+
+def _only_mentions(s: Sentence, position: int) -> bool:
+    """Whether the words around a role show that the speaker does not take it here."""
+    role = s.at(position)
+    after = s.at(position + 1)
+    if s.in_clause(position, "@hedges @verbs.message.send @mentions_role"):
+        return True
+    if s.at(position - 1).text == "from":
+        return True
+    if role.says("@vague_role") and (
         not s.in_clause(position, "@turns") or s.in_clause(position, "@connection")
     ):
-        return False
-    if (
-        token.says("@identity")
-        or s.at(position + 1).text in ("=", "->")
-        or s.at(position + 1).says("@after_other")
-    ):
-        return False
-    earlier = [
-        t
-        for t in s.tokens[:position]
-        if (t.words and not t.says("@articles")) or re.fullmatch(ARROW, t.text)
-    ]
-    if len(token.words) > 2:
-        before = token
-    elif earlier:
-        before = earlier[-1]
-    else:
-        before = None
-    named = s.value_after(position, loose=True) == following and not s.at(following).says("@state")
-    if before is None:  # "leader in term 3"
-        return (
-            not (named or s.positions("@news") or s.at(position + 1).says(r"\w{5,}"))
-            and 1 < len(s.tokens) < 7
-        )
-    if before.says("to as"):
-        return not named and (
-            bool(s.stated("@moves @state @announces from")) or len(s.stated("@role")) > 1
-        )
-    return (before.says("@becomes @state @announces") or not before.words) and not (
-        named and before.says("@announces")
-    )
+        return True
+    return role.says("@identity") or after.text in ("=", "->") or after.says("@after_other")
+
+
+def _word_before(s: Sentence, position: int) -> Token | None:
+    """Returns the word or arrow that leads to a role. A compound token contains that word."""
+    role = s.at(position)
+    if len(role.words) > 2:
+        return role
+    for token in reversed(s.tokens[:position]):
+        if (token.words and not token.says("@articles")) or re.fullmatch(ARROW, token.text):
+            return token
+    return None
 
 
 def _role(s: Sentence) -> tuple[str, int] | None:
@@ -424,7 +438,7 @@ def call(s: Sentence) -> Reading | None:
     says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
     # not the label in request_id=7
     begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]
-    starts = begins + [0] * bool(re.match(r"[-=]*>|→", s.text))
+    starts = [*begins, 0] if re.match(r"[-=]*>|→", s.text) else begins
     _fill_operands(s, verb, f, slots, [*says, *starts])
     if f == "read" and any_of("@not_found").search(
         "_".join(token.words[-1] for token in s.tokens if token.words)
@@ -432,11 +446,8 @@ def call(s: Sentence) -> Reading | None:
         return Reading("read ok", verb, slots | {"value": None})
     outcomes = {OUTCOMES[word] for k in says for word in s.at(k).words if word in OUTCOMES}
     phase = "invoke" if starts and not s.positions("@returns") else "ok"
-    return Reading(
-        f"{f} {next((word for word in ('info', 'fail', 'ok') if word in outcomes), phase)}",
-        verb,
-        slots,
-    )
+    kind = next((word for word in ("info", "fail", "ok") if word in outcomes), phase)
+    return Reading(f"{f} {kind}", verb, slots)
 
 
 def _fill_operands(
@@ -457,7 +468,8 @@ def _fill_operands(
         free[:2] = free[1::-1]
     answer = first(s.like(ARROW, verb + 1), *(k for k in s.positions("@returns got") if k > verb))
     late = [k for k in free if answer is not None and k > answer and f != "cas"]
-    for name in ("key", *["expected"] * (f == "cas"), "value"):
+    operands = ("key", "expected", "value") if f == "cas" else ("key", "value")
+    for name in operands:
         if name == "value" and f == "read" and late:
             free = [k for k in free if k in late]
         is_result = name == "key" and free == late and slots["value"] is None and len(free) < 2

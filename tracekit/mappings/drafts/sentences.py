@@ -274,16 +274,14 @@ class Sentence:
                 return "".join(parts) + " ..."
             name = slots.get(position, "")
             before = self.at(position - 1).text
-            skip = position + 1
-            skip = MAX_TOKENS if re.fullmatch(r"\w+\.\.\.", name) else skip
+            skip = MAX_TOKENS if re.fullmatch(r"\w+\.\.\.", name) else position + 1
             while (
                 name.endswith(",...") and self.at(skip).text == "," and self.at(skip + 1).variable
             ):
                 skip += 2
             if name and token.text in ("[", "{"):  # the slot takes all that the brackets enclose
-                skip = (
-                    self.like(r"\]" if token.text == "[" else r"\}", position) or MAX_TOKENS
-                ) + 1
+                closing = self.like(r"\]" if token.text == "[" else r"\}", position)
+                skip = (closing or MAX_TOKENS) + 1
             free = token.words and not whole and reading and position != reading.verb
             free = free and (before == "=" or token.variable) and not token.says("@telling")
             masked = (
@@ -301,49 +299,45 @@ Reader = Callable[[Sentence], Reading | None]
 
 def tokenize(text: str) -> Iterator[Token]:
     """Yields the first tokens of a message."""
-    end = clause = 0
+    end = 0
+    clause = 0
     structures = printed_structures(text, json=True)
+    word_pattern = r"[\"']?[A-Za-z_-]+[\"']?" if " " in text else r"[A-Za-z_.-]+"
     for _ in range(MAX_TOKENS):
         match = _TOKEN.search(text, end)
         if not match:
             return
-        piece = match[0]
-        kind = match.lastgroup
-        label = match[0].partition(":")[0]
+        piece, kind = _trim_token(text, end, match)
         gap = " " if 0 < end < match.start() else ""
-        row = text[:end].lower().endswith("values")  # a row in SQL, not a vector clock
-        if (
-            kind == "value"
-            and piece[0] in "{[(<"
-            and (row or any_of("@field").search(piece.lower()))
-        ):
-            piece = piece[0]
-            kind = None
-        elif (
-            kind == "quoted"
-            and " " in piece
-            and re.search(r"(?:^\[?|\] \[?|msg=|message=)$", text[: match.start()])
-        ):
-            # the whole message is quoted
-            piece = piece[0]
-            kind = None
-        elif (
-            kind == "word"
-            and label.lower() in LABELS
-            and label.lower() not in listed("@key_prefix")
-        ):
-            piece = label  # term:3
-        plain = kind and re.fullmatch(
-            r"[\"']?[A-Za-z_-]+[\"']?" if " " in text else r"[A-Za-z_.-]+", piece
-        )
-        parts = split_words(piece) if plain else []
-        clause += piece in (",", ";", ".", "!", *listed("@conjunctions"))
-        variable = kind == "quoted" or bool(kind and not plain and re.search(r"\w|\[", piece))
-        printed = any(match.start() in structure for structure in structures)
-        yield Token(
-            piece, gap, (*parts, "".join(parts)) if parts else (), variable, clause, printed
-        )
+
+        is_word = kind and re.fullmatch(word_pattern, piece)
+        parts = split_words(piece) if is_word else []
+        words = (*parts, "".join(parts)) if parts else ()
+        if piece in (",", ";", ".", "!", *listed("@conjunctions")):
+            clause += 1
+        is_variable = kind == "quoted" or bool(kind and not is_word and re.search(r"\w|\[", piece))
+        is_printed = any(match.start() in structure for structure in structures)
+        yield Token(piece, gap, words, is_variable, clause, is_printed)
         end = match.start() + len(piece)
+
+
+def _trim_token(text: str, previous_end: int, match: re.Match[str]) -> tuple[str, str | None]:
+    """Returns a token and its kind. If a match holds several tokens, this is only its start."""
+    piece = match[0]
+    kind = match.lastgroup
+    if kind == "value" and piece[0] in "{[(<":
+        is_sql_row = text[:previous_end].lower().endswith("values")  # not a vector clock
+        if is_sql_row or any_of("@field").search(piece.lower()):
+            return piece[0], None
+    elif kind == "quoted" and " " in piece:
+        is_whole_message = re.search(r"(?:^\[?|\] \[?|msg=|message=)$", text[: match.start()])
+        if is_whole_message:
+            return piece[0], None
+    elif kind == "word":
+        label = piece.partition(":")[0]  # term:3
+        if label.lower() in LABELS and label.lower() not in listed("@key_prefix"):
+            return label, kind
+    return piece, kind
 
 
 def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:

@@ -86,57 +86,88 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
     ``key=value`` pairs, one string, or separate words if most messages have the same number of
     them.
     """
-    rests = [line[:MAX_LINE] for line in lines[:SAMPLE] if line.strip()]
-    if _share(re.sub(r"\?<\w+>", "", ACCESS), rests) >= MIN_SHARE:
-        return [
-            ACCESS
-            + (
-                f"(?<{PAIRS}>.*)"
-                if _share(r".* \w+=", rests) >= MIN_SHARE
-                else r"(?:.* (?<took>\d+\.\d+))?"
-            )
-        ]
-    stamped = [line for line in rests if re.search(r"\d\d:\d\d:\d\d", line[:MAX_PART])]
-    # the rest are banners and stack traces
-    rests = stamped if len(stamped) * 5 > len(rests) else rests
-    pattern = "^"
+    sample = [line[:MAX_LINE] for line in lines[:SAMPLE] if line.strip()]
+    if _share(re.sub(r"\?<\w+>", "", ACCESS), sample) >= MIN_SHARE:
+        if _share(r".* \w+=", sample) >= MIN_SHARE:
+            return [ACCESS + f"(?<{PAIRS}>.*)"]
+        return [ACCESS + r"(?:.* (?<took>\d+\.\d+))?"]
+
+    # If enough lines have a time, the others are banners and stack traces.
+    stamped = [line for line in sample if re.search(r"\d\d:\d\d:\d\d", line[:MAX_PART])]
+    if len(stamped) * 5 > len(sample):
+        sample = stamped
+
     names = Counter[str]()
-    later = []
+    prefix, messages, fallbacks = _prefix_pattern(sample, names)
+    patterns = [prefix + message for message in _message_patterns(messages, names) if message]
+    return [pattern for pattern in patterns if "(?<" in pattern] + fallbacks
+
+
+def _prefix_pattern(rests: list[str], names: Counter[str]) -> tuple[str, list[str], list[str]]:
+    """Matches one part of the prefix after another, and counts their groups in `names`.
+
+    Returns the pattern, the messages that follow it, and whole patterns with a shorter prefix.
+    """
+    pattern = "^"
+    fallbacks = []
     while names.total() < 10:
-        # every line with a time is an event, so later parts must match all of them
-        least = 1 if names["time"] else MIN_SHARE
-        parts = (part for part in PARTS if part[1] != "time" or not names["time"])
-        prefix = next((part for part in parts if _share(part[0], rests) >= least), None)
-        if prefix is None:
+        part = _next_part(rests, has_time=bool(names["time"]))
+        if part is None:
             break
-        look, name, short = prefix
-        # the other lines may name their process further on
+        look, name, short = part
+        # The other lines may name their process further on.
         if name == "node" and _share(look, rests) < 1:
-            later.append(pattern + TEXT)
+            fallbacks.append(pattern + TEXT)
         if name == "time":
-            spaces = (
-                max(len(match[0].split()) for line in rests if (match := re.match(look, line))) - 1
-            )
-            short = short.replace(
-                r"\S+", r"\S+ +" * spaces + ("[AP]M" if "[AP]M" in look else r"\S*\d\S*")
-            )
+            short = _widen_time(look, short, rests)
         if name == "number" and not names["time"] and _grows(look, rests):
             name = "time"
+
         group = f"(?<{_name(name, names)}>"
         pattern += short.replace("(?<>", group) if "(?<>" in short else f"{group}{short})"
-        gap = next(
-            (gap for gap in GAPS if _share(f"{look}{gap}(?! )", rests) >= _share(look, rests)), ""
-        )
+        gap = _gap_after(look, rests)
         pattern += gap
+
         expression = re.compile(look + gap)
         rests = [line[match.end() :] for line in rests if (match := expression.match(line))]
-    keyed = _pairs_pattern(rests, names.copy())
-    worded = _words_pattern(rests, names.copy())
-    messages = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
-    messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MIN_SHARE) + messages
-    return [
-        pattern + message for message in messages if message and "(?<" in pattern + message
-    ] + later
+    return pattern, rests, fallbacks
+
+
+def _next_part(rests: Sequence[str], has_time: bool) -> tuple[str, str, str] | None:
+    """Returns the first of `PARTS` that enough lines start with."""
+    # Every line with a time is an event, so later parts must match all of them.
+    min_share = 1 if has_time else MIN_SHARE
+    for look, name, short in PARTS:
+        if name == "time" and has_time:
+            continue
+        if _share(look, rests) >= min_share:
+            return look, name, short
+    return None
+
+
+def _widen_time(look: str, short: str, rests: Sequence[str]) -> str:
+    """Makes the short pattern of a time match as many words as the log's times have."""
+    words = max(len(match[0].split()) for line in rests if (match := re.match(look, line)))
+    last_word = "[AP]M" if "[AP]M" in look else r"\S*\d\S*"
+    return short.replace(r"\S+", r"\S+ +" * (words - 1) + last_word)
+
+
+def _gap_after(look: str, rests: Sequence[str]) -> str:
+    """Returns the first of `GAPS` that follows a part wherever it occurs."""
+    for gap in GAPS:
+        if _share(f"{look}{gap}(?! )", rests) >= _share(look, rests):
+            return gap
+    return ""
+
+
+def _message_patterns(messages: Sequence[str], names: Counter[str]) -> list[str]:
+    """Returns the patterns for messages, most likely first. One that does not fit is empty."""
+    keyed = _pairs_pattern(messages, names.copy())
+    worded = _words_pattern(messages, names.copy())
+    patterns = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
+    if _share(r'[^{]*\{"', messages) >= MIN_SHARE:
+        patterns.insert(0, JSON)
+    return patterns
 
 
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
@@ -220,9 +251,9 @@ def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
             ]
             alike = len({len(WORD.findall(words)) for words in before}) == 1
             words = (_words_pattern(before, names) if alike else "") or r"(?<text>(?:[^\s=:]+ +)*)"
-            return (
-                words if any(re.search(r"\w", text) for text in before) else ""
-            ) + f"(?<{PAIRS}>.*)"
+            pairs = f"(?<{PAIRS}>.*)"
+            has_words = any(re.search(r"\w", text) for text in before)
+            return words + pairs if has_words else pairs
     return ""
 
 
@@ -289,7 +320,8 @@ def _slot(tokens: Sequence[str], before: str, position: int, names: Counter[str]
     ]
     around = ({mark for part in parts for mark in part[at]} for at in (0, 2))
     begin, end = (f"[{re.escape(''.join(sorted(marks)))}]*" if marks else "" for marks in around)
-    return rf"{re.escape(sign)}{begin}(?<{name}>\S+{'?' * bool(end)}){end}"
+    word = r"\S+?" if end else r"\S+"
+    return f"{re.escape(sign)}{begin}(?<{name}>{word}){end}"
 
 
 def _name(text: str, names: Counter[str]) -> str:

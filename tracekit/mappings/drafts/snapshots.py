@@ -276,53 +276,69 @@ class _Snapshots:
         """
         log = self.log
         exchange = self.exchange
-        later = {
-            name: {MEANING: [w for w in some if w in exchange.kinds]}
-            for name, some in self.events.items()
-        }
-        first = {
-            name: [word for word in some if word not in exchange.kinds]
-            for name, some in self.events.items()
-        }
-        names = [{"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)}]
-        for name, some in (first | {"init": self.meanings("init")}).items():
-            names += [{"constant": f"snapshot.{name}", "when": {MEANING: some}}] if some else []
-        lines = [
-            "[[event]]",
-            *exchange.process_lines(),
-            *exchange.kind_lines(),
-            *assignment("name", names),
-        ]
-        lines += (
-            self._messages() + self._fields(first) + exchange.clock_lines(IDLE) + self._questions()
-        )
-        lines += log.time("time_ns", log.take(log.time_column("time", log.present(MEANING))))
+
+        # A line that sends or receives has that as its first event, and the snapshot step later.
+        first: Condition = {}
+        later: dict[str, Condition] = {}
+        for name, meanings in self.events.items():
+            first[name] = [word for word in meanings if word not in exchange.kinds]
+            later[name] = {MEANING: [word for word in meanings if word in exchange.kinds]}
+
+        lines = self._first_table(first)
         if self._leaves_out_channels():
             later["channel_state"] = self.of_markers(RECEIVE)
         later["marker"] = {MEANING: self.meanings("broadcast")}
         for name, condition in later.items():
             if all(condition.values()):
-                kind = {"constant": SEND if name == "marker" else "internal", "when": condition}
-                lines += ["", "[[event]]", *exchange.process_lines(), *assignment("kind", [kind])]
-                lines += [
-                    f'name = {{ constant = "snapshot.{name}" }}',
-                    *self._fields({name: self.meanings(RECEIVE)}),
-                ]
+                lines += ["", *self._later_table(name, condition)]
+
         run = exchange.run_lines(always=bool(self.broadcasts or self.meanings("broadcast")))
         run.append(f"claims = {inline(['snapshot.chandy-lamport', *exchange.claims, DEFAULTS])}")
         if log.meant("summary").any() and not exchange.claims:
             log.ignore[MEANING] = ["summary"]
-        lost = (
-            {*log.text.splitlines()} - {*log.table.texts.take(log.sample).to_pylist()}
-            if "text" in log.paths
-            else ()
-        )
-        is_partial = len(log.sample) < SAMPLE and any(
-            has_word(line, "@snapshot @channel @total") for line in lost
-        )
         return Tables(
-            "one line per message or snapshot step", [*lines, "", "[run]", *run], partial=is_partial
+            "one line per message or snapshot step",
+            [*lines, "", "[run]", *run],
+            partial=self._misses_snapshot_lines(),
         )
+
+    def _first_table(self, events: Condition) -> list[str]:
+        """Writes the table for the first event of each line."""
+        log = self.log
+        exchange = self.exchange
+        names = [{"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)}]
+        for name, meanings in (events | {"init": self.meanings("init")}).items():
+            if meanings:
+                names.append({"constant": f"snapshot.{name}", "when": {MEANING: meanings}})
+
+        lines = ["[[event]]", *exchange.process_lines(), *exchange.kind_lines()]
+        lines += assignment("name", names)
+        lines += self._messages()
+        lines += self._fields(events)
+        lines += exchange.clock_lines(IDLE)
+        lines += self._questions()
+        time = log.take(log.time_column("time", log.present(MEANING)))
+        return lines + log.time("time_ns", time)
+
+    def _later_table(self, name: str, condition: Condition) -> list[str]:
+        """Writes the table for an event that follows the first one of its line."""
+        kind = {"constant": SEND if name == "marker" else "internal", "when": condition}
+        return [
+            "[[event]]",
+            *self.exchange.process_lines(),
+            *assignment("kind", [kind]),
+            f'name = {{ constant = "snapshot.{name}" }}',
+            *self._fields({name: self.meanings(RECEIVE)}),
+        ]
+
+    def _misses_snapshot_lines(self) -> bool:
+        """Whether a line about the snapshot did not become a row."""
+        log = self.log
+        if "text" not in log.paths or len(log.sample) >= SAMPLE:
+            return False
+        rows = log.table.texts.take(log.sample).to_pylist()
+        missed = set(log.text.splitlines()) - set(rows)
+        return any(has_word(line, "@snapshot @channel @total") for line in missed)
 
     def _leaves_out_channels(self) -> bool:
         """Whether some channels have no line for their state, because they are empty or their
@@ -378,48 +394,45 @@ class _Snapshots:
         exchange = self.exchange
         is_first = len(events) > 1
         fields = defaultdict[str, list[Source]](list, {"snapshot.id": [self._snapshot_id()]})
+
         summed, counts = self.summary
-        values = {
-            "record": None if counts else self.number_in(self.records, "balance", "amount"),
-            "channel_state": summed,
-        }
+        balance = None if counts else self.number_in(self.records, "balance", "amount")
+        values = {"record": balance, "channel_state": summed}
         for name in events.keys() & values.keys():
             path = values[name]
             if path and events[name]:
                 fields["snapshot.value"].append(self.number(path, when={MEANING: events[name]}))
-        if channels := events.get("channel_state", []) + events.get("in_channel", []):
-            paths = dict.fromkeys(
-                filter(None, [self.sender, None if is_first else exchange.peers.get(RECEIVE)])
-            )
-            sources = [
-                exchange.name_source(log.source(path, when={MEANING: channels})) for path in paths
+
+        about_channels = events.get("channel_state", []) + events.get("in_channel", [])
+        if about_channels:
+            peer = None if is_first else exchange.peers.get(RECEIVE)
+            fields["snapshot.channel_from"] = [
+                exchange.name_source(log.source(path, when={MEANING: about_channels}))
+                for path in dict.fromkeys([self.sender, peer])
+                if path
             ]
-            fields["snapshot.channel_from"] = sources
+
         if self.item and (self.listing or self.notes) and (is_first or "in_channel" in events):
             fields["snapshot.item"] = [
                 self.name_source(path) for path in dict.fromkeys([self.item, self.noted]) if path
             ]
+
         if self.listing and events.get("channel_state"):
-            # an empty cell lists nothing
-            is_empty = is_first and not (summed or self.notes or log.table.typed)
-            fields["snapshot.messages"] = [
-                log.source(
-                    self.listing,
-                    absent=[] if is_empty else None,
-                    when={MEANING: events["channel_state"]},
-                )
-            ]
+            blank_is_empty_list = is_first and not (summed or self.notes or log.table.typed)
+            absent: list[str] | None = [] if blank_is_empty_list else None
+            when = {MEANING: events["channel_state"]}
+            fields["snapshot.messages"] = [log.source(self.listing, absent=absent, when=when)]
+
         if "marker" in events:
-            fields |= {
-                "peer": [{"constant": EVERYONE}],
-                "message": [{"constant": "marker", "per": "channel"}],
-            }
-        messages = {"when": {self.kind: exchange.words(SEND, RECEIVE)}, "unless": self.marker}
-        if is_first and (counts or self.amount):
-            fields["snapshot.value"].append(
-                {"constant": 1, **messages} if counts else self.number(str(self.amount), **messages)
-            )
-            fields |= {} if counts else self._totals(values["record"], messages)
+            fields["peer"] = [{"constant": EVERYONE}]
+            fields["message"] = [{"constant": "marker", "per": "channel"}]
+
+        transfers = {"when": {self.kind: exchange.words(SEND, RECEIVE)}, "unless": self.marker}
+        if is_first and counts:
+            fields["snapshot.value"].append({"constant": 1, **transfers})
+        elif is_first and self.amount:
+            fields["snapshot.value"].append(self.number(self.amount, **transfers))
+            fields |= self._totals(balance, transfers)
         return [line for target, sources in fields.items() for line in log.lines(target, sources)]
 
     def _snapshot_id(self) -> Source:
@@ -486,36 +499,17 @@ class _Snapshots:
 
     def _questions(self) -> list[str]:
         """Asks about what would be a bug in every process, and so is more likely a misreading."""
-        who = self.exchange.who
-        peer = self.exchange.peer
-        acts = self.exchange.acts
         questions = {}
-        counts = Counter[object](who[k] for k in self.records) + Counter(
-            self.channel[k] for k in self.in_flight
-        )
-        snapshots = max(Counter(self.channel[k] for k in self.arrivals).values())
-        end = self.arrivals[-1]
-        last = [who[k] for k in self.records if k > end] + [
-            self.channel[k] for k in self.in_flight if k > end
-        ]
-        first = {who[k]: k for k in sorted(self.markers, reverse=True) if acts[k] == SEND}
-        late = {who[k]: k > first.get(who[k], k) for k in reversed(self.records)}
-        if any(counts[what] > snapshots for what in last) or (late and all(late.values())):
+        if self._may_be_reports():
             questions["name"] = (
                 "Is each of these lines the moment at which a state is recorded, or a later report?"
             )
-        known = {*self.plain(self.item, self.transfers)}
-        listed = [name for k in self.lists for name in self.listed(k)]
-        if sum(name in known for name in listed) < MOST * len(listed) - all(
-            map(str.isdecimal, listed)
-        ):
+        if self._lists_unknown_messages():
             questions["snapshot.item"] = (
                 "The channel states use different names for messages. "
                 "Which column holds those names?"
             )
-        flow = Counter((peer[k], who[k]) for k in self.transfers if acts[k] == RECEIVE)
-        flow -= Counter((who[k], peer[k]) for k in self.transfers if acts[k] == SEND)
-        if flow and len(self.log.sample) == len(self.log.table) and not self.id_in(self.transfers):
+        if self._receives_more_than_sent():
             questions["message"] = (
                 "More messages arrive than were sent. Does the log cover the start of the run?"
             )
@@ -523,3 +517,43 @@ class _Snapshots:
             f"unsure.{inline(target)} = {inline(question)}"
             for target, question in questions.items()
         ]
+
+    def _may_be_reports(self) -> bool:
+        """Whether the lines about states seem to be printed after the states were recorded."""
+        who = self.exchange.who
+        acts = self.exchange.acts
+
+        # After the last marker, a process or channel has more states than there are snapshots.
+        states = Counter[object](who[k] for k in self.records)
+        states += Counter(self.channel[k] for k in self.in_flight)
+        snapshots = max(Counter(self.channel[k] for k in self.arrivals).values())
+        last_arrival = self.arrivals[-1]
+        trailing: list[object] = [who[k] for k in self.records if k > last_arrival]
+        trailing += [self.channel[k] for k in self.in_flight if k > last_arrival]
+        if any(states[owner] > snapshots for owner in trailing):
+            return True
+
+        # Every process logs its first state only after its first marker.
+        first_marker = {who[k]: k for k in sorted(self.markers, reverse=True) if acts[k] == SEND}
+        is_late = {who[k]: k > first_marker.get(who[k], k) for k in reversed(self.records)}
+        return bool(is_late) and all(is_late.values())
+
+    def _lists_unknown_messages(self) -> bool:
+        """Whether too few of the names in channel states are those of transfers."""
+        known = set(self.plain(self.item, self.transfers))
+        listed = [name for k in self.lists for name in self.listed(k)]
+        needed = MOST * len(listed)
+        if all(map(str.isdecimal, listed)):
+            needed -= 1
+        return sum(name in known for name in listed) < needed
+
+    def _receives_more_than_sent(self) -> bool:
+        """Whether some channel of a fully sampled log without ids delivers more than was sent."""
+        who = self.exchange.who
+        peer = self.exchange.peer
+        acts = self.exchange.acts
+        received = Counter((peer[k], who[k]) for k in self.transfers if acts[k] == RECEIVE)
+        sent = Counter((who[k], peer[k]) for k in self.transfers if acts[k] == SEND)
+        surplus = received - sent
+        is_fully_sampled = len(self.log.sample) == len(self.log.table)
+        return bool(surplus) and is_fully_sampled and not self.id_in(self.transfers)

@@ -225,22 +225,20 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     """Returns a column in its type, and what it expects. Values that do not fit become absent."""
     if column in DATA:
         is_nil = matching(values.distinct, NIL)
-        return with_strings(
-            values, pc.if_else(is_nil, NULL, values.distinct)
-        ) if is_nil.any() else values, "a value"
+        if is_nil.any():
+            values = with_strings(values, pc.if_else(is_nil, NULL, values.distinct))
+        return values, "a value"
     if column in AS_WRITTEN:
-        return values.only(
-            np.append(are_vectors(values.distinct), False)[values.codes]
-        ), "a vector clock"
+        is_vector = np.append(are_vectors(values.distinct), False)[values.codes]
+        return values.only(is_vector), "a vector clock"
     if column in ("process", *NAMES):
         names = _without_brackets(values)
         return names.only(~names.among(("",))), "a name"
     if column == "f":
         return values.map(lambda word: word.lower().lstrip(":")), "a function"
     if column == "kind":
-        return values.map(
-            lambda word: word.lower() if word.lower() in KINDS else None
-        ), f"one of {', '.join(KINDS)}"
+        kinds = values.map(lambda word: word.lower() if word.lower() in KINDS else None)
+        return kinds, f"one of {', '.join(KINDS)}"
     if column == "outcome":
         return values.map(_outcome_of), "ok, fail or info"
     if column == "snapshot.value" and verb == "in-flight":

@@ -60,12 +60,10 @@ class Log:
         origins = latest(values.present, self.writers.codes)
         has_origin = origins >= 0
         if self.excerpt.is_piece and has_origin.any():
-            self.excerpt.needs.append(
-                (self.numbers, np.where(has_origin, self.numbers[origins], self.numbers))
-            )
-            self.excerpt.keep += self.numbers[
-                values.present & (self.numbers < self.excerpt.own.stop)
-            ][-1:].tolist()
+            origin_lines = np.where(has_origin, self.numbers[origins], self.numbers)
+            self.excerpt.needs.append((self.numbers, origin_lines))
+            with_value = self.numbers[values.present & (self.numbers < self.excerpt.own.stop)]
+            self.excerpt.keep += with_value[-1:].tolist()
         return values.take(origins).only(has_origin)
 
 

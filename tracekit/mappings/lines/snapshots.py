@@ -124,9 +124,10 @@ def _number_snapshots(steps: Sequence[Step]) -> None:
         if step.snapshot is None:
             number = max(counts[sort], 1)
             known = ids.get(step.owner) or ids.get(None, [])
-            step.snapshot = (
-                known[number - 1] if number <= len(known) else "#" * bool(known) + str(number)
-            )
+            if number <= len(known):
+                step.snapshot = known[number - 1]
+            else:
+                step.snapshot = f"#{number}" if known else str(number)
 
 
 def _address_markers(steps: Sequence[Step]) -> Iterator[Step]:
@@ -232,9 +233,8 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
         others = trace.columns[column].take(kept) if column in trace else None
         if others is not None or own.present.any():
             columns[column] = concatenate([others, own], [len(kept), len(steps)])
-    is_new = np.append(
-        np.zeros(len(kept), np.bool_), [step.name == CHANNEL_STATE for step in steps]
-    ).astype(np.bool_)
+    is_new = np.zeros(len(rows), np.bool_)
+    is_new[len(kept) :] = [step.name == CHANNEL_STATE for step in steps]
     for clock in {"lamport", "vclock"} & columns.keys():  # A copied clock would not have ticked.
         columns[clock] = replace(columns[clock], valid=columns[clock].present & ~is_new)
     kinds = np.append(trace.kind[kept], np.array([step.kind for step in steps], np.int8))
